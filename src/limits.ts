@@ -125,6 +125,26 @@ export const LIMITS = {
   gitlabVariablesBytes: 96 * 1024,
   /** All artifacts of a job of GitLab, before they are compressed. */
   gitlabArtifactBytes: 4 * 1024 ** 3,
+  /** One file of the configuration of a pipeline, or with its variables. */
+  pipelineFileBytes: 2 * 1024 * 1024,
+  /** Values in the configuration of a pipeline, with anchors, `extends` and `!reference` expanded. */
+  pipelineValues: 1_000_000,
+  /** Nested maps and lists in it. */
+  pipelineNesting: 100,
+  /** Files that it includes. */
+  pipelineIncludes: 150,
+  /** How long fetching one included file or project may take. */
+  pipelineFetchMs: 60 * 1000,
+  /** Jobs of one pipeline, without those of its children. */
+  pipelineJobs: 5000,
+  /** Levels of child pipelines. */
+  pipelineChildDepth: 2,
+  /** The value of a variable of a pipeline, once it is expanded. */
+  pipelineVariableLength: 100_000,
+  /** The dotenv reports of one job of a pipeline. */
+  pipelineDotenvBytes: 64 * 1024,
+  /** How long a pipeline can be continued, and how long its jobs are kept. */
+  pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
   /** Secrets of the cluster. */
   secrets: 1000,
   /** The name of a secret. */

@@ -1,0 +1,158 @@
+import type { ConfigRoot, Json, JsonMap } from '../config/config.ts';
+import type { Position, Problem } from '../config/problem.ts';
+import type { OtherSources, Repository } from '../config/repository.ts';
+
+export interface Variable {
+  readonly key: string;
+  readonly value: string;
+  /** References in its value are not expanded. */
+  readonly raw?: true;
+  /** The job gets the path of a file with the value. */
+  readonly file?: true;
+  /** Its value must not be in a plan, a job spec or a message. */
+  readonly private?: true;
+  /** The environments whose jobs get it, as `review/*`. Absent: all jobs. */
+  readonly scope?: string;
+}
+
+/** The variables that do not come from the configuration. Of equal keys, the last one counts. */
+export interface GivenVariables {
+  /** What GitLab sets for the event. The configuration overrides them. */
+  readonly predefined: readonly Variable[];
+  /** Those of the project's settings. They override the configuration. */
+  readonly project: readonly Variable[];
+  /** Given for this pipeline, or forwarded by its parent. They override all others. */
+  readonly pipeline: readonly Variable[];
+}
+
+export interface PlanRequest {
+  readonly root: ConfigRoot;
+  readonly inputs: JsonMap;
+  readonly repository: Repository;
+  readonly others: OtherSources;
+  readonly variables: GivenVariables;
+  /**
+   * The paths that differ from a ref, or with null from the base of the event.
+   * @returns null if the event has no base, such as a tag: then every `changes` matches
+   * @throws Rejection for a ref that does not exist
+   */
+  readonly changes: (compareTo: string | null) => Promise<readonly string[] | null>;
+}
+
+export interface Planned {
+  /** Null: the event creates no pipeline. */
+  readonly plan: Plan | null;
+  /** Why there is a pipeline, or none. */
+  readonly reason: string;
+  readonly excluded: readonly { readonly name: string; readonly stage: string; readonly reason: string }[];
+  /** About keywords that have no effect here. */
+  readonly warnings: readonly Problem[];
+}
+
+/** The jobs that a configuration has for one event. It is stored as JSON. */
+export interface Plan {
+  readonly name: string | null;
+  /** Those that have jobs, in their order. */
+  readonly stages: readonly string[];
+  /** By stage, then in the order of their definition. */
+  readonly jobs: readonly PlannedJob[];
+  readonly onNewCommit: 'conservative' | 'interruptible' | 'none';
+  readonly onJobFailure: 'all' | 'none';
+}
+
+export type PlannedJob = ScriptJob | TriggerJob;
+
+interface AnyJob {
+  /** As `test 1/3` or `build: [linux, static]`. */
+  readonly name: string;
+  /** Its key in the configuration, which the instances of `parallel` share. */
+  readonly definition: string;
+  readonly stage: string;
+  /** Why it is in the pipeline. */
+  readonly reason: string;
+  readonly when: 'on_success' | 'on_failure' | 'always' | 'manual' | 'delayed';
+  /** 0 unless it is delayed. */
+  readonly startInMs: number;
+  /** A list: only with these exit codes. */
+  readonly allowFailure: boolean | readonly number[];
+  /** Names of jobs of the plan. Null: it waits for all earlier stages. */
+  readonly needs: readonly string[] | null;
+  /** The jobs of the plan whose artifacts and dotenv reports it gets, if they have any. Later ones override. */
+  readonly dependencies: readonly string[];
+  /** What GitLab sets for this job, such as `CI_JOB_NAME`, `CI_NODE_INDEX` and `CI_ENVIRONMENT_NAME`. */
+  readonly predefined: readonly Variable[];
+  /** From the configuration: global, workflow, job, matrix and rule. Each key once, not expanded. */
+  readonly variables: readonly Variable[];
+  /** Its name is expanded; its URL is not, because it may use variables of dotenv reports. */
+  readonly environment: { readonly name: string; readonly action: string; readonly url: string | null } | null;
+  /** Expanded. */
+  readonly resourceGroup: string | null;
+  readonly interruptible: boolean;
+  /** What a person confirms before playing it. */
+  readonly confirmation: string | null;
+}
+
+/** Variables in its fields are expanded when it starts. */
+export interface ScriptJob extends AnyJob {
+  readonly kind: 'script';
+  readonly preGetSourcesScript: readonly string[];
+  /** `before_script`, then `script`. */
+  readonly script: readonly string[];
+  readonly afterScript: readonly string[];
+  readonly image: Image | null;
+  readonly services: readonly Service[];
+  readonly tags: readonly string[];
+  readonly timeoutMs: number | null;
+  /** `when` is `['always']` if the configuration has neither it nor `exit_codes`. */
+  readonly retry: { readonly max: number; readonly when: readonly string[]; readonly exitCodes: readonly number[] };
+  readonly artifacts: KeptFiles | null;
+  /** Patterns by the kind of report, as `junit` or `dotenv`. */
+  readonly reports: Readonly<Record<string, readonly string[]>>;
+  readonly caches: readonly Cache[];
+  /** `needs:pipeline:job`: artifacts of the parent pipeline or of another of its children. */
+  readonly pipelineNeeds: readonly { readonly pipeline: string; readonly job: string }[];
+  /** Audiences by the name of the variable. */
+  readonly idTokens: Readonly<Record<string, readonly string[]>>;
+  /** A pattern of RE2 without the slashes. */
+  readonly coverage: string | null;
+  /** Why it fails instead of running: it needs a GitLab server. Null: it can run. */
+  readonly unsupported: string | null;
+}
+
+export interface TriggerJob extends AnyJob {
+  readonly kind: 'trigger';
+  readonly target:
+    | { readonly kind: 'child'; readonly include: Json; readonly position: Position }
+    | { readonly kind: 'unsupported'; readonly reason: string };
+  /** Null: it passes as soon as the child exists. */
+  readonly strategy: 'depend' | 'mirror' | null;
+  readonly forward: { readonly yamlVariables: boolean; readonly pipelineVariables: boolean };
+}
+
+export interface Image {
+  readonly name: string;
+  readonly entrypoint: readonly string[] | null;
+  readonly user: string | null;
+}
+
+export interface Service extends Image {
+  readonly aliases: readonly string[];
+  readonly command: readonly string[] | null;
+  readonly variables: readonly Variable[];
+}
+
+export interface KeptFiles {
+  readonly paths: readonly string[];
+  readonly exclude: readonly string[];
+  readonly untracked: boolean;
+  readonly when: 'on_success' | 'on_failure' | 'always';
+}
+
+export interface Cache extends KeptFiles {
+  /** With the hash of `key:files`. */
+  readonly key: string;
+  readonly fallbackKeys: readonly string[];
+  /** `pull`, `push` or `pull-push`, once its variables are expanded. */
+  readonly policy: string;
+  readonly unprotect: boolean;
+}
