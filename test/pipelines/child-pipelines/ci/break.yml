@@ -1,0 +1,2 @@
+break:
+  script: exit 6

@@ -1,0 +1,5 @@
+variables:
+  GLOBAL: child
+
+show:
+  script: echo "global=$GLOBAL own=[$OWN] form=[$FORM]"

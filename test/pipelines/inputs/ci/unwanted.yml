@@ -1,0 +1,2 @@
+unwanted:
+  script: exit 1
