@@ -13,10 +13,13 @@ type Files = Pick<JobSpec, 'inputs' | 'outputs' | 'caches' | 'dependsOn'>;
 export async function filesFromFlags(
   context: CommandContext,
   client: QuorateClient,
-  { input, gitIgnore, outputsOf = [], output, cache }: FileOptions,
+  { input, gitIgnore, outputsOf = [], writable, output, cache }: FileOptions,
 ): Promise<Files> {
   const caches = cache?.map(cacheOf);
   if (gitIgnore === true && input === undefined) throw new UsageError('--git-ignore says something of --input DIR');
+  if (writable === true && input === undefined && outputsOf.length === 0) {
+    throw new UsageError('--writable needs --input DIR or --outputs-of ID');
+  }
   const upload = { ignore: gitIgnore === true ? 'git' : 'nothing', left: 'no job was submitted' } as const;
   const rootDigest = input === undefined ? undefined : await uploadFolder(context, client, input, upload);
   const left: { job: JobId; at?: string }[] = [];
@@ -24,7 +27,13 @@ export async function filesFromFlags(
   return {
     ...(rootDigest === undefined && left.length === 0
       ? {}
-      : { inputs: { ...(rootDigest && { rootDigest }), ...(left.length > 0 && { outputsOf: left }) } }),
+      : {
+          inputs: {
+            ...(rootDigest && { rootDigest }),
+            ...(left.length > 0 && { outputsOf: left }),
+            ...(writable && { writable }),
+          },
+        }),
     ...(output === undefined ? {} : { outputs: [...output] }),
     ...(caches === undefined ? {} : { caches }),
     ...(left.length === 0 ? {} : { dependsOn: left.map(({ job }) => ({ job })) }),

@@ -35,6 +35,7 @@ export interface SpecOptions {
   readonly label?: readonly string[];
   readonly env?: readonly string[];
   readonly secret?: readonly string[];
+  readonly commandLine?: true;
   readonly image?: string;
   readonly isolation?: 'process' | 'sandbox';
   readonly network?: 'outgoing' | 'none';
@@ -69,6 +70,7 @@ export function specOptions(command: Command, nameFlag = 'name'): Command {
     .option('--label <K=V>', 'a label; may be repeated', repeated)
     .option('--env <K=V>', 'a variable of its environment, or K alone to pass on your own; may be repeated', repeated)
     .option('--secret <NAME>', 'a secret of its project that it finds in its environment; may be repeated', repeated)
+    .option('--command-line', 'it finds the quorate command of its node at the end of its PATH')
     .option('--image <NAME>', 'run it in a container of this image, as debian:12; without COMMAND, what the image runs')
     .addOption(
       new Option('--isolation <WAY>', 'whether it sees its machine as any process does, or runs in a sandbox').choices([
@@ -110,6 +112,7 @@ export function fileOptions(command: Command): Command {
     .option('--input <DIR>', 'a folder whose files the job finds in its work folder; only what is missing is sent')
     .option('--git-ignore', 'of that folder, leave out what git ignores')
     .option('--outputs-of <ID>', 'what this job left, as ID or ID:PATH where it is to lie; may be repeated', repeated)
+    .option('--writable', 'its input files are copies of its own, which it may change')
     .option('--output <PATH>', 'a path or pattern, as reports/*.xml, of what is kept; may be repeated', repeated)
     .option(
       '--cache <KEY:PATH>',
@@ -122,6 +125,7 @@ export interface FileOptions {
   readonly input?: string;
   readonly gitIgnore?: true;
   readonly outputsOf?: readonly string[];
+  readonly writable?: true;
   readonly output?: readonly string[];
   readonly cache?: readonly string[];
 }

@@ -41,6 +41,7 @@ export async function specFromFlags(
     labels: options.label === undefined ? undefined : pairs('--label', options.label, () => undefined),
     env: options.env === undefined ? undefined : pairs('--env', options.env, (key) => variableOf(context, key)),
     secrets: options.secret === undefined ? undefined : [...options.secret],
+    commandLine: options.commandLine,
     constraints: constraint === undefined ? undefined : [...constraint],
     stdin: options.stdin === undefined ? undefined : await readExactText(options.stdin, context.stdin, 'specBytes'),
     resources: Object.keys(resources).length === 0 ? undefined : resources,

@@ -25,8 +25,9 @@ export function jobEnvironment(
   layout: AttemptLayout,
   { path, user = ownUser }: { readonly path: string; readonly user?: UserVariables },
 ): Record<string, string> {
-  if (assignment.spec.baseEnv === 'none') return { PATH: path, ...ownVariables(assignment) };
-  return {
+  const { spec, commandLine } = assignment;
+  if (spec.baseEnv === 'none') return withCommandLine({ PATH: path, ...ownVariables(assignment) }, commandLine);
+  const env = {
     PATH: path,
     HOME: layout.work,
     TMPDIR: layout.tmp,
@@ -37,6 +38,19 @@ export function jobEnvironment(
     ...ownVariables(assignment),
     QUORATE_OUTPUTS: layout.outputs,
   };
+  return withCommandLine(env, commandLine);
+}
+
+/**
+ * Adds the `quorate` command to the end of PATH, unless it is there already.
+ * @param folder where the job sees `Assignment.commandLine`
+ */
+export function withCommandLine(env: Record<string, string>, folder: string | undefined): Record<string, string> {
+  if (folder === undefined) return env;
+  const { PATH: path = '' } = env;
+  const bin = `${folder}/bin`;
+  if (path.split(':').includes(bin)) return env;
+  return { ...env, PATH: path === '' ? bin : `${path}:${bin}` };
 }
 
 /** The variables of a job that do not depend on where it runs. */

@@ -38,6 +38,8 @@ export interface Assignment {
   readonly limits?: AttemptLimits;
   /** A folder on the runner's disk that becomes the job's work folder; when absent, an empty one is created. */
   readonly inputs?: string;
+  /** A folder with `bin/quorate` and all that this needs, for the PATH of the job. Absent: it gets no such command. */
+  readonly commandLine?: string;
 }
 
 /** The ways to run jobs on a machine. One that is in neither field is still being tried. */

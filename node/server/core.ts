@@ -49,6 +49,8 @@ export interface SubmitItem {
   readonly id?: JobId;
   readonly spec: JobSpec;
   readonly idempotency: Idempotency | null;
+  /** The key of `idempotency` belongs to the group of the job. Absent: to the caller. */
+  readonly keyScope?: 'group';
   /** Replaces `idempotency` for a line of a batch that is sent under a key. */
   readonly batch?: BatchKey;
   /** Identifies equal work: if a job with the same key is not final, it is used instead and gets one more holder. */

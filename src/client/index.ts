@@ -49,7 +49,7 @@ export type { EventOptions } from './follow-events.ts';
 export type { ExecEnd, ExecOptions, ExecSession, TerminalSize } from './exec-in-job.ts';
 export type { LogChunk, LogOptions } from './follow-logs.ts';
 export type { GroupRequest } from './groups-client.ts';
-export type { JobQuery, OutputQuery, SubmitOptions } from './jobs-client.ts';
+export type { JobQuery, JobSubmitOptions, OutputQuery, SubmitOptions } from './jobs-client.ts';
 export type { NameQuery, NameRequest, NameSearch } from './names-client.ts';
 export type { ProjectRequest } from './projects-client.ts';
 export type { QueueRequest } from './queues-client.ts';

@@ -24,6 +24,14 @@ export interface SubmitOptions extends CallOptions {
   readonly idempotencyKey?: string;
 }
 
+export interface JobSubmitOptions extends SubmitOptions {
+  /**
+   * `group`: the key belongs to the group of the job, so that clients with different tokens get one job for it. Needs
+   * `idempotencyKey` and a `group` in the spec. `token` when left out.
+   */
+  readonly keyScope?: 'token' | 'group';
+}
+
 /** Which jobs a list shows: all that is given must match. */
 export interface JobQuery extends Omit<QueryOf<'GET /v1/jobs'>, 'label' | 'limit' | 'cursor'>, PageQuery {
   readonly labels?: Readonly<Record<string, string>>;
@@ -52,8 +60,13 @@ export class JobsClient {
   }
 
   /** Resolves once a majority of the cluster has the job. ApiError `invalidRequest` names the `field` at fault. */
-  submit(spec: JobSpec, { idempotencyKey, signal }: SubmitOptions = {}): Promise<JobView> {
-    return this.#calls.call('POST /v1/jobs', { body: spec, idempotencyKey: idempotencyKey ?? randomKey(), signal });
+  submit(spec: JobSpec, { idempotencyKey, keyScope, signal }: JobSubmitOptions = {}): Promise<JobView> {
+    // A generated key would be of no use to the other clients of a group.
+    const key =
+      keyScope === 'group'
+        ? { query: { keyScope }, idempotencyKey }
+        : { idempotencyKey: idempotencyKey ?? randomKey() };
+    return this.#calls.call('POST /v1/jobs', { body: spec, ...key, signal });
   }
 
   /**

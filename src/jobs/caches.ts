@@ -22,6 +22,10 @@ const cacheSchema = z.strictObject({
   mode: z.enum(['both', 'read', 'write']).optional().meta({
     description: '`read`: the folder is not stored afterwards. `write`: it is only stored. `both` when left out.',
   }),
+  on: z.enum(['succeeded', 'failed', 'finished']).optional().meta({
+    description:
+      'After which attempts it is stored; `succeeded` when left out. `finished`: after both, but not after cancelled, timed-out or lost ones.',
+  }),
   ttl: ttl.optional().meta({ description: `How long it stays after its last use; ${CACHE_TTL} when left out.` }),
 });
 export type JobCache = z.infer<typeof cacheSchema>;

@@ -42,6 +42,9 @@ export const inputsSchema = z.strictObject({
     .max(LIMITS.outputPatterns)
     .optional()
     .meta({ description: 'Folders that exist when it starts. They are created unless the trees contain them.' }),
+  writable: z.boolean().optional().meta({
+    description: 'The files are copies of its own, which it may change. They are read-only when left out.',
+  }),
 });
 
 /** Paths or patterns of the files that are kept from the work folder. Files in `QUORATE_OUTPUTS` are always kept. */

@@ -11,11 +11,13 @@ const FIELD_LEVELS: Readonly<Partial<Record<keyof JobSpec, number>>> = {
   services: 2,
   network: 2,
   caches: 2,
+  commandLine: 2,
 };
+const WRITABLE_INPUTS = 2;
 
 /** The level that a job needs because of the fields of its spec. */
 export function levelOfSpec(spec: JobSpec): number {
-  let needed = 1;
+  let needed = spec.inputs?.writable === undefined ? 1 : WRITABLE_INPUTS;
   for (const [field, level] of Object.entries(FIELD_LEVELS)) if (field in spec) needed = Math.max(needed, level);
   return needed;
 }

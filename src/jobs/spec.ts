@@ -132,6 +132,9 @@ export const jobSpecSchema = z.strictObject({
   baseEnv: z.enum(['usual', 'none']).optional().meta({
     description: '`none`: the job gets only these variables, and PATH if they do not set it.',
   }),
+  commandLine: z.boolean().optional().meta({
+    description: 'It finds the `quorate` command of its node at the end of its PATH, also in a sandbox or an image.',
+  }),
   secrets: secretNames.optional().meta({
     description: 'Names of secrets of its project. They are set in its environment and masked in its log.',
   }),
@@ -144,8 +147,7 @@ export const jobSpecSchema = z.strictObject({
     description: 'Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`.',
   }),
   caches: cachesSchema.optional().meta({
-    description:
-      'Folders that it finds as earlier jobs of its project left them, and that are stored when it succeeds.',
+    description: 'Folders that it finds as earlier jobs of its project left them, and that are stored for later ones.',
   }),
   resources: resourcesSchema
     .optional()

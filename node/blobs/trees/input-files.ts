@@ -53,7 +53,7 @@ export interface InputFile {
  */
 const MADE_AT = new Date(Date.UTC(2000, 0, 1));
 /**
- * The time of copies that a job may change. It is older than that of the inputs, so that programs such as `make` do not
+ * The time of the files of a job's caches. It is older than that of the inputs, so that programs such as `make` do not
  * take a cached result for newer than its source.
  */
 const CACHED_AT = new Date(Date.UTC(1999, 0, 1));
@@ -279,8 +279,8 @@ export class InputFiles {
 type Copied = Exclude<InputSharing, 'shared'>;
 
 function finishCopy(path: string, kind: FileKind, sharing: Copied): void {
-  if (sharing === 'writable') chmodSync(path, KINDS[kind].mode | OWNER_MAY_WRITE);
-  const time = sharing === 'writable' ? CACHED_AT : MADE_AT;
+  if (sharing !== 'own') chmodSync(path, KINDS[kind].mode | OWNER_MAY_WRITE);
+  const time = sharing === 'cache' ? CACHED_AT : MADE_AT;
   lutimesSync(path, time, time);
 }
 

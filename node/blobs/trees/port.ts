@@ -10,9 +10,10 @@ export interface TreePart {
 
 /**
  * How a job gets files. `shared`: read-only hard links to files that other jobs use, too. `own`: read-only copies, for a
- * job that could change those although it is isolated from the others. `writable`: copies that it may change.
+ * job that could change those although it is isolated from the others. `writable`: copies that it may change. `cache`: such
+ * copies that are older than all inputs.
  */
-export type InputSharing = 'shared' | 'own' | 'writable';
+export type InputSharing = 'shared' | 'own' | 'writable' | 'cache';
 
 /** The locations of a job's outputs. */
 export interface OutputPlaces {

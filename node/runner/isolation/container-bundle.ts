@@ -1,5 +1,5 @@
 import { Rejection } from '../../../src/errors.ts';
-import { DEFAULT_PATH } from '../job-environment.ts';
+import { DEFAULT_PATH, withCommandLine } from '../job-environment.ts';
 import { commandIn, containerConfig, type ContainerProcess, type SharedPath } from './container-config.ts';
 import type { ContainerImage } from './container-image.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
@@ -24,6 +24,8 @@ export interface WantedContainer {
   /** Null for that of the image. */
   readonly cwd: string | null;
   readonly shared: readonly SharedPath[];
+  /** Where it sees `Assignment.commandLine`. Left out: nowhere. */
+  readonly commandLine?: string;
   /** Left out: none. */
   readonly gpus?: readonly GpuDevice[];
 }
@@ -63,7 +65,7 @@ export function makeBundle(wanted: WantedContainer, { rootfs, system, seccomp }:
 
 function processIn(
   system: SystemFiles,
-  { image, entrypoint, command, user, env, cwd }: WantedContainer,
+  { image, entrypoint, command, user, env, cwd, commandLine }: WantedContainer,
 ): ContainerProcess {
   const program = commandIn(image, entrypoint, command);
   if (program.length === 0) {
@@ -72,7 +74,7 @@ function processIn(
   const found = findUser(system, user ?? image.user);
   return {
     command: program,
-    env: { PATH: DEFAULT_PATH, HOME: found.home, ...variablesOf(image), ...env },
+    env: withCommandLine({ PATH: DEFAULT_PATH, HOME: found.home, ...variablesOf(image), ...env }, commandLine),
     cwd: cwd ?? (image.workdir || '/'),
     user: found,
   };

@@ -48,6 +48,8 @@ const SYSTEM_MOUNTS = [
 export interface SharedPath {
   readonly source: string;
   readonly destination: string;
+  /** Left out: the container may change it. */
+  readonly access?: 'readOnly';
 }
 
 export interface ContainerProcess {
@@ -88,11 +90,11 @@ export function containerConfig(
     hostname,
     mounts: [
       ...SYSTEM_MOUNTS,
-      ...shared.map(({ source, destination }) => ({
+      ...shared.map(({ source, destination, access }) => ({
         type: 'bind',
         source,
         destination,
-        options: ['rbind', 'nosuid', 'nodev', 'rprivate'],
+        options: ['rbind', 'nosuid', 'nodev', 'rprivate', ...(access === 'readOnly' ? ['ro'] : [])],
       })),
     ],
     linux: {

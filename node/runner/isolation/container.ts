@@ -25,6 +25,7 @@ import type { SealedProgram } from './sealed-program.ts';
 /** Where a container finds the folders of its job. */
 const WORK = '/quorate/work';
 const OUTPUTS = '/quorate/outputs';
+const COMMAND_LINE = '/quorate/command-line';
 const JOB = 'job';
 const NO_GPUS =
   'this machine has not enough GPUs for containers: /etc/cdi must describe them, as `nvidia-ctk cdi generate` does';
@@ -144,7 +145,7 @@ function makeStage(
   services: readonly Service[],
 ): ContainerStage {
   const folder = layout.container;
-  const job = wantedJob(assignment, layout, wanted, images);
+  const job = shareCommandLine(wantedJob(assignment, layout, wanted, images), assignment);
   const containers = [job, ...services.map(({ container }) => container)];
   for (const path of [folder, ...containers.map((container) => folderIn(layout, container))]) {
     mkdirSync(path, OWN_FOLDER_MODE);
@@ -185,6 +186,13 @@ function wantedJob(
       { source: outputs, destination: OUTPUTS },
     ],
   };
+}
+
+/** The runtime would not start a container with a folder that is gone. */
+function shareCommandLine(job: WantedContainer, { commandLine: source }: Assignment): WantedContainer {
+  if (source === undefined || !existsSync(source)) return job;
+  const folder: SharedPath = { source, destination: COMMAND_LINE, access: 'readOnly' };
+  return { ...job, shared: [...job.shared, folder], commandLine: COMMAND_LINE };
 }
 
 /** The containers of a job share its network, so all names lead to the loopback interface. */

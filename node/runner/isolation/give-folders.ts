@@ -24,7 +24,7 @@ export function giveFolders(
 /**
  * Input files stay what they are, links to files that other jobs use too, unless the user could not read them: then it
  * gets a copy. The inputs may contain a link with any name that can be predicted, and nothing may be written through it,
- * so `mktemp` makes the file. Files of caches are copies that the job may change; only they are writable.
+ * so `mktemp` makes the file. Only the job's own copies are writable: its caches, and inputs that it may change.
  */
 const SCRIPT = `PATH=${DEFAULT_PATH}
 work=$1 owner=$2 mode=$3

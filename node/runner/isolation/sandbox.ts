@@ -63,7 +63,7 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
       const user = account === null ? {} : { user: accountVariables(account) };
       const env = jobEnvironment(withApi(assignment, network), { ...layout, tmp: TMP }, { path, ...user });
       const folders = [...parentFolders(layout.work), ...bind(layout.work), ...bind(layout.outputs)];
-      const options = [...folders, ...groupOptions(groups)];
+      const options = [...folders, ...groupOptions(groups), ...commandLineOptions(assignment)];
       const before = account === null ? [] : giveInputs(layout, assignment, account);
       const program = { command, env, cwd, stdin, before, network, options };
       return prepare({ ...dependencies, account }, program, layout);
@@ -173,6 +173,10 @@ function failureIn(output: string): string | AttemptEnd | null {
 /** Runtimes such as Java and Node.js read there how many threads and how large a heap they may have. */
 function groupOptions(groups: ReadonlyMap<string, string>): readonly string[] {
   return [...groups].flatMap(([at, folder]) => [...parentFolders(at), '--ro-bind-try', folder, at]);
+}
+
+function commandLineOptions({ commandLine }: Assignment): readonly string[] {
+  return commandLine === undefined ? [] : [...parentFolders(commandLine), '--ro-bind-try', commandLine, commandLine];
 }
 
 function bind(path: string): readonly string[] {

@@ -7,7 +7,7 @@ import { decodeDirectory } from '../../../src/cas/directory.ts';
 import { Rejection } from '../../../src/errors.ts';
 import { type JobCache, namesOfPath } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
-import type { Job } from '../../../src/jobs/job.ts';
+import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../../src/names/content-name.ts';
 import { findName } from '../../../src/names/find-name.ts';
 import { parseDuration } from '../../../src/units.ts';
@@ -58,11 +58,11 @@ export class JobCaches {
     }
   }
 
-  /** Stores the caches of a job that succeeded. @returns what a user should know, or null */
-  async store(job: JobWithCaches, work: string): Promise<string | null> {
+  /** Stores the caches that a job wants stored after this outcome. @returns what a user should know, or null */
+  async store(job: JobWithCaches, work: string, outcome: AttemptEnd['outcome']): Promise<string | null> {
     const problems: string[] = [];
     for (const cache of job.spec.caches ?? []) {
-      if (cache.mode === 'read') continue;
+      if (!isStoredAfter(outcome, cache)) continue;
       try {
         await this.#store(job, cache, work);
       } catch (err) {
@@ -84,7 +84,7 @@ export class JobCaches {
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is no folder`);
     const restored = `${work}.cache`;
     try {
-      await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'writable');
+      await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'cache');
       await moveInto(work, path, restored);
     } finally {
       await rm(restored, { recursive: true, force: true });
@@ -125,6 +125,12 @@ export class JobCaches {
     }
     return folder;
   }
+}
+
+/** An attempt that was stopped from outside may have left its caches half written. */
+function isStoredAfter(outcome: AttemptEnd['outcome'], { mode, on = 'succeeded' }: JobCache): boolean {
+  if (mode === 'read') return false;
+  return on === 'finished' ? outcome === 'succeeded' || outcome === 'failed' : outcome === on;
 }
 
 /** The inputs may contain symbolic links, through which nothing may be written. @throws Rejection; a system error */

@@ -151,8 +151,7 @@ export class JobFiles {
       return await this.#withCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp]);
     }
     const whole = kept === null ? end : { ...end, outputs: kept };
-    if (end.outcome !== 'succeeded') return whole;
-    const problem = await this.#dependencies.caches.store({ id: job, spec, plan }, work);
+    const problem = await this.#dependencies.caches.store({ id: job, spec, plan }, work, end.outcome);
     return problem === null ? whole : { ...whole, reason: end.reason === null ? problem : `${end.reason}; ${problem}` };
   }
 

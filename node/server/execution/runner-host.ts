@@ -25,6 +25,7 @@ import {
   type WantedIsolation,
 } from './isolation-here.ts';
 import type { JobImages } from './images.ts';
+import type { JobCommandLine } from './job-command-line.ts';
 import type { JobFiles } from './job-files.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 import { MachineCheck } from './machine-check.ts';
@@ -57,6 +58,7 @@ export interface RunnerHostDependencies {
   readonly network: PeerNetwork;
   readonly sealer: Pick<SecretSealer, 'open'>;
   readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'withOutputs' | 'canStore'>;
+  readonly commandLine: Pick<JobCommandLine, 'prepare'>;
   readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
   readonly logs: Pick<LogArchiver, 'ended'>;
   readonly logger: Logger;

@@ -5,7 +5,9 @@ import { hasRootJobs, machineLabels, machineResources } from './machine.ts';
 import { ClusterImages } from './cluster-images.ts';
 import { JobImages } from './images.ts';
 import { imagesFolder } from './images-folder.ts';
+import { installCommandLine } from './install-command-line.ts';
 import { JobCaches } from './job-caches.ts';
+import { JobCommandLine } from './job-command-line.ts';
 import { JobFiles } from './job-files.ts';
 import { revealSecret } from './reveal-secrets.ts';
 import { RunnerHost } from './runner-host.ts';
@@ -68,6 +70,7 @@ export async function startRunner(
       sealer: services.sealer,
       files,
       images,
+      commandLine: new JobCommandLine({ install: installCommandLine, logger }, config),
       logs: { ended: (attempt) => reactions.attemptEnded(attempt) },
       logger,
       renewHere: (runner, incarnation) => services.duties.leases.renew(runner, incarnation),

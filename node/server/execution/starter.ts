@@ -10,6 +10,7 @@ import type { Replica } from '../replica/replica.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/ports.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
+import type { JobCommandLine } from './job-command-line.ts';
 import type { Obstacle } from './isolation-here.ts';
 import type { JobImages, PreparedImages } from './images.ts';
 import { inputSharingOf } from './input-sharing.ts';
@@ -22,6 +23,7 @@ export interface StarterDependencies {
   readonly sealer: Pick<SecretSealer, 'open'>;
   readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard'>;
   readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
+  readonly commandLine: Pick<JobCommandLine, 'prepare'>;
 }
 
 export interface StarterOptions {
@@ -37,18 +39,20 @@ export interface StarterOptions {
   readonly failed: (event: Extract<RunnerEvent, { kind: 'ended' }>) => void;
 }
 
+type PreparedParts = Pick<Assignment, 'inputs' | 'images' | 'commandLine'>;
+
 /** The result for an attempt that needs no preparation of this kind. */
 const NOTHING = { kind: 'ready' } as const;
 
 /**
- * Passes attempts with their secrets to the runner, and those with inputs or an image once these are prepared. Repeated
- * calls for the same attempt have no effect.
+ * Passes attempts with their secrets to the runner, and those with inputs, an image or the command line once these are
+ * prepared. Repeated calls for the same attempt have no effect.
  */
 export class Starter {
   readonly #dependencies: StarterDependencies;
   readonly #options: StarterOptions;
   /**
-   * Attempts with inputs, secrets or an image that were started, and all attempts that the runner held when it was connected.
+   * Attempts with secrets or a preparation that were started, and all attempts that the runner held when it was connected.
    */
   readonly #taken = new Set<string>();
   /** Attempts that wait until the runner process of an earlier version is replaced. */
@@ -69,13 +73,13 @@ export class Starter {
   begin(job: LiveJob): void {
     const name = attemptName(keyOf(job));
     if (this.#taken.has(name)) return;
-    const { inputs, caches, secrets, image } = job.spec;
+    const { inputs, caches, secrets, image, commandLine } = job.spec;
     const isolation = this.#options.isolation(job.spec);
     if (typeof isolation !== 'string' && isolation.kind === 'outdated') {
       this.#heldBack.set(name, job);
       return;
     }
-    const isReady = inputs === undefined && caches === undefined && image === undefined;
+    const isReady = inputs === undefined && caches === undefined && image === undefined && commandLine !== true;
     if (!isReady || secrets !== undefined) this.#taken.add(name);
     if (isReady) this.#handOver(job, {}, isolation);
     else void this.#startPrepared(job, isolation);
@@ -100,20 +104,27 @@ export class Starter {
   }
 
   async #startPrepared(job: LiveJob, isolation: Isolation | Obstacle): Promise<void> {
-    const { files, images } = this.#dependencies;
+    const { files, images, commandLine } = this.#dependencies;
     const { spec } = job;
-    const sharing = inputSharingOf(typeof isolation === 'string' ? isolation : 'process', this.#options.jobUser);
-    const [inputs, pulled] = await Promise.all([
+    const sharing =
+      spec.inputs?.writable === true
+        ? 'writable'
+        : inputSharingOf(typeof isolation === 'string' ? isolation : 'process', this.#options.jobUser);
+    const [inputs, pulled, installed] = await Promise.all([
       spec.inputs === undefined && spec.caches === undefined
         ? NOTHING
         : this.#stopIfFailed(job, files.prepare(job, sharing)),
       spec.image === undefined ? NOTHING : this.#stopIfFailed(job, images.prepare(job)),
+      spec.commandLine === true ? commandLine.prepare() : null,
     ]);
     const isWanted = this.#isWanted(job);
     const failure = [inputs, pulled].find((prepared) => prepared.kind === 'failed');
     if (isWanted && inputs.kind === 'ready' && pulled.kind === 'ready') {
-      const folder = 'folder' in inputs ? { inputs: inputs.folder } : {};
-      const prepared = 'images' in pulled ? { ...folder, images: pulled.images } : folder;
+      const prepared: PreparedParts = {
+        ...('folder' in inputs && { inputs: inputs.folder }),
+        ...('images' in pulled && { images: pulled.images }),
+        ...(installed !== null && { commandLine: installed }),
+      };
       // The files are prepared for this isolation and no other.
       return this.#handOver(job, prepared, isolation);
     }
@@ -147,7 +158,7 @@ export class Starter {
     this.#options.failed({ kind: 'ended', ...keyOf(job), startedAt: null, endedAt: Date.now(), end, incarnation });
   }
 
-  #handOver(job: LiveJob, prepared: Pick<Assignment, 'inputs' | 'images'>, isolation: Isolation | Obstacle): void {
+  #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | Obstacle): void {
     const { inputs } = prepared;
     const { attempt, incarnation } = job.current;
     const { replica, sealer, files } = this.#dependencies;

@@ -20,7 +20,7 @@ import { type Answer, handle, json, type Route, type RouteInput } from './route.
 
 export function jobRoutes(core: Core): readonly Route[] {
   return [
-    handle(submitJob, async ({ body, ...request }) => await submitOne(core, body, request)),
+    handle(submitJob, async ({ body, query, ...request }) => await submitOne(core, body, request, query.keyScope)),
     handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...filter }, identity }) => {
       await core.checkOwn(identity, ownPart(filter));
       const project = filter.project ?? onlyProject(identity, 'jobs:read');
@@ -48,8 +48,10 @@ export async function submitOne(
   core: Core,
   spec: JobSpec,
   { identity, headers }: Pick<RouteInput<unknown, unknown, unknown>, 'identity' | 'headers'>,
+  keyScope: 'token' | 'group' = 'token',
 ): Promise<Answer<JobView>> {
-  const [result] = await core.submit(identity, [{ spec, idempotency: idempotencyOf(headers, spec) }]);
+  const item = { spec, idempotency: idempotencyOf(headers, spec), ...(keyScope === 'group' && { keyScope }) };
+  const [result] = await core.submit(identity, [item]);
   if (result === undefined) throw new Error('the core gave no answer to a submission');
   if (!result.ok) throw toRejection(result);
   const job = result.existed ? await readKept(core, result.id) : await readBack(core, result.id);

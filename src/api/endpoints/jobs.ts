@@ -40,6 +40,12 @@ export const submitJob = endpoint({
   scope: 'jobs:write',
   own: 'new',
   summary: 'Submit a job',
+  query: z.strictObject({
+    keyScope: z.enum(['token', 'group']).optional().meta({
+      description:
+        'Whom the idempotency key belongs to: the `token`, by default, or the `group` of the job and so all its clients.',
+    }),
+  }),
   ...submission,
 });
 

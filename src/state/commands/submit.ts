@@ -16,6 +16,7 @@ import { isId, isNewJobId, listOf, oneOf, optional, orNull, shape } from '../che
 import { levelOf } from '../cluster-level.ts';
 import type { CommandResult } from '../command-result.ts';
 import { isPlacement, isSpec } from '../field-checks.ts';
+import { keyOwnerOf, KEYS_OF_GROUPS, permitGroupKey } from '../group-keys.ts';
 import {
   type Idempotency,
   isIdempotency,
@@ -48,6 +49,8 @@ export interface SubmitCommand {
    */
   readonly placement: Placement | null;
   readonly idempotency: Idempotency | null;
+  /** The key of `idempotency` belongs to the group of the job. Absent: to the proposer. */
+  readonly keyScope?: 'group';
   /** Replaces `idempotency` for a line of a batch that is sent under one key. */
   readonly batch?: BatchKey;
   /** How those jobs ended that it depends on and that are final. */
@@ -61,12 +64,13 @@ export const PROJECT_OF_SUBMITTER = 2;
 
 export const submit: CommandDefinition<SubmitCommand> = {
   kind: 'submit',
-  levelOfFields: ({ spec }) => levelOfSpec(spec),
+  levelOfFields: ({ spec, keyScope }) => Math.max(levelOfSpec(spec), keyScope === undefined ? 1 : KEYS_OF_GROUPS),
   isValid: fieldsOf<SubmitCommand>({
     id: isNewJobId,
     spec: isSpec,
     placement: orNull(isPlacement),
     idempotency: orNull(isIdempotency),
+    keyScope: optional(oneOf('group')),
     batch: optional(isBatchKey),
     outcomes: optional(listOf(LIMITS.dependencies, shape({ job: isNewJobId, state: oneOf(...FINAL_STATES) }))),
     shareKey: optional(isId),
@@ -77,7 +81,7 @@ export const submit: CommandDefinition<SubmitCommand> = {
   permitJob: permitChild,
   audit: ({ id }) => ({ action: 'submitJob', kind: 'job', objects: [id], effect: 'createOnly' }),
   apply(changes, command, asker) {
-    const limited = limitJob(asker, command.spec);
+    const limited = permitGroupKey(changes.state, command, asker) ?? limitJob(asker, command.spec);
     if ('code' in limited) return limited;
     const { spec: wanted, ...origin } = limited;
     if (asker.kind !== 'job') return submitAs(changes, { ...command, spec: wanted }, asker, origin);
@@ -86,10 +90,11 @@ export const submit: CommandDefinition<SubmitCommand> = {
     const isMarked = levelOf(changes.state) >= PROJECT_OF_SUBMITTER && isFromOtherProject(asker.job, spec);
     return submitAs(changes, { ...command, spec }, asker, { ...origin, ...(isMarked && { fromOtherProject: true }) });
   },
-  repeat(state, { id, idempotency, batch, shareKey }, by) {
+  repeat(state, command, by) {
+    const { id, idempotency, batch, shareKey } = command;
     if (shareKey !== undefined) return repeatedShare(state, shareKey, id);
     if (batch !== undefined) return repeatedLine(state, batch, id, by);
-    return repeatedRequest(state, idempotency, by, { job: id });
+    return repeatedRequest(state, idempotency, keyOwnerOf(command, by), { job: id });
   },
 };
 
@@ -140,22 +145,20 @@ export function submitAs(
 }
 
 /** Answers a submission that the state knows already, by its id or its key. @returns the id of a new one */
-function knownSubmission(
-  state: ClusterState,
-  { id: given, idempotency, batch }: SubmitCommand,
-  by: KeyOwner,
-): JobId | CommandResult {
+function knownSubmission(state: ClusterState, command: SubmitCommand, by: KeyOwner): JobId | CommandResult {
+  const { id: given, idempotency, batch } = command;
   const id = batch === undefined ? given : lineUnderKey(state, batch, by);
   if (typeof id !== 'string') return id;
   const live = state.jobs.get(id);
   if (live !== undefined) {
     return live.submittedBy === by.id ? { ok: true, job: id, existed: true } : refuse('conflict', 'the id is taken');
   }
-  return knownRequest(state, idempotency, by, 'job') ?? id;
+  return knownRequest(state, idempotency, keyOwnerOf(command, by), 'job') ?? id;
 }
 
-function noteKey(changes: ChangeSet, { idempotency, batch }: SubmitCommand, by: KeyOwner, id: JobId): Refusal | null {
-  return batch === undefined ? noteRequest(changes, idempotency, by, { job: id }) : noteLine(changes, batch, by);
+function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, id: JobId): Refusal | null {
+  if (command.batch !== undefined) return noteLine(changes, command.batch, by);
+  return noteRequest(changes, command.idempotency, keyOwnerOf(command, by), { job: id });
 }
 
 function meetDependencies(job: Job, outcomes: ReadonlyMap<JobId, FinalState>, now: Moment): Job {

@@ -66,7 +66,7 @@ describe('the caches of jobs', () => {
     await writeFile(join(cached, 'bin/run'), '#!/bin/sh');
     await chmod(join(cached, 'bin/run'), 0o755);
     await writeFile(join(first, 'other'), 'not cached');
-    expect(await caches.store(job, first)).toBeNull();
+    expect(await caches.store(job, first, 'succeeded')).toBeNull();
     const set = { space: CACHE_SPACE, project: 'web', name: key, content: 'tree', bytes: 9, ttlMs: 2 * 86_400_000 };
     expect(names()).toMatchObject([set]);
     expect(core.proposed).toMatchObject([{ owner: `job:${jobId(1)}` }]);
@@ -86,11 +86,11 @@ describe('the caches of jobs', () => {
     const work = await makeWork('work');
     await mkdir(join(work, 'build'));
     for (const path of ['source', 'build/result']) await writeFile(join(work, path), 'text');
-    await caches.store(job, work);
+    await caches.store(job, work, 'succeeded');
     const kept = await trees.keep({ work, outputs: null, patterns: ['source'], keepUntil: 0, acknowledge: 'durable' });
     const [, hash = ''] = kept?.rootDigest.split(':') ?? [];
     const next = join(folder, 'next');
-    await trees.materialise([{ root: { function: 'sha256', hash }, at: '' }], next, never);
+    await trees.materialise([{ root: { function: 'sha256', hash }, at: '' }], next, never, 'writable');
     await caches.restore(job, next, never);
     const [source, result] = await Promise.all(['source', 'build/result'].map((path) => lstat(join(next, path))));
     expect(result?.mtimeMs).toBeLessThan(source?.mtimeMs ?? 0);
@@ -101,7 +101,7 @@ describe('the caches of jobs', () => {
     const first = await makeWork('first');
     await mkdir(join(first, 'deps'));
     await writeFile(join(first, 'deps/a'), 'a');
-    await caches.store(jobWith([{ key: 'deps-1', path: 'deps' }]), first);
+    await caches.store(jobWith([{ key: 'deps-1', path: 'deps' }]), first, 'succeeded');
     const wanted = [{ key: 'deps-2', path: 'deps', fallback: ['x', 'deps-'] }];
     const [same, other] = [await makeWork('same'), await makeWork('other')];
     await caches.restore(jobWith(wanted), same, never);
@@ -109,15 +109,38 @@ describe('the caches of jobs', () => {
     expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
   });
 
+  it.each([
+    ['succeeded', ['default', 'finished', 'succeeded']],
+    ['failed', ['failed', 'finished']],
+    ['cancelled', []],
+    ['timedOut', []],
+    ['lost', []],
+  ] as const)('are stored after the outcome %s only if they ask for it', async (outcome, stored) => {
+    const { caches, names, makeWork } = await openCaches();
+    const work = await makeWork('work');
+    const named = (['succeeded', 'failed', 'finished'] as const).map((on) => ({ key: on, path: on, on }));
+    const all = [{ key: 'default', path: 'default' }, ...named];
+    for (const { path } of all) {
+      await mkdir(join(work, path));
+      await writeFile(join(work, path, 'a'), 'a');
+    }
+    expect(await caches.store(jobWith(all), work, outcome)).toBeNull();
+    expect(
+      names()
+        .map(({ name }) => name)
+        .toSorted(),
+    ).toEqual(stored);
+  });
+
   it('are only read or only stored if the job says so', async () => {
     const { caches, names, makeWork } = await openCaches();
     const work = await makeWork('work');
     await mkdir(join(work, 'deps'));
     await writeFile(join(work, 'deps/a'), 'a');
-    await caches.store(jobWith([{ key: 'k', path: 'deps', mode: 'read' }]), work);
+    await caches.store(jobWith([{ key: 'k', path: 'deps', mode: 'read' }]), work, 'succeeded');
     expect(names()).toEqual([]);
     const writing = jobWith([{ key: 'k', path: 'deps', mode: 'write' }]);
-    await caches.store(writing, work);
+    await caches.store(writing, work, 'succeeded');
     expect(names()).toHaveLength(1);
     const next = await makeWork('next');
     await caches.restore(writing, next, never);
@@ -131,10 +154,10 @@ describe('the caches of jobs', () => {
     await mkdir(join(work, 'deps'));
     const changes = () => core.proposed.filter(({ kind }) => kind === 'changeNames').length;
     await writeFile(join(work, 'deps/a'), 'a');
-    for (let run = 0; run < 2; run += 1) await caches.store(job, work);
+    for (let run = 0; run < 2; run += 1) await caches.store(job, work, 'succeeded');
     expect(changes()).toBe(1);
     await writeFile(join(work, 'deps/a'), 'b');
-    await caches.store(job, work);
+    await caches.store(job, work, 'succeeded');
     expect(changes()).toBe(2);
   });
 });
@@ -148,7 +171,7 @@ describe('a job runs without a cache', () => {
     if (what === 'empty') await mkdir(join(work, 'deps'));
     if (what === 'a file') await writeFile(join(work, 'deps'), '');
     if (what === 'a link') await symlink('real', join(work, 'deps'));
-    const problem = await caches.store(jobWith([{ key: 'k', path: 'deps' }]), work);
+    const problem = await caches.store(jobWith([{ key: 'k', path: 'deps' }]), work, 'succeeded');
     expect(problem).toBe('the cache k was not stored: deps is no folder with files');
     expect(names()).toEqual([]);
     expect(logged()).toContain('could not be stored');
@@ -166,7 +189,7 @@ describe('a job runs without a cache', () => {
       core.propose = propose;
       throw new Fault('noLeader', `no leader for ${request.length} arguments`);
     };
-    const problem = await caches.store(jobWith(['a', 'b'].map((path) => ({ key: path, path }))), work);
+    const problem = await caches.store(jobWith(['a', 'b'].map((path) => ({ key: path, path }))), work, 'succeeded');
     expect(problem).toMatch(/^the cache a was not stored: no leader/);
     expect(names().map(({ name }) => name)).toEqual(['b']);
   });
@@ -182,7 +205,7 @@ describe('a job runs without a cache', () => {
     const [first, next] = [await makeWork('first'), await makeWork('next')];
     await mkdir(join(first, 'deep/deps'), { recursive: true });
     await writeFile(join(first, 'deep/deps/a'), 'cached');
-    await caches.store(job, first);
+    await caches.store(job, first, 'succeeded');
     await rm(first, { recursive: true });
     const outside = await makeWork('outside');
     if (kind === 'lost') fake.stored.delete(new FakeBlobs().add(Buffer.from('cached')));

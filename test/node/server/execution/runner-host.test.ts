@@ -109,6 +109,7 @@ function setUp(
       network: {} as PeerNetwork,
       files,
       images: NO_IMAGES,
+      commandLine: { prepare: async () => null },
       sealer: { open: () => '' },
       logs: { ended: () => undefined },
       logger,

@@ -32,6 +32,7 @@ function setUp(spec: object = { inputs }) {
   const failed: RunnerEvent[] = [];
   const prepared = Promise.withResolvers<Prepared>();
   const pulled = Promise.withResolvers<PreparedImages>();
+  const installed = Promise.withResolvers<string | null>();
   const stopped: string[] = [];
   const preparedFor: InputSharing[] = [];
   const session = { incarnation: I1 as Incarnation | null };
@@ -48,6 +49,7 @@ function setUp(spec: object = { inputs }) {
         stop: () => undefined,
         discard: async (folder) => void discarded.push(folder),
       },
+      commandLine: { prepare: () => installed.promise },
       images: { prepare: () => pulled.promise, stop: () => void stopped.push('images'), ended: () => undefined },
     },
     {
@@ -73,6 +75,7 @@ function setUp(spec: object = { inputs }) {
     session,
     settle,
     pulled,
+    installed,
     preparedFor,
     prepares: () => preparedFor.length,
   };
@@ -93,6 +96,22 @@ describe('an attempt', () => {
     await settle(READY);
     expect(preparedFor).toEqual([inputSharingOf(isolation, 'ci')]);
     expect(started.map((assignment) => assignment.isolation ?? 'process')).toEqual([isolation]);
+  });
+
+  it.each(['process', 'sandbox'])('gets writable inputs if it asks for them: %s', (isolation) => {
+    const { starter, job, preparedFor } = setUp({ inputs: { ...inputs, writable: true }, isolation });
+    starter.begin(job);
+    expect(preparedFor).toEqual(['writable']);
+  });
+
+  it.each(['/data/command-line', null])('waits for the command line, and starts once that is %s', async (folder) => {
+    const { starter, job, started, installed, settle } = setUp({ commandLine: true });
+    starter.begin(job);
+    starter.begin(job);
+    expect(started).toEqual([]);
+    installed.resolve(folder);
+    await settle(READY);
+    expect(started.map(({ commandLine }) => commandLine ?? null)).toEqual([folder]);
   });
 
   it('with caches alone is prepared, too', async () => {

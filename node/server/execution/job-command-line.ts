@@ -1,0 +1,45 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Logger } from 'pino';
+import { runnerRoot } from '../../platform/attempts/attempt-layout.ts';
+
+export interface JobCommandLineDependencies {
+  /** As `installCommandLine`. */
+  readonly install: (folder: string) => Promise<void>;
+  readonly logger: Logger;
+}
+
+/**
+ * The `quorate` command for the jobs of this machine. It is installed when the first job asks for it after the start of
+ * the node, always in the same folder: jobs that outlive a restart have that in their PATH, or mounted.
+ */
+export class JobCommandLine {
+  readonly #dependencies: JobCommandLineDependencies;
+  readonly #folder: string;
+  #isInstalled = false;
+  #installing: Promise<void> | null = null;
+
+  constructor(dependencies: JobCommandLineDependencies, { dataDir }: { readonly dataDir: string }) {
+    this.#dependencies = dependencies;
+    this.#folder = resolve(runnerRoot(dataDir), 'command-line');
+  }
+
+  /** Never rejects. @returns the folder, or null if the job has to run without the command */
+  async prepare(): Promise<string | null> {
+    if (this.#isInstalled && existsSync(this.#folder)) return this.#folder;
+    this.#installing ??= this.#install().finally(() => (this.#installing = null));
+    await this.#installing;
+    return this.#isInstalled ? this.#folder : null;
+  }
+
+  async #install(): Promise<void> {
+    const { install, logger } = this.#dependencies;
+    this.#isInstalled = false;
+    try {
+      await install(this.#folder);
+      this.#isInstalled = true;
+    } catch (err) {
+      logger.warn({ err }, 'jobs start without the command line, which could not be installed');
+    }
+  }
+}
