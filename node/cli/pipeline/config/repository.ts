@@ -4,6 +4,8 @@ export interface Repository {
   paths(): Promise<readonly string[]>;
   /** Null: there is no such file. */
   read(path: string): Promise<Uint8Array | null>;
+  /** Only for a fetched project: its commit, and the ref by which that was found. */
+  readonly commit?: { readonly sha: string; readonly ref: string };
 }
 
 /**

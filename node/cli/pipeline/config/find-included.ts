@@ -1,0 +1,137 @@
+import { hash } from 'node:crypto';
+import { posix } from 'node:path';
+import { RE2JS } from 're2js';
+import { Rejection } from '../../../../src/errors.ts';
+import type { ConfigRequest } from './config.ts';
+import type { Repository } from './repository.ts';
+
+/** The project in which the local includes of a file are searched. */
+export interface Origin {
+  readonly repository: Repository;
+  /** What precedes its paths in messages. */
+  readonly prefix: string;
+  /** The values for `$[[ component.name ]]` and the like. */
+  readonly component?: Readonly<Record<string, string>>;
+}
+
+export interface ConfigFile {
+  readonly name: string;
+  /** Null for remote files and templates. */
+  readonly origin: Origin | null;
+  /** @throws Rejection */
+  read(): Promise<Uint8Array>;
+}
+
+export const INCLUDE_KINDS = ['local', 'project', 'remote', 'template', 'component', 'artifact'] as const;
+
+/** An entry of `include`, with its variables expanded. */
+export interface Include {
+  readonly kind: (typeof INCLUDE_KINDS)[number];
+  readonly location: string;
+  readonly files: readonly string[];
+  readonly ref: string | null;
+  readonly job: string | null;
+  readonly integrity: string | null;
+}
+
+/** @param origin that of the including file @throws Rejection */
+export async function findIncluded(
+  include: Include,
+  origin: Origin | null,
+  request: ConfigRequest,
+): Promise<readonly ConfigFile[]> {
+  const { location } = include;
+  switch (include.kind) {
+    case 'local':
+      return findLocal(
+        location,
+        origin ??
+          reject(
+            `local file \`${location}\` does not have project: remote files and templates cannot include local ones`,
+          ),
+      );
+    case 'project':
+      return findInProject(include, request);
+    case 'remote':
+      return [{ name: yamlName(location), origin: null, read: () => readRemote(include, request) }];
+    case 'template':
+      return [{ name: `template:${yamlName(location)}`, origin: null, read: () => request.others.template(location) }];
+    case 'component':
+      return [await findComponent(location, request)];
+    case 'artifact':
+      return [findArtifact(include, origin, request)];
+  }
+}
+
+export function fileIn(origin: Origin, written: string): ConfigFile {
+  const path = fromRoot(written);
+  const name = origin.prefix + path;
+  const missing = `${origin.prefix === '' ? 'local' : 'project'} file \`${name}\` does not exist`;
+  return { name, origin, read: async () => (await origin.repository.read(path)) ?? reject(missing) };
+}
+
+/** `**` is any text, so unlike in a shell, the slashes around it need a folder between them. */
+async function findLocal(location: string, origin: Origin): Promise<readonly ConfigFile[]> {
+  if (!location.includes('*')) return [fileIn(origin, yamlName(location))];
+  const pattern = RE2JS.compile(RE2JS.quote(fromRoot(location)).replaceAll('\\*\\*', '.*').replaceAll('\\*', '[^/]*'));
+  const paths = await origin.repository.paths();
+  return paths.filter((path) => pattern.matches(path)).map((path) => fileIn(origin, yamlName(path)));
+}
+
+async function findInProject(
+  { location, ref, files }: Include,
+  { others }: ConfigRequest,
+): Promise<readonly ConfigFile[]> {
+  if (files.length === 0) reject(`include of the project \`${location}\` must specify the file`);
+  const path = location.replace(/^\//, '');
+  const origin = { repository: await others.project(path, ref), prefix: `${path}@${ref ?? 'HEAD'}:` };
+  return files.map((file) => fileIn(origin, yamlName(file)));
+}
+
+async function readRemote({ location, integrity }: Include, { others }: ConfigRequest): Promise<Uint8Array> {
+  const bytes = await others.remote(location);
+  const actual = `sha256-${hash('sha256', bytes, 'base64')}`;
+  if (integrity !== null && integrity !== actual)
+    reject(`remote file \`${location}\` failed integrity check: its hash is ${actual}`);
+  return bytes;
+}
+
+async function findComponent(location: string, { others }: ConfigRequest): Promise<ConfigFile> {
+  const [, host, path, name, reference] = /^([^/@]+)\/([^@]+)\/([^/@]+)@(.+)$/.exec(location) ?? [];
+  if (!host || !path || !name || !reference)
+    reject(`component \`${location}\` should have the form HOST/PROJECT/NAME@VERSION`);
+  const repository = await others.component(host, path, reference);
+  const component = {
+    name,
+    reference,
+    version: repository.commit?.ref ?? reference,
+    sha: repository.commit?.sha ?? '',
+  };
+  const origin = { repository, prefix: `${host}/${path}@${reference}:`, component };
+  for (const file of [`templates/${name}.yml`, `templates/${name}/template.yml`]) {
+    const bytes = await repository.read(file);
+    if (bytes !== null) return { name: origin.prefix + file, origin, read: async () => bytes };
+  }
+  reject(`component \`${location}\`: content not found`);
+}
+
+function findArtifact({ location, job }: Include, origin: Origin | null, { root }: ConfigRequest): ConfigFile {
+  if (root.kind !== 'trigger')
+    reject('including configs from artifacts is only allowed when triggering child pipelines');
+  if (job === null) reject('job must be provided when including configs from artifacts');
+  const path = fromRoot(yamlName(location));
+  const missing = `file \`${path}\` does not exist in the artifacts of the job \`${job}\``;
+  return { name: `${job}:${path}`, origin, read: async () => (await root.readArtifact(job, path)) ?? reject(missing) };
+}
+
+function fromRoot(path: string): string {
+  return posix.normalize(path.replace(/^\/+/, ''));
+}
+
+function yamlName(location: string): string {
+  return /.\.ya?ml$/i.test(location) ? location : reject(`included file \`${location}\` does not have YAML extension`);
+}
+
+function reject(message: string): never {
+  throw new Rejection('invalidRequest', message);
+}

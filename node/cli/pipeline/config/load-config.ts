@@ -1,0 +1,84 @@
+import type { SchemaObject } from 'ajv';
+import type { Config, ConfigRequest } from './config.ts';
+import { normalize, normalizeKeywords } from './normalize.ts';
+import type { Problem } from './problem.ts';
+import { failOn, mapAll } from './report.ts';
+import { resolveExtends } from './resolve-extends.ts';
+import { resolveIncludes } from './resolve-includes.ts';
+import { resolveReferences } from './resolve-references.ts';
+import { schemaAt } from './schema.ts';
+import { childOf, entriesOf, isNull, mapTree, positionIn, toJsonMap, type Tree } from './tree.ts';
+import { validate } from './validate.ts';
+
+const GLOBALS = new Set([
+  'default',
+  'stages',
+  'variables',
+  'workflow',
+  'image',
+  'services',
+  'cache',
+  'before_script',
+  'after_script',
+]);
+const JOB_KEYWORDS = new Map<string, SchemaObject>(Object.entries(schemaAt('#/definitions/job_template/properties')));
+
+interface Entry {
+  readonly name: string;
+  readonly tree: Tree;
+  readonly problems: readonly Problem[];
+}
+
+/**
+ * Reads a configuration in the same steps as GitLab: inputs and includes, `extends`, `!reference`, validation.
+ * @throws InvalidConfig with all problems of the first step that has any
+ */
+export async function loadConfig(request: ConfigRequest): Promise<Config> {
+  const root = resolveReferences(resolveExtends(await resolveIncludes(request)));
+  const visible = [...entriesOf(root)].filter(([name, tree]) =>
+    GLOBALS.has(name) ? !isNull(tree) : !name.startsWith('.'),
+  );
+  const entries = mapAll(visible, ([name, tree]) => (GLOBALS.has(name) ? readGlobal(name, tree) : readJob(name, tree)));
+  failOn(withoutInherited(entries));
+  const pairs = entries.map(({ name, tree }) => [name, tree] as const);
+  const globals = pairs.filter(([name]) => GLOBALS.has(name));
+  const jobs = pairs.filter(([name]) => !GLOBALS.has(name));
+  const whole = mapTree(pairs, root.at);
+  return {
+    globals: toJsonMap(mapTree(globals, root.at)),
+    jobs: new Map(jobs.map(([name, tree]) => [name, toJsonMap(tree)])),
+    positionOf: (path) => positionIn(whole, path),
+  };
+}
+
+function readGlobal(name: string, written: Tree): Entry {
+  const tree = normalize(name, written);
+  return { name, tree, problems: validate(schemaAt(`#/properties/${name}`), tree, name) };
+}
+
+/** It validates each keyword separately, so that the schemas of unused keywords are not compiled. */
+function readJob(name: string, written: Tree): Entry {
+  const tree = normalizeKeywords(written);
+  if (written.kind !== 'map') {
+    const message = `jobs:${name} config should implement the script:, run:, or trigger: keyword`;
+    return { name, tree, problems: [{ ...tree.at, message }] };
+  }
+  const problems = [...written.entries].flatMap(([keyword, { at }]) => {
+    const schema = JOB_KEYWORDS.get(keyword);
+    if (schema === undefined) return [{ ...at, message: `jobs:${name} config contains unknown keys: ${keyword}` }];
+    const value = childOf(tree, keyword);
+    return value === undefined ? [] : validate(schema, value, `jobs:${name}:${keyword}`);
+  });
+  return { name, tree, problems };
+}
+
+/** A mistake in a template is reported only for the first job that uses it. */
+function withoutInherited(entries: readonly Entry[]): readonly Problem[] {
+  const reported = new Set<string>();
+  const placeOf = ({ file, line, column }: Problem): string => `${file}:${line}:${column}`;
+  return entries.flatMap(({ problems }) => {
+    const own = problems.filter((problem) => !reported.has(placeOf(problem)));
+    for (const problem of own) reported.add(placeOf(problem));
+    return own;
+  });
+}

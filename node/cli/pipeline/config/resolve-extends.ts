@@ -1,0 +1,50 @@
+import { fail, mapAll } from './report.ts';
+import { checkSize, childOf, itemsOf, mapTree, type MapTree, merge, stringOf, type Tree, without } from './tree.ts';
+
+/** GitLab's limit. */
+const EXTENDS_LEVELS = 11;
+
+interface Extended {
+  readonly map: MapTree;
+  /** The length of its longest chain of bases. */
+  readonly levels: number;
+}
+
+/** Merges each job into its bases and removes `extends`. */
+export function resolveExtends(root: MapTree): MapTree {
+  const resolved = new Map<string, Extended>();
+  let copied = 0;
+
+  function extend(name: string, own: MapTree, heirs: readonly string[]): Extended {
+    const keyword = childOf(own, 'extends');
+    if (keyword === undefined) return { map: own, levels: 0 };
+    if (heirs.includes(name)) fail(keyword.at, `${name}: circular dependency detected in \`extends\``);
+    const known = resolved.get(name);
+    if (heirs.length + (known?.levels ?? 1) > EXTENDS_LEVELS) {
+      fail(keyword.at, `${heirs[0] ?? name}: nesting too deep in \`extends\` (more than ${EXTENDS_LEVELS} levels)`);
+    }
+    if (known !== undefined) return known;
+    const found = mapAll(itemsOf(keyword), (item) => findBase(root, name, item));
+    const bases = found.map(([key, base]) => extend(key, base, [...heirs, name]));
+    for (const { map } of bases) checkSize((copied += map.size), keyword.at);
+    const extended = {
+      map: merge([...bases.map(({ map }) => map), without(own, 'extends')], own.at),
+      levels: 1 + bases.reduce((most, { levels }) => Math.max(most, levels), 0),
+    };
+    resolved.set(name, extended);
+    return extended;
+  }
+
+  const pairs = mapAll(
+    root.entries,
+    ([name, own]) => [name, own.kind === 'map' ? extend(name, own, []).map : own] as const,
+  );
+  return mapTree(pairs, root.at);
+}
+
+function findBase(root: MapTree, heir: string, item: Tree): readonly [string, MapTree] {
+  const name = stringOf(item) ?? fail(item.at, `${heir}: extends should be an array of strings or a string`);
+  const base = root.entries.get(name) ?? fail(item.at, `${heir}: unknown keys in \`extends\` (${name})`);
+  if (base.kind !== 'map') fail(item.at, `${heir}: invalid base hashes in \`extends\` (${name})`);
+  return [name, base];
+}

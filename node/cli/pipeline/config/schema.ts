@@ -1,0 +1,81 @@
+import type { SchemaObject } from 'ajv';
+import published from './gitlab-schema.json' with { type: 'json' };
+
+const STRING = { type: 'string' };
+const STRINGS = { type: 'array', items: STRING };
+const STRING_OR_STRINGS = { anyOf: [STRING, STRINGS] };
+const JOB = 'definitions/job_template/properties';
+const REPORTS = 'definitions/artifacts/properties/reports/properties';
+const RULE = published.definitions.rules.items.anyOf[0];
+const WORKFLOW_RULE = published.properties.workflow.properties.rules.items;
+
+/** The published schema is meant for editors. These values make it agree with the server. */
+const CORRECTIONS: Readonly<Record<string, unknown>> = {
+  // The schema allows lists and text where a `!reference` or an input may stand. They are resolved by now.
+  'properties/stages': STRINGS,
+  'definitions/tags': STRINGS,
+  'definitions/script': STRING_OR_STRINGS,
+  'definitions/optional_script': STRING_OR_STRINGS,
+  'definitions/rules/items': { ...RULE, properties: { ...WORKFLOW_RULE.properties, ...RULE?.properties } },
+  'definitions/includeRules/items': published.definitions.includeRules.items.anyOf[0],
+  [`${JOB}/stage`]: STRING,
+
+  // The server is stricter.
+  'properties/workflow/additionalProperties': false,
+  'definitions/baseInput/additionalProperties': false,
+  'definitions/baseInput/properties/rules': {},
+  'definitions/cache_item/additionalProperties': false,
+  'definitions/cache_item/properties/key/oneOf/1/additionalProperties': false,
+  'definitions/cache_item/properties/policy/pattern': '^(pull-push|pull|push)$|\\$',
+  'definitions/filter_refs': STRINGS,
+  'definitions/image/oneOf/1/properties/entrypoint': STRINGS,
+  'definitions/services/items/oneOf/1/properties/command': STRINGS,
+  'definitions/parallel/oneOf/1/properties/matrix/items/additionalProperties': STRING_OR_STRINGS,
+  'definitions/parallel_matrix': { $ref: '#/definitions/parallel/oneOf/1' },
+
+  // The server accepts more.
+  'properties/workflow/properties/rules/items': {
+    ...RULE,
+    properties: { ...RULE?.properties, ...WORKFLOW_RULE.properties },
+  },
+  'definitions/inputs': { type: 'object' },
+  'definitions/rulesNeeds': { $ref: `#/${JOB}/needs` },
+  [`${JOB}/needs/items/oneOf/2/required`]: ['pipeline'],
+  [`${JOB}/coverage/pattern`]: '^/[^]+/\\s*$',
+  [`${JOB}/environment/oneOf/1/properties/url`]: STRING,
+  [`${JOB}/release/properties/released_at`]: STRING,
+  [`${JOB}/release/properties/milestones`]: STRING_OR_STRINGS,
+  [`${JOB}/inherit/properties/default/oneOf/1/items/enum`]: Object.keys(published.properties.default.properties).filter(
+    (key) => key !== '!reference',
+  ),
+  [`${JOB}/trigger/oneOf/1/properties/include`]: { type: ['string', 'object', 'array'], maxItems: 3 },
+  [`${JOB}/trigger/oneOf/1/required`]: ['include'],
+  [`${REPORTS}/accessibility`]: STRING_OR_STRINGS,
+  [`${REPORTS}/annotations`]: STRING_OR_STRINGS,
+  [`${REPORTS}/browser_performance`]: STRING_OR_STRINGS,
+  [`${REPORTS}/cluster_image_scanning`]: STRING_OR_STRINGS,
+  [`${REPORTS}/performance`]: STRING_OR_STRINGS,
+  [`${REPORTS}/requirements_v2`]: STRING_OR_STRINGS,
+
+  // With the same meaning, for a message that lists the values.
+  'definitions/retry_errors': { ...STRING, enum: published.definitions.retry_errors.oneOf.map((one) => one.const) },
+};
+
+const SCHEMA = correct(structuredClone(published));
+
+/** A part of GitLab's schema. @param pointer as `#/definitions/rules` */
+export function schemaAt(pointer: string): SchemaObject {
+  return descend(SCHEMA, pointer.split('/').slice(1));
+}
+
+function correct(schema: SchemaObject): SchemaObject {
+  for (const [path, value] of Object.entries(CORRECTIONS)) {
+    const keys = path.split('/');
+    descend(schema, keys.slice(0, -1))[keys.at(-1) ?? ''] = value;
+  }
+  return schema;
+}
+
+function descend(schema: SchemaObject, keys: readonly string[]): SchemaObject {
+  return keys.reduce((parent, key) => parent[key] as SchemaObject, schema);
+}
