@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { RE2JS } from 're2js';
-import { Rejection } from '../../../../src/errors.ts';
 import type { ConfigRequest } from './config.ts';
+import { reject } from './report.ts';
 import type { Repository } from './repository.ts';
 
 /** The project in which the local includes of a file are searched. */
@@ -130,8 +130,4 @@ function fromRoot(path: string): string {
 
 function yamlName(location: string): string {
   return /.\.ya?ml$/i.test(location) ? location : reject(`included file \`${location}\` does not have YAML extension`);
-}
-
-function reject(message: string): never {
-  throw new Rejection('invalidRequest', message);
 }

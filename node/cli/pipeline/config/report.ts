@@ -35,6 +35,11 @@ export async function awaitAll<Result>(promises: readonly Promise<Result>[]): Pr
   });
 }
 
+/** For code that knows no position. */
+export function reject(message: string): never {
+  throw new Rejection('invalidRequest', message);
+}
+
 /** Reports a `Rejection` as a problem at a position. */
 export async function locate<Result>(at: Position, work: () => Promise<Result>): Promise<Result> {
   try {
