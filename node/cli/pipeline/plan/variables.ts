@@ -1,5 +1,6 @@
 import { Rejection } from '../../../../src/errors.ts';
 import { LIMITS } from '../../../../src/limits.ts';
+import { findCycle } from './find-cycle.ts';
 import type { GivenVariables, PlannedJob, Variable } from './plan.ts';
 
 /** A part of a value: text, or a variable whose value is known only where the job runs. */
@@ -63,6 +64,7 @@ export class Variables {
     if (variable.raw) return [value];
     const known = this.#expanded.get(key);
     if (known !== undefined) return known;
+    if (this.#expanding.size >= LIMITS.pipelineNesting) throw tooDeep();
     this.#expanding.add(key);
     try {
       const parts = this.parts(value);
@@ -78,6 +80,26 @@ export class Variables {
     return this.parts(text)
       .map((part) => (typeof part === 'string' ? part : `\${${part.key}}`))
       .join('');
+  }
+
+  /** Like `expand`, but references to unknown variables stay, because a path may contain `$`. */
+  expandKnown(text: string): string {
+    const escaped = text.replaceAll(REFERENCE, (written, braced?: string, bare?: string) =>
+      this.#all.has(braced ?? bare ?? '') ? written : written.replaceAll('$', () => '$$'),
+    );
+    return this.expand(escaped);
+  }
+
+  /** Keys that refer to each other, with the first one repeated at the end. A variable may refer to itself. */
+  cycle(): readonly [string, ...string[]] | null {
+    const edges = new Map<string, readonly string[]>();
+    for (const variable of this) {
+      if (variable.raw || variable.private || !variable.value.includes('$')) continue;
+      const keys = [...variable.value.matchAll(REFERENCE)].flatMap((found) => found[1] ?? found[2] ?? []);
+      const others = keys.filter((key) => key !== variable.key);
+      edges.set(variable.key, others);
+    }
+    return findCycle(edges);
   }
 
   #reference(key: string | undefined, written: string): readonly Part[] {
@@ -113,4 +135,8 @@ function append(parts: Part[], part: Part): void {
 function tooLong(): Rejection {
   const limit = `${LIMITS.pipelineVariableLength} characters (pipelineVariableLength)`;
   return new Rejection('tooLarge', `variables expand to more than ${limit}`);
+}
+
+function tooDeep(): Rejection {
+  return new Rejection('tooLarge', `variables are nested more than ${LIMITS.pipelineNesting} deep (pipelineNesting)`);
 }
