@@ -5,7 +5,7 @@ import { durationMs } from './duration.ts';
 import { checkEnvironment } from './environment.ts';
 import { parseExpression, parsePattern } from './expression.ts';
 import type { Findings } from './findings.ts';
-import { fileConditionOf, GLOBAL_DEFAULTS, isList, listOf, type Rule, triggerOf } from './keywords.ts';
+import { fileConditionOf, GLOBAL_DEFAULTS, listOf, type Rule } from './keywords.ts';
 import type { GraphContext } from './needs.ts';
 import { policyOf } from './policy.ts';
 import { publishedFolder } from './script-job.ts';
@@ -52,8 +52,9 @@ export function checkKeywords(context: GraphContext): void {
 function checkGlobals({ globals, jobs, findings }: GraphContext): void {
   if (jobs.size === 0) findings.add([], 'jobs config should contain at least one visible job');
   for (const key of GLOBAL_DEFAULTS) {
-    if (key in globals && key in (globals.default ?? {}))
+    if (key in globals && key in (globals.default ?? {})) {
       findings.invalid([key], 'is defined both at the top level and in `default`');
+    }
   }
   for (const [key, variable] of Object.entries(globals.variables ?? {})) {
     if (typeof variable !== 'object' || variable.options?.includes(String(variable.value)) !== false) continue;
@@ -94,14 +95,14 @@ function checkConditions(findings: Findings, { name, keywords }: Definition): vo
 }
 
 function checkRule(findings: Findings, rule: Rule, path: KeyPath): void {
-  if (typeof rule !== 'object' || isList(rule)) return findings.invalid(path, 'should be an array of hashes');
   if (Object.keys(rule).length === 0) findings.invalid(path, "rule can't be blank");
   const condition = rule.if;
   if (condition !== undefined) findings.attempt([...path, 'if'], () => parseExpression(condition));
   for (const key of ['changes', 'exists'] as const) {
     const { paths = [] } = fileConditionOf(rule[key] ?? []);
-    if (paths.length > MAX_RULE_PATHS)
+    if (paths.length > MAX_RULE_PATHS) {
       findings.invalid([...path, key], `has too many entries (maximum ${MAX_RULE_PATHS})`);
+    }
   }
   checkDelay(findings, rule, path);
 }
@@ -125,24 +126,26 @@ function checkTriggerJob(findings: Findings, { name, keywords }: Definition): vo
   for (const key of new Set(Object.keys(keywords)).difference(TRIGGER_KEYWORDS)) {
     findings.add([name, key], `jobs:${name} config contains unknown keys: ${key} (not allowed in a trigger job)`);
   }
-  if (typeof keywords.allow_failure === 'object')
+  if (typeof keywords.allow_failure === 'object') {
     findings.invalid([name, 'allow_failure'], 'should be a boolean value');
-  const { include, project } = triggerOf(keywords);
-  if (keywords.trigger && !include && !project)
-    findings.invalid([name, 'trigger'], 'must specify either project or include');
+  }
 }
 
 function checkScriptJob(findings: Findings, definition: Definition): void {
   const { name, keywords, pathOf } = definition;
   const { script, run, timeout, coverage, tags = [], publish } = keywords;
-  if (!script && !run) findings.invalid([name], 'config should implement the script:, run:, or trigger: keyword');
+  if (!script?.length && !run) {
+    findings.invalid([name], 'config should implement the script:, run:, or trigger: keyword');
+  }
   if (script && run) findings.invalid([name, 'run'], 'may not be used with `script`');
   if (timeout !== undefined) checkDuration(findings, timeout, MAX_TIMEOUT, pathOf('timeout'));
-  if (coverage && !parsePattern(coverage))
+  if (coverage && !parsePattern(coverage.trim())) {
     findings.invalid([name, 'coverage'], 'must be a regular expression in RE2 syntax');
+  }
   if (tags.length > MAX_TAGS) findings.invalid(pathOf('tags'), `has too many entries (maximum ${MAX_TAGS})`);
-  if (publish && !publishedFolder(definition))
+  if (publish && !publishedFolder(definition)) {
     findings.invalid([name, 'publish'], 'can only be used within a `pages` job');
+  }
   const expiry = keywords.artifacts?.expire_in ?? 'never';
   if (!/^never$/i.test(expiry)) findings.attempt([...pathOf('artifacts'), 'expire_in'], () => durationMs(expiry));
   checkCaches(findings, definition);

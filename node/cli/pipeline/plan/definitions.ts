@@ -35,7 +35,7 @@ const DEFAULT_STAGES = ['build', 'test', 'deploy'];
 /** @throws InvalidConfig if there are too many jobs */
 export function readDefinitions(config: Config, findings: Findings): Definitions {
   const globals = config.globals as GlobalKeywords;
-  const listed = (globals.stages?.flat() ?? DEFAULT_STAGES).filter((stage) => !isEdgeStage(stage));
+  const listed = (globals.stages ?? DEFAULT_STAGES).filter((stage) => !isEdgeStage(stage));
   const jobs = new Map(config.jobs.entries().map(([name, job]) => [name, define(name, job, globals)]));
   const instances = new Map<string, Instance>();
   const groups = new Map<string, readonly string[]>();

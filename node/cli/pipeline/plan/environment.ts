@@ -41,8 +41,9 @@ export function checkEnvironment({ jobs, findings }: GraphContext, { name, keywo
     findings.invalid([name, 'environment', 'deployment_tier'], `must be one of ${tiers.join(', ')}`);
   }
   const problem = stopJob === undefined ? null : stopJobProblem(environment, jobs.get(stopJob));
-  if (problem !== null)
+  if (problem !== null) {
     findings.add([name, 'environment', 'on_stop'], `${name} job: on_stop job ${stopJob} ${problem}`);
+  }
 }
 
 function stopJobProblem(started: EnvironmentKeyword, stopJob: Definition | undefined): string | null {

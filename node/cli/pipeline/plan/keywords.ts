@@ -7,7 +7,7 @@ type ByName<T> = Readonly<Record<string, T>>;
 type When = PlannedJob['when'] | 'never';
 
 export interface GlobalKeywords extends Pick<JobKeywords, (typeof GLOBAL_DEFAULTS)[number] | 'variables'> {
-  readonly stages?: readonly OneOrMany<string>[];
+  readonly stages?: readonly string[];
   readonly default?: JobKeywords;
   readonly workflow?: { readonly name?: string; readonly rules?: readonly Rule[]; readonly auto_cancel?: AutoCancel };
 }
@@ -24,7 +24,7 @@ export interface JobKeywords {
   readonly manual_confirmation?: string;
   readonly allow_failure?: boolean | { readonly exit_codes: OneOrMany<number> };
   readonly parallel?: number | { readonly matrix: Matrix };
-  readonly needs?: OneOrMany<string | NeedKeyword>;
+  readonly needs?: readonly (string | NeedKeyword)[];
   readonly dependencies?: readonly string[];
   readonly environment?: string | EnvironmentKeyword;
   readonly resource_group?: string;
@@ -50,8 +50,8 @@ export interface JobKeywords {
 
 export interface Rule {
   readonly if?: string;
-  readonly changes?: OneOrMany<string> | FileCondition;
-  readonly exists?: OneOrMany<string> | FileCondition;
+  readonly changes?: readonly string[] | FileCondition;
+  readonly exists?: readonly string[] | FileCondition;
   readonly when?: When;
   readonly start_in?: string;
   readonly allow_failure?: JobKeywords['allow_failure'];
@@ -76,7 +76,7 @@ export interface Policy {
   readonly kubernetes?: 'active';
 }
 
-export type Matrix = readonly ByName<OneOrMany<string | number>>[];
+export type Matrix = readonly ByName<OneOrMany<string>>[];
 
 export interface NeedKeyword {
   readonly job?: string;
@@ -100,7 +100,7 @@ export interface ImageKeyword {
   readonly entrypoint?: readonly string[];
   readonly docker?: { readonly user?: string };
   readonly alias?: string;
-  readonly command?: OneOrMany<string>;
+  readonly command?: readonly string[];
   readonly variables?: VariablesKeyword;
 }
 
@@ -138,9 +138,8 @@ interface AutoCancel {
 }
 
 type Inheritance = boolean | readonly string[];
-type Scalar = string | number | boolean;
 type VariablesKeyword = ByName<
-  Scalar | { readonly value?: Scalar; readonly expand?: boolean; readonly options?: readonly string[] }
+  string | { readonly value?: string; readonly expand?: boolean; readonly options?: readonly string[] }
 >;
 
 /** The defaults that may also be written at the top level, which is deprecated. */
@@ -162,12 +161,12 @@ export function inherits(inheritance: Inheritance | undefined, key: string): boo
 export function variablesOf(keyword: VariablesKeyword = {}): readonly Variable[] {
   return Object.entries(keyword).map(([key, written]) => {
     const { value = '', expand = true } = typeof written === 'object' ? written : { value: written };
-    return expand ? { key, value: String(value) } : { key, value: String(value), raw: true };
+    return expand ? { key, value } : { key, value, raw: true };
   });
 }
 
-export function fileConditionOf(keyword: OneOrMany<string> | FileCondition): FileCondition {
-  return typeof keyword === 'string' || isList(keyword) ? { paths: listOf(keyword) } : keyword;
+export function fileConditionOf(keyword: readonly string[] | FileCondition): FileCondition {
+  return isList(keyword) ? { paths: keyword } : keyword;
 }
 
 export function needsOf(keyword: JobKeywords['needs']): readonly NeedKeyword[] {

@@ -81,8 +81,9 @@ function checkDependencies(context: GraphContext, definition: Definition, needs:
   for (const [index, dependency] of listOf(keywords.dependencies).entries()) {
     const path = [name, 'dependencies', index];
     checkTarget(context, definition, 'dependency', dependency, path);
-    if (keywords.needs && !needed.has(dependency))
+    if (keywords.needs && !needed.has(dependency)) {
       context.findings.invalid(path, `the ${dependency} should be part of needs`);
+    }
   }
   for (const [index, include] of listOf<unknown>(triggerOf(keywords).include).entries()) {
     if (!isObject(include) || typeof include['job'] !== 'string') continue;

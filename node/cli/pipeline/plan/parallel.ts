@@ -33,8 +33,9 @@ export function variantsOf(name: string, parallel: JobKeywords['parallel']): rea
 export function interpolateMatrix(text: string, { matrix }: Variant): string {
   return text.replaceAll(/\$\[\[\s*matrix\.([\w-]+)\s*\]\]/g, (_, name: string) => {
     const variable = matrix.find(({ key }) => key === name);
-    if (variable === undefined)
+    if (variable === undefined) {
       throw new Rejection('invalidRequest', `'${name}' does not exist in matrix configuration`);
+    }
     return variable.value;
   });
 }
@@ -50,9 +51,9 @@ function combinationsOf(matrix: Matrix): readonly (readonly Variable[])[] {
   );
 }
 
-function axisOf(key: string, values: readonly unknown[]): readonly Variable[] {
-  if (values.length === 0 || values.some((value) => typeof value === 'object')) {
-    throw new Rejection('invalidRequest', `matrix variable ${key} should have one or more strings or numbers`);
+function axisOf(key: string, values: readonly string[]): readonly Variable[] {
+  if (values.length === 0) {
+    throw new Rejection('invalidRequest', `matrix variable ${key} has no values`);
   }
-  return values.map((value) => ({ key, value: String(value) }));
+  return values.map((value) => ({ key, value }));
 }

@@ -77,7 +77,7 @@ interface AnyJob {
   readonly allowFailure: boolean | readonly number[];
   /** Names of jobs of the plan. Null: it waits for all earlier stages. */
   readonly needs: readonly string[] | null;
-  /** The jobs of the plan whose artifacts and dotenv reports it gets, if they have any. Later ones override. */
+  /** The jobs whose artifacts and dotenv reports it gets, without those that declare none. Later ones override. */
   readonly dependencies: readonly string[];
   /** What GitLab sets for this job, such as `CI_JOB_NAME`, `CI_NODE_INDEX` and `CI_ENVIRONMENT_NAME`. */
   readonly predefined: readonly Variable[];

@@ -41,7 +41,7 @@ export async function scriptFieldsOf(
       pipeline !== undefined && job !== undefined && artifacts ? [{ pipeline, job }] : [],
     ),
     idTokens: Object.fromEntries(Object.entries(keywords.id_tokens ?? {}).map(([key, { aud }]) => [key, listOf(aud)])),
-    coverage: keywords.coverage?.slice(1, -1) ?? null,
+    coverage: keywords.coverage?.trim().slice(1, -1) ?? null,
     unsupported: unsupportedScript(definition),
   };
 }
@@ -63,7 +63,7 @@ function serviceOf(service: string | ImageKeyword): Service {
   return {
     ...imageOf(service),
     aliases: service.alias?.match(/[^\s,]+/g) ?? [],
-    command: service.command === undefined ? null : listOf(service.command),
+    command: service.command ?? null,
     variables: variablesOf(service.variables),
   };
 }
