@@ -202,3 +202,36 @@ describe('the files of a job', () => {
     expect((await readFile(join(folder, 'd/l'), 'utf8')).split('\n')).toHaveLength(100_001);
   });
 });
+
+describe('a job of a build', () => {
+  it('changes its input files with --writable, and finds quorate with --command-line', async () => {
+    const folder = await tempFolder();
+    await writeFile(join(folder, 'file'), 'old\n');
+    const script =
+      'echo new >> file; cat file; find file -perm -200; "${PATH##*:}/quorate" status "$QUORATE_JOB_ID" > status';
+    const flags = ['--cpu', '0.1', '--input', folder, '--writable', '--command-line'];
+    expect(await quorate(0, ['run', ...flags, '--', 'sh', '-ec', script])).toMatchObject({
+      code: 0,
+      stdout: 'old\nnew\nfile\n',
+    });
+    expect((await quorate(0, ['submit', '--writable', '--', 'true'])).stderr).toContain('--writable needs --input');
+  });
+
+  it('leaves its cache after a failure if it asks for that', async () => {
+    const caches = [{ key: 'runs', path: 'deps', on: 'finished' as const }];
+    const command = ['sh', '-c', 'mkdir -p deps; echo run >> deps/runs; cat deps/runs; exit 1'];
+    const { jobs } = await clientAt(0);
+    await jobs.run({ command, caches, ...on(0) });
+    expect(await jobs.run({ command, caches, ...on(1) })).toMatchObject({ stdout: 'run\nrun\n' });
+  });
+
+  it('is submitted once under a key of its group, through any node', async () => {
+    const [one, other] = await Promise.all([clientAt(0), clientAt(1)]);
+    const spec = { command: ['true'], group: (await one.groups.create()).id, ...CPU };
+    const key = { idempotencyKey: 'build', keyScope: 'group' } as const;
+    const [first, second] = await Promise.all([one.jobs.submit(spec, key), other.jobs.submit(spec, key)]);
+    expect(second.id).toBe(first.id);
+    expect((await one.jobs.submit(spec, { idempotencyKey: 'build' })).id).not.toBe(first.id);
+    await expect(one.jobs.submit(spec, { keyScope: 'group' })).rejects.toMatchObject({ code: 'invalidRequest' });
+  });
+});

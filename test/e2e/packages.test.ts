@@ -61,6 +61,8 @@ async function expectRunsJob(program: string): Promise<void> {
     const { http } = await node.requireFile();
     const jobEnv = { ...env, QUORATE_URL: `http://${http}` };
     expect((await run(program, ['run', '--', 'echo', 'hi'], { env: jobEnv })).stdout).toBe('hi\n');
+    const inJob = ['run', '--command-line', '--env', 'PATH=/none', '--', 'quorate', 'version'];
+    expect((await run(program, inJob, { env: jobEnv })).stdout).toContain(`quorate ${version} `);
   } finally {
     node.destroy();
   }
