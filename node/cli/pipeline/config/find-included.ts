@@ -80,11 +80,12 @@ async function findLocal(location: string, origin: Origin): Promise<readonly Con
 
 async function findInProject(
   { location, ref, files }: Include,
-  { others }: ConfigRequest,
+  request: ConfigRequest,
 ): Promise<readonly ConfigFile[]> {
   if (files.length === 0) reject(`include of the project \`${location}\` must specify the file`);
   const path = location.replace(/^\//, '');
-  const origin = { repository: await others.project(path, ref), prefix: `${path}@${ref ?? 'HEAD'}:` };
+  const repository = isOwnCommit(path, ref, request) ? request.repository : await request.others.project(path, ref);
+  const origin = { repository, prefix: `${path}@${ref ?? 'HEAD'}:` };
   return files.map((file) => fileIn(origin, yamlName(file)));
 }
 
@@ -96,16 +97,18 @@ async function readRemote({ location, integrity }: Include, { others }: ConfigRe
   return bytes;
 }
 
-async function findComponent(location: string, { others }: ConfigRequest): Promise<ConfigFile> {
+async function findComponent(location: string, request: ConfigRequest): Promise<ConfigFile> {
   const [, host, path, name, reference] = /^([^/@]+)\/([^@]+)\/([^/@]+)@(.+)$/.exec(location) ?? [];
   if (!host || !path || !name || !reference)
     reject(`component \`${location}\` should have the form HOST/PROJECT/NAME@VERSION`);
-  const repository = await others.component(host, path, reference);
+  const repository = isOwnCommit(path, reference, request)
+    ? request.repository
+    : await request.others.component(host, path, reference);
   const component = {
     name,
     reference,
     version: repository.commit?.ref ?? reference,
-    sha: repository.commit?.sha ?? '',
+    sha: repository.commit?.sha ?? reference,
   };
   const origin = { repository, prefix: `${host}/${path}@${reference}:`, component };
   for (const file of [`templates/${name}.yml`, `templates/${name}/template.yml`]) {
@@ -122,6 +125,11 @@ function findArtifact({ location, job }: Include, origin: Origin | null, { root 
   const path = fromRoot(yamlName(location));
   const missing = `file \`${path}\` does not exist in the artifacts of the job \`${job}\``;
   return { name: `${job}:${path}`, origin, read: async () => (await root.readArtifact(job, path)) ?? reject(missing) };
+}
+
+/** That is how a project tests its own components. Its commit may not be on the server yet. */
+function isOwnCommit(path: string, ref: string | null, { variables }: ConfigRequest): boolean {
+  return path === variables.get('CI_PROJECT_PATH') && ref === variables.get('CI_COMMIT_SHA');
 }
 
 function fromRoot(path: string): string {

@@ -4,6 +4,7 @@ import { fail, LimitExceeded, mapAll } from './report.ts';
 import {
   checkSize,
   entriesOf,
+  fromJson,
   listTree,
   mapTree,
   scalarTree,
@@ -84,12 +85,14 @@ function evaluate(expression: string, context: Tree, variables: Variables, at: P
   }
   for (const call of calls) {
     const text = stringOf(value) ?? fail(at, `invalid input type: \`${call}\` can only be used with string inputs`);
-    value = scalarTree(applyFunction(call, text, variables, at), at);
+    value = fromJson(applyFunction(call, text, variables, at), at);
   }
   return value;
 }
 
-function applyFunction(call: string, text: string, variables: Variables, at: Position): string {
+function applyFunction(call: string, text: string, variables: Variables, at: Position): string | string[] {
+  const [, separator] = /^split\('([^']+)'\)$/.exec(call) ?? [];
+  if (separator !== undefined) return text.split(separator).flatMap((part) => part.trim() || []);
   if (call === 'expand_vars') return expandVariables(text, at, (key) => variables.get(key));
   if (call === 'posix_escape') return text.replaceAll(/[^\w.,:+/@\n-]/gu, '\\$&').replaceAll('\n', "'\n'") || "''";
   const [, offset, length] =

@@ -1,5 +1,6 @@
-import { isAlias, isMap, isScalar, LineCounter, parseAllDocuments } from 'yaml';
-import type { Alias, ParsedNode, YAMLError, YAMLMap } from 'yaml';
+import { Composer, isAlias, isMap, isScalar, Lexer, LineCounter, Parser, visit } from 'yaml';
+import type { Alias, Document, ParsedNode, YAMLMap } from 'yaml';
+import { lenientLexer } from './lenient-lexer.ts';
 import { plainScalar } from './plain-scalar.ts';
 import type { Position } from './problem.ts';
 import { fail } from './report.ts';
@@ -15,27 +16,54 @@ import {
   type Tree,
 } from './tree.ts';
 
-const OPTIONS = { schema: 'failsafe', uniqueKeys: false, strict: false, prettyErrors: false } as const;
+const OPTIONS = { schema: 'failsafe', uniqueKeys: false, strict: false } as const;
 const STRING_TAG = 'tag:yaml.org,2002:str';
 
 /** The documents of a file as GitLab reads them, with aliases and merge keys resolved. */
 export function parseYaml(text: string, file: string): readonly Tree[] {
+  const source = text.replaceAll(/\r\n?/g, '\n');
   const lineCounter = new LineCounter();
+  lineCounter.addNewLine(0);
+  for (const { index } of source.matchAll(/\n/g)) lineCounter.addNewLine(index + 1);
   const positionAt = (offset: number): Position => {
     const { line, col } = lineCounter.linePos(offset);
     return { file, line, column: col };
   };
-  return parseAllDocuments(text.replaceAll(/\r\n?/g, '\n'), { ...OPTIONS, lineCounter }).map(({ errors, contents }) => {
-    // Further errors are mostly consequences of the first one.
-    const [error] = errors;
-    if (error !== undefined) failSyntax(error, positionAt(error.pos[0]));
-    return new TreeBuilder(positionAt).build(contents, positionAt(contents?.range[0] ?? 0), 0);
-  });
+  const documents = compose(source, lenientLexer(), positionAt);
+  const lenientError = firstError(documents);
+  if (lenientError !== undefined) {
+    // Indentation shows where a quote or bracket should have been closed.
+    const error = firstError(compose(source, new Lexer(), positionAt)) ?? lenientError;
+    fail(positionAt(error.offset), `invalid YAML syntax: ${error.message}`);
+  }
+  const builder = new TreeBuilder(positionAt);
+  return documents.map((document) => builder.buildDocument(document));
 }
 
-function failSyntax({ code, message }: YAMLError, at: Position): never {
-  if (code === 'RESOURCE_EXHAUSTION') checkDepth(Infinity, at);
-  fail(at, `invalid YAML syntax: ${message}`);
+function compose(source: string, lexer: Lexer, positionAt: (offset: number) => Position): readonly Document.Parsed[] {
+  const parser = new Parser();
+  const tokens = lexer.lex(source).flatMap((lexeme) => {
+    // The package is recursive. Besides the open collections, its stack holds the document and a scalar.
+    const depth = parser.stack.length - 2;
+    checkDepth(depth, positionAt(parser.offset));
+    return parser.next(lexeme);
+  });
+  return [...new Composer(OPTIONS).compose([...tokens, ...parser.end()])];
+}
+
+/** Further errors are mostly consequences of it. */
+function firstError(documents: readonly Document.Parsed[]): { offset: number; message: string } | undefined {
+  const document = documents.find(({ errors }) => errors.length > 0);
+  const error = document?.errors[0];
+  if (document === undefined || error === undefined) return undefined;
+  let [offset] = error.pos;
+  // Text without its closing quote may end with the file, so its beginning is the more useful position.
+  visit(document, {
+    Scalar(_key, { range }) {
+      if (error.code === 'MISSING_CHAR' && range?.[1] === error.pos[0]) [offset] = range;
+    },
+  });
+  return { offset, message: error.message };
 }
 
 class TreeBuilder {
@@ -48,12 +76,16 @@ class TreeBuilder {
     this.#positionAt = positionAt;
   }
 
-  build(node: ParsedNode | null, at: Position, depth: number): Tree {
-    checkDepth(depth, at);
+  buildDocument({ contents }: Document.Parsed): Tree {
+    this.#anchors.clear();
+    return this.#build(contents, this.#positionAt(contents?.range[0] ?? 0));
+  }
+
+  #build(node: ParsedNode | null, at: Position): Tree {
     if (node === null) return scalarTree(null, at);
     if (isAlias(node)) return { ...this.#resolve(node), at };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, null);
-    const value = this.#buildValue(node, at, depth + 1);
+    const value = this.#buildValue(node, at);
     const tree = node.tag === '!reference' ? toReference(value) : value;
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, tree);
     return tree;
@@ -67,24 +99,24 @@ class TreeBuilder {
     );
   }
 
-  #buildValue(node: Exclude<ParsedNode, Alias.Parsed>, at: Position, depth: number): Tree {
+  #buildValue(node: Exclude<ParsedNode, Alias.Parsed>, at: Position): Tree {
     if (isScalar(node)) {
       return node.type === 'PLAIN' && node.tag !== STRING_TAG
         ? plainScalar(node.source, at)
         : scalarTree(node.source, at);
     }
-    if (isMap(node)) return this.#buildMap(node, at, depth);
-    const items = node.items.map((item) => this.build(item, this.#positionAt(item.range[0]), depth));
+    if (isMap(node)) return this.#buildMap(node, at);
+    const items = node.items.map((item) => this.#build(item, this.#positionAt(item.range[0])));
     return listTree(items, at);
   }
 
   /** Contrary to the standard, a merge key overrides the keys before it. */
-  #buildMap(node: YAMLMap.Parsed, at: Position, depth: number): Tree {
+  #buildMap(node: YAMLMap.Parsed, at: Position): Tree {
     const pairs = node.items.flatMap((pair): (readonly [string, Tree])[] => {
       const keyAt = this.#positionAt(pair.key.range[0]);
-      const key = this.build(pair.key, keyAt, depth);
+      const key = this.#build(pair.key, keyAt);
       if (key.kind !== 'scalar') fail(keyAt, 'a key cannot be a hash or an array; put text with brackets in quotes');
-      const value = this.build(pair.value, keyAt, depth);
+      const value = this.#build(pair.value, keyAt);
       const bases = value.kind === 'list' ? value.items : [value];
       if (key.text !== '<<' || bases.some(({ kind }) => kind !== 'map')) return [[key.text, value]];
       const merged = bases.toReversed().flatMap((base) => [...entriesOf(base)]);

@@ -139,17 +139,26 @@ class FileLoader {
     failOn(validate(HEADER, header, 'header'));
     const spec = childOf(header, 'spec');
     const shared = await this.#mapIncludes(spec, file.origin, (one) => this.#parse(one.file, one.inputs.at));
-    const declared = [...shared.map(([first]) => first), spec].flatMap((one) => [...entriesOf(childOf(one, 'inputs'))]);
+    const declared = joinInputs([...shared.map(([first]) => first), spec]);
     const exposed = itemsOf(childOf(spec, 'component')).map(textOf);
     const component = exposed.map(
       (key) => [key, scalarTree(file.origin?.component?.[key] ?? null, header.at)] as const,
     );
     const context = new Map([
-      ['inputs', resolveInputs(new Map(declared), inputs)],
+      ['inputs', resolveInputs(declared, inputs)],
       ['component', mapTree(component, header.at)],
     ]);
     return interpolate(body, mapTree(context, header.at), this.#request.variables);
   }
+}
+
+function joinInputs(specs: readonly (Tree | undefined)[]): ReadonlyMap<string, Tree> {
+  const inputs = new Map<string, Tree>();
+  for (const [name, input] of specs.flatMap((spec) => [...entriesOf(childOf(spec, 'inputs'))])) {
+    if (inputs.has(name)) fail(input.at, `duplicate input keys found: ${name}`);
+    inputs.set(name, input);
+  }
+  return inputs;
 }
 
 /** A file may include itself with other inputs, because a rule can end that recursion. */

@@ -1,5 +1,10 @@
 import { RE2JS } from 're2js';
+import { Rejection } from '../../../../src/errors.ts';
+import { parseExpression } from '../plan/expression.ts';
+import type { Variable } from '../plan/plan.ts';
+import { Variables } from '../plan/variables.ts';
 import type { Json } from './config.ts';
+import { BLOCK } from './interpolate.ts';
 import type { Position } from './problem.ts';
 import { fail, failOn, mapAll } from './report.ts';
 import { schemaAt } from './schema.ts';
@@ -28,13 +33,43 @@ export interface GivenInputs {
 
 /** The value of each input of `spec:inputs`. */
 export function resolveInputs(declared: ReadonlyMap<string, Tree>, given: GivenInputs): MapTree {
-  const values = new Map<string, Tree>();
-  mapAll(new Map([...declared, ...given.values]), ([name, { at }]) => {
-    const spec = declared.get(name) ?? fail(at, `unknown input arguments: ${name}`);
-    if (!isNull(spec)) failOn(validate(schemaAt('#/definitions/baseInput'), spec, `header:spec:inputs:${name}`));
-    values.set(name, resolveInput(name, spec, given));
-  });
+  mapAll(given.values, ([name, { at }]) => declared.has(name) || fail(at, `unknown input arguments: ${name}`));
+  const schema = schemaAt('#/definitions/baseInput');
+  const specs = [...declared];
+  failOn(specs.flatMap(([name, spec]) => (isNull(spec) ? [] : validate(schema, spec, `header:spec:inputs:${name}`))));
+  const { plain = [], conditional = [] } = Object.groupBy(specs, ([, spec]) =>
+    childOf(spec, 'rules') === undefined ? 'plain' : 'conditional',
+  );
+  const values = new Map(mapAll(plain, ([name, spec]) => [name, resolveInput(name, spec, given)] as const));
+  for (const [name, spec] of conditional) values.set(name, resolveInput(name, applyRules(spec, values), given));
   return mapTree(values, given.at);
+}
+
+/** The first rule that matches gives the input its `default` and `options`. Without one, the input is optional. */
+function applyRules(spec: Tree, values: ReadonlyMap<string, Tree>): Tree {
+  const rule = itemsOf(childOf(spec, 'rules')).find((one) => holds(childOf(one, 'if'), values));
+  return mapTree([...entriesOf(spec), ...entriesOf(rule ?? fromJson({ default: null }, spec.at))], spec.at);
+}
+
+function holds(condition: Tree | undefined, values: ReadonlyMap<string, Tree>): boolean {
+  if (condition === undefined) return true;
+  // Inputs become variables, because the text in a condition cannot contain every character.
+  const variables: Variable[] = [];
+  const expression = textOf(condition).replaceAll(BLOCK, (_block, access: string) => {
+    const name = access.trim().replace(/^inputs\./, '');
+    const input = values.get(name) ?? fail(condition.at, `rule references undefined inputs: ${name}`);
+    if (input.kind === 'scalar' && (input.value === null || typeof input.value === 'boolean'))
+      return String(input.value);
+    const key = `INPUT_${variables.length}`;
+    variables.push({ key, value: textOf(input), raw: true });
+    return `$${key}`;
+  });
+  try {
+    return parseExpression(expression)(new Variables(variables));
+  } catch (error) {
+    if (error instanceof Rejection) fail(condition.at, error.message);
+    throw error;
+  }
 }
 
 function resolveInput(name: string, spec: Tree, { values, form, at }: GivenInputs): Tree {

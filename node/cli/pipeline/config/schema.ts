@@ -6,6 +6,7 @@ const STRINGS = { type: 'array', items: STRING };
 const STRING_OR_STRINGS = { anyOf: [STRING, STRINGS] };
 const JOB = 'definitions/job_template/properties';
 const REPORTS = 'definitions/artifacts/properties/reports/properties';
+const INPUT_RULES = 'definitions/configInputs/patternProperties/.*/oneOf/0/allOf/1/properties/rules';
 const RULE = published.definitions.rules.items.anyOf[0];
 const WORKFLOW_RULE = published.properties.workflow.properties.rules.items;
 
@@ -19,11 +20,12 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
   'definitions/rules/items': { ...RULE, properties: { ...WORKFLOW_RULE.properties, ...RULE?.properties } },
   'definitions/includeRules/items': published.definitions.includeRules.items.anyOf[0],
   [`${JOB}/stage`]: STRING,
+  [`${JOB}/needs/items/oneOf/4`]: STRING,
 
   // The server is stricter.
   'properties/workflow/additionalProperties': false,
   'definitions/baseInput/additionalProperties': false,
-  'definitions/baseInput/properties/rules': {},
+  'definitions/baseInput/properties/rules': { $ref: `#/${INPUT_RULES}` },
   'definitions/cache_item/additionalProperties': false,
   'definitions/cache_item/properties/key/oneOf/1/additionalProperties': false,
   'definitions/cache_item/properties/policy/pattern': '^(pull-push|pull|push)$|\\$',
@@ -57,7 +59,10 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
   [`${REPORTS}/performance`]: STRING_OR_STRINGS,
   [`${REPORTS}/requirements_v2`]: STRING_OR_STRINGS,
 
-  // With the same meaning, for a message that lists the values.
+  // These only improve messages. A `reason` explains the `pattern` next to it.
+  'definitions/cache_item/properties/key/oneOf/0/reason': 'cannot contain the "/" character and cannot be "." or ".."',
+  'definitions/cache_item/properties/policy/reason': 'should be a variable or one of: pull-push, push, pull',
+  [`${JOB}/coverage/reason`]: 'must be a regular expression between slashes',
   'definitions/retry_errors': { ...STRING, enum: published.definitions.retry_errors.oneOf.map((one) => one.const) },
 };
 

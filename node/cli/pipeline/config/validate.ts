@@ -131,6 +131,8 @@ function describe(error: DefinedError): Omit<Mistake, 'path'> {
       return { reason: `config must be less than or equal to ${error.params.limit}` };
     case 'minLength':
       return { reason: "config can't be blank" };
+    case 'pattern':
+      return { reason: `config ${String(error.parentSchema?.['reason'] ?? error.message)}` };
     case 'not':
       return { reason: 'config contains keys that cannot be used together' };
     default:
