@@ -29,7 +29,8 @@ describe('an idempotency key of a group', () => {
   it('gives all clients the same job, also after a restart and when the group is closed', () => {
     const replica = setUp();
     expect(replica.propose(bearer('web'), [keyed(2)])).toEqual([FIRST_JOB]);
-    replica.local({ kind: 'closeGroup', group: groupId(1) });
+    replica.local({ kind: 'closeGroup', id: groupId(1) });
+    expect(replica.group(1).state).toBe('closed');
     replica.reload();
     expect(replica.propose(bearer('web'), [keyed(3)])).toEqual([FIRST_JOB]);
     expect(replica.state.jobs.size).toBe(1);
