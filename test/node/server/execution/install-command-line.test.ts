@@ -17,7 +17,7 @@ it('installs only the program of a checkout, in place of an earlier one, and it 
   const others = paths.filter((path) => !/^quorate\/[0-9a-f]{16}(\/lib(\/program.*)?)?$/.test(path));
   expect(others.toSorted()).toEqual(['bin', 'bin/quorate', 'node', 'quorate']);
   await rename(folder, moved);
-  expect(execFileSync('quorate', ['--version'], { env: { PATH: join(moved, 'bin') }, encoding: 'utf8' })).toContain(
+  expect(execFileSync(join(moved, 'bin/quorate'), ['--version'], { env: { PATH: '' }, encoding: 'utf8' })).toContain(
     VERSION,
   );
 }, 120_000);
