@@ -12,6 +12,7 @@ const ROOT = join(import.meta.dirname, '..');
 const MODULES = 'lib/program';
 /** LevelDB comes compiled for these, too, where Quorate does not run. */
 const OTHER_SYSTEMS = /\/prebuilds\/(?:android|win32)-[^/]+$/;
+const REQUIRED_PACKAGE = /createRequire\(import\.meta\.url\)\((?='[\w-]+')/g;
 const SEPARATE_FILE = /new URL\('([^']+\.ts)', import\.meta\.url\)/g;
 
 /** @param folder must not exist or be empty */
@@ -30,7 +31,7 @@ export async function bundleProgram(folder: string): Promise<void> {
       'bufferutil',
       'utf-8-validate',
     ],
-    plugins: [bundleSeparateFiles(), importHttpWithoutFetch()],
+    plugins: [bundleSeparateFiles(), bundleRequiredPackages(), importHttpWithoutFetch()],
   });
   await bundle.write({
     dir: modules,
@@ -69,6 +70,14 @@ function bundleSeparateFiles(): Plugin {
         return `new URL('./${fileName}', import.meta.url)`;
       });
     },
+  };
+}
+
+/** A package that a source loads only when it needs it is part of the bundle, and is still evaluated only then. */
+function bundleRequiredPackages(): Plugin {
+  return {
+    name: 'required-packages',
+    transform: (code, id) => (id.includes('node_modules') ? null : code.replaceAll(REQUIRED_PACKAGE, 'require(')),
   };
 }
 
