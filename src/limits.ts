@@ -141,7 +141,7 @@ export const LIMITS = {
   pipelineChildDepth: 2,
   /** The value of a variable of a pipeline, once it is expanded. */
   pipelineVariableLength: 100_000,
-  /** The dotenv reports of one job of a pipeline. */
+  /** One dotenv report of a job of a pipeline. */
   pipelineDotenvBytes: 64 * 1024,
   /** How long a pipeline can be continued, and how long its jobs are kept. */
   pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,

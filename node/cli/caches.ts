@@ -1,12 +1,8 @@
 import type { ContentNameView } from '../../src/api/content-name-view.ts';
 import { parseName } from '../../src/cas/digest.ts';
-import { type TreeEntry, TreeFolders, walkTree } from '../../src/cas/tree.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { ApiError } from '../../src/client/client-error.ts';
-import { assert } from '../../src/errors.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../src/names/content-name.ts';
-import { concat } from '../blobs/blob-bytes.ts';
-import { checked } from './blob.ts';
 import type { CommandContext } from './command-context.ts';
 import { connect } from './connect.ts';
 import { durationOf } from './duration-flag.ts';
@@ -19,9 +15,9 @@ import { plain } from './plain-text.ts';
 import { printPage } from './print-page.ts';
 import { Progress } from './progress.ts';
 import { errorFormat, printReport } from './report-error.ts';
+import { StoredFolder } from './stored-folder.ts';
 import { table } from './table.ts';
 import { uploadFolder } from './upload-folder.ts';
-import { permissionsOf, writeTree } from './write-tree.ts';
 import { makeWhole } from './write-whole.ts';
 
 export interface CacheOptions extends ConnectionOptions {
@@ -113,7 +109,7 @@ async function listFiles(
   { json }: ConnectionOptions,
 ): Promise<number> {
   const rows: string[][] = [];
-  for await (const entry of entriesOf(client, found)) {
+  for await (const entry of new StoredFolder(client, parseName(found.digest)).entries()) {
     const { path, kind } = entry;
     const size = kind === 'file' ? entry.digest.size : undefined;
     if (json === true) await stdout.json({ path, kind, ...(size !== undefined && { size }) });
@@ -126,13 +122,6 @@ async function listFiles(
   return EXIT.done;
 }
 
-function entriesOf(client: QuorateClient, { digest }: ContentNameView, signal?: AbortSignal) {
-  const call = signal === undefined ? {} : { signal };
-  const read = async ({ hash }: { readonly hash: string }): Promise<Uint8Array> =>
-    concat(checked(await client.blobs.get(hash, call), hash));
-  return walkTree(parseName(digest), new TreeFolders(read));
-}
-
 function restore(
   context: CommandContext,
   client: QuorateClient,
@@ -143,14 +132,9 @@ function restore(
     const progress = new Progress(context, { what: 'files and folders written', total: null });
     let written = 0;
     const onWritten = (): void => progress.set((written += 1));
-    const read = async (entry: TreeEntry) => {
-      assert(entry.kind === 'file', 'only files are read');
-      const { digest, executable, mode } = entry;
-      const bytes = checked(await client.blobs.get(digest.hash, { signal }), digest.hash);
-      return { bytes, mode: permissionsOf(executable, mode) };
-    };
+    const stored = new StoredFolder(client, parseName(found.digest), { signal });
     try {
-      await makeWhole(output, (folder) => writeTree(folder, entriesOf(client, found, signal), read, onWritten));
+      await makeWhole(output, (folder) => stored.writeTo(folder, onWritten));
     } finally {
       progress.stop();
     }

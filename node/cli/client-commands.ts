@@ -5,6 +5,7 @@ import { declareGroups } from './group-commands.ts';
 import { declareJobs } from './job-commands.ts';
 import { declareMachines } from './machine-commands.ts';
 import { declareMore } from './more-commands.ts';
+import { declarePipelines } from './pipeline/pipeline-commands.ts';
 import { declareProjects } from './project-commands.ts';
 import { declareQueues } from './queue-commands.ts';
 import { declareSchedules } from './schedule-commands.ts';
@@ -21,6 +22,7 @@ export function declareClientCommands(declare: Declare): void {
   declareSchedules(declare);
   declareSecrets(declare);
   declareCaches(declare);
+  declarePipelines(declare);
   declareGitlab(declare);
   declareMachines(declare);
   declareMore(declare);

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { unreachable } from '../../src/errors.ts';
-import { quote } from '../platform/quote.ts';
+import { quote } from '../../src/quote.ts';
 import type { CommandContext } from './command-context.ts';
 import { EXIT } from './exit-codes.ts';
 

@@ -1,4 +1,4 @@
-import { quote } from '../platform/quote.ts';
+import { quote } from '../../src/quote.ts';
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;

@@ -23,7 +23,7 @@ export function pathPattern(pattern: string): PathPattern | null {
 }
 
 /** Unmatched braces, and braces without a comma, are literal. Returns null for too many alternatives. */
-function expandBraces(pattern: string): readonly string[] | null {
+export function expandBraces(pattern: string): readonly string[] | null {
   for (let open = pattern.indexOf('{'); open !== -1; open = pattern.indexOf('{', open + 1)) {
     const group = groupAt(pattern, open);
     if (group === null) continue;

@@ -83,6 +83,10 @@ const READERS: Readonly<Record<string, Reader>> = {
       echo "ID=$ID"`,
     prints: ['dist/app', '42'],
   },
+  'docs/pipelines.md': {
+    before: `printf 'test: {script: echo tested}\\ndeploy: {script: echo deployed, when: manual}' > .gitlab-ci.yml`,
+    prints: ['| tested\n', '| deployed\n'],
+  },
   'docs/logs.md': { before: 'echo "ID=$(quorate submit -- echo hello)"', prints: ['hello\nhello\n'] },
   'docs/running-a-cluster.md': {
     before: `

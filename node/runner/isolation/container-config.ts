@@ -1,4 +1,4 @@
-import { quote } from '../../platform/quote.ts';
+import { quote } from '../../../src/quote.ts';
 import type { ContainerImage } from './container-image.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import type { ContainerUser } from './container-user.ts';

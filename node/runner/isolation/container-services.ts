@@ -1,5 +1,5 @@
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { quote } from '../../platform/quote.ts';
+import { quote } from '../../../src/quote.ts';
 import { bundleOf, type WantedContainer } from './container-bundle.ts';
 import type { ContainerImage } from './container-image.ts';
 

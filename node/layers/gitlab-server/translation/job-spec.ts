@@ -1,4 +1,5 @@
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
+import { SHELL } from '../../../../src/gitlab/job-shell.ts';
 import { Rejection } from '../../../../src/errors.ts';
 import type { JobId } from '../../../../src/ids.ts';
 import { clusterImage } from '../../../../src/images/image-name.ts';
@@ -13,9 +14,6 @@ import { Variables } from './variables.ts';
 
 /** What GitLab's own runner assumes. */
 const DEFAULT_TIMEOUT_S = 2 * 60 * 60;
-
-/** Reads the script from standard input, which has no limit such as that of an argument. */
-const SHELL = 'if command -v bash >/dev/null 2>&1; then exec bash -s; else exec sh -s; fi';
 
 export interface TranslatedJob {
   readonly spec: JobSpec;

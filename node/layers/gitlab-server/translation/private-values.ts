@@ -1,4 +1,4 @@
-import { quote } from './quote.ts';
+import { quote } from '../../../../src/quote.ts';
 import type { Part } from './variables.ts';
 
 /** Begins the lines that are not masked in logs, so that the line as a whole occurs nowhere else. */

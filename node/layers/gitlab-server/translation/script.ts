@@ -1,5 +1,6 @@
+import { RUN_STEP, shownCommands, wholeScript } from '../../../../src/gitlab/job-shell.ts';
 import type { PrivateValues } from './private-values.ts';
-import { quote } from './quote.ts';
+import { quote } from '../../../../src/quote.ts';
 import type { GitInfo, ReceivedJob, Step } from '../received-job.ts';
 import type { Variables } from './variables.ts';
 
@@ -21,8 +22,7 @@ export function scriptOf(job: ReceivedJob, variables: Variables, values: Private
     ...job.steps.map(runStep),
     ...(job.artifacts.some(({ untracked }) => untracked) ? [UNTRACKED] : []),
   ];
-  // The shell reads this script from standard input. Within a function, nothing of it is left for the commands.
-  return `_main() {\n${[SETUP, values.script, ...body].join('\n')}\nreturn "$_exit"\n}\n_main </dev/null\nexit $?\n`;
+  return wholeScript([SETUP, values.script, ...body, 'return "$_exit"']);
 }
 
 const SETUP = `exec 2>&1
@@ -31,16 +31,7 @@ export CI_BUILDS_DIR="$PWD" CI_PROJECT_DIR="$PWD/${FOLDERS.project}" CI_JOB_STAT
 _root=$PWD
 _files=$PWD/${FOLDERS.files}
 mkdir -p "$CI_PROJECT_DIR" "$_files" || return 1
-_run() {
-  (
-    _text=$1
-    set --
-    cd "$CI_PROJECT_DIR" || exit 1
-    if (set -o pipefail) 2>/dev/null; then set -o pipefail; fi
-    set -e
-    eval "$_text"
-  )
-}`;
+${RUN_STEP}`;
 
 /** Input files are read-only, and a job may change what it got from others. */
 const DEPENDENCIES = `if [ -d "$_root/${FOLDERS.dependencies}" ]; then
@@ -92,21 +83,14 @@ function caKeyOf(url: string): string | null {
 
 const CONDITIONS = { on_success: '[ "$_exit" = 0 ]', on_failure: '[ "$_exit" != 0 ]', always: 'true' } as const;
 
-/** In a condition, `_run` would ignore the errors of the commands that are not the last one. */
 function runStep({ name, script, when, allow_failure: mayFail }: Step): string {
   const end = mayFail
     ? `if [ "$_code" != 0 ]; then echo ${quote(`${name} failed, which does not change the result`)}; fi`
     : 'if [ "$_exit" = 0 ]; then _exit=$_code; fi';
   return `if ${CONDITIONS[when]}; then
-_run ${quote(script.map(withEcho).join('\n'))}
+_run ${quote(shownCommands(script))}
 _code=$?
 ${end}
 fi
 if [ "$_exit" = 0 ]; then CI_JOB_STATUS=success; else CI_JOB_STATUS=failed; fi`;
-}
-
-function withEcho(command: string): string {
-  const [first = '', ...others] = command.split('\n');
-  const shown = others.length === 0 ? first : `${first} # and ${others.length} further lines`;
-  return `printf '%s\\n' ${quote(`\u001b[32;1m$ ${shown}\u001b[0;m`)}\n${command}`;
 }

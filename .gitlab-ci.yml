@@ -1,0 +1,50 @@
+# The steps of scripts/test side by side: `scripts/quorate pipeline run`. The machines need Node 20 or newer with npm.
+stages: [install, check, test]
+
+workflow:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "push" && $CI_OPEN_MERGE_REQUESTS
+      when: never
+    - when: always
+
+default:
+  interruptible: true
+  cache: &packages
+    key: { files: [package-lock.json] }
+    paths: [node_modules]
+    policy: pull
+
+install:
+  stage: install
+  cache: { <<: *packages, policy: pull-push }
+  script: sh scripts/install.sh
+
+sources:
+  stage: check
+  parallel:
+    matrix:
+      - STEP: [format, lint, types, unused]
+  script: scripts/test "$STEP"
+
+quick:
+  stage: test
+  parallel: 2
+  script:
+    - sh scripts/install.sh
+    - export PATH="$PWD/node_modules/.bin:$PATH"
+    - vitest run --project quick --maxWorkers 1 --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL"
+      --reporter default --reporter junit --outputFile junit.xml
+  artifacts:
+    reports: { junit: junit.xml }
+
+# These start clusters of their own, and install the programs of the system that they need.
+slow:
+  stage: test
+  parallel:
+    matrix:
+      - STEP: [unit, sim, e2e, faults, releases]
+  script: .ci/run "$STEP"
+  rules:
+    - if: $CI_COMMIT_TAG || $CI_PIPELINE_SOURCE == "schedule"
+    - when: manual
+      allow_failure: true

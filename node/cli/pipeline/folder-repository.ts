@@ -1,0 +1,65 @@
+import { existsSync } from 'node:fs';
+import { readFile, realpath, stat } from 'node:fs/promises';
+import { dirname, join, sep } from 'node:path';
+import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
+import type { Repository } from './config/repository.ts';
+import { askGit, gitPaths } from './git.ts';
+
+export interface FolderRepository extends Repository {
+  /** The files and symbolic links. */
+  entries(): Promise<readonly ScannedEntry[]>;
+}
+
+/** The files of a folder that `git add --all` would commit, and those of its submodules. It needs no repository. */
+export function folderRepository(folder: string): FolderRepository {
+  let listed: Promise<readonly ScannedEntry[]> | undefined;
+  const entries = (): Promise<readonly ScannedEntry[]> => (listed ??= listFiles(folder));
+  return {
+    entries,
+    paths: async () => (await entries()).map(({ path }) => path).toSorted(),
+    async read(path) {
+      const file = await realpath(join(folder, path)).catch(() => null);
+      if (file === null || !file.startsWith(join(await realpath(folder), sep))) return null;
+      return (await stat(file)).isFile() ? readFile(file) : null;
+    },
+  };
+}
+
+async function listFiles(folder: string): Promise<readonly ScannedEntry[]> {
+  const found = (await isTracked(folder))
+    ? await listWithGit(folder)
+    : await Array.fromAsync(scanFolder(folder, { ignore: 'git' }));
+  return found.filter(({ kind }) => kind === 'file' || kind === 'symlink');
+}
+
+async function isTracked(folder: string): Promise<boolean> {
+  return existsSync(join(folder, '.git')) && (await askGit(folder, ['rev-parse', '--git-dir'])) !== null;
+}
+
+async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
+  const listed = await gitPaths(folder, ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
+  const found = new Set(listed.map((path) => path.replace(/\/$/, '')))
+    .values()
+    .flatMap((path) => describe(folder, path));
+  const all = [...found];
+  // A link may have replaced a folder whose files git still lists.
+  const links = new Set(all.filter(({ kind }) => kind === 'symlink').map(({ path }) => path));
+  const isBehindLink = (path: string): boolean => path !== '.' && (links.has(path) || isBehindLink(dirname(path)));
+  const entries = all.filter(({ path }) => !isBehindLink(dirname(path)));
+  for (const { kind, path } of all) {
+    if (kind !== 'directory' || !existsSync(join(folder, path, '.git'))) continue;
+    for (const inner of await listFiles(join(folder, path))) entries.push({ ...inner, path: `${path}/${inner.path}` });
+  }
+  return entries;
+}
+
+/** Nothing for a file that was deleted. */
+function describe(folder: string, path: string): readonly ScannedEntry[] {
+  try {
+    return [describeAt(join(folder, path), path)];
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return [];
+    throw error;
+  }
+}

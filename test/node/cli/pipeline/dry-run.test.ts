@@ -1,0 +1,87 @@
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { flatten, type PipelineView } from '../../../../node/cli/pipeline/pipeline-view.ts';
+import { startHere } from '../../../support/command-here.ts';
+import { comparable, EXAMPLES } from '../../../support/example-pipelines.ts';
+import { projectFolder } from '../../../support/project-folder.ts';
+
+const dryRun = (...flags: readonly string[]) => startHere(['pipeline', 'run', '--dry-run', ...flags]).ended;
+const planOf = async (...flags: readonly string[]) =>
+  JSON.parse((await dryRun('--json', ...flags)).stdout).pipeline as PipelineView;
+const namesOf = (pipeline: PipelineView | null) => pipeline?.jobs.map(({ name }) => name);
+
+describe('a dry run', () => {
+  it.each(EXAMPLES)('predicts $project after $event', async ({ project, flags, pipeline: expected }) => {
+    const actual = await planOf(...flags);
+    expect(namesOf(actual)).toEqual(namesOf(expected));
+    // It knows neither which scripts fail nor what they generate.
+    if (project === 'child-pipelines' || (expected && flatten(expected).some(({ ends }) => ends === 'failed'))) return;
+    expect(comparable(actual, expected)).toEqual(comparable(expected, expected));
+  });
+
+  it('says why each job is included or excluded', async () => {
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': 'a: {script: x, rules: [if: $CI]}\nb: {script: x, rules: [if: $NO]}',
+    });
+    expect((await dryRun('-C', path)).stdout).toMatch(/\na +test .*\$CI.*\n\nEXCLUDED.*\nb +test .*\$NO/);
+    expect(await dryRun('-C', path, '--job', 'b')).toMatchObject({ code: 2, stderr: expect.stringContaining('$NO') });
+  });
+
+  it('takes the event and its changes from git', async () => {
+    const config = `
+      variables: {EVENT: $CI_PROJECT_URL $CI_COMMIT_BRANCH/$CI_COMMIT_TAG/$CI_MERGE_REQUEST_SOURCE_BRANCH_NAME $CI_COMMIT_TITLE}
+      a: {script: x, rules: [changes: [a]]}
+      b: {script: x, rules: [changes: [b]]}
+      c: {script: x, rules: [changes: [c]]}`;
+    const { path, git, commit, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '', 'sub/x': '' });
+    const seen = async (...flags: string[]) => {
+      const plan = await planOf('-C', join(path, 'sub'), ...flags);
+      return `${namesOf(plan)?.join('')} ${plan.jobs[0]!.variables!['EVENT']}`;
+    };
+    commit();
+    git('remote', 'add', 'origin', 'https://me:password@git.example/team/app.git');
+    git('switch', '--create', 'work');
+    write({ b: '' });
+    commit('Costs $CI\n\nBody');
+    expect(await seen()).toBe('abc https://git.example/team/app work// Costs $CI');
+    git('update-ref', 'refs/remotes/origin/work', 'HEAD');
+    expect(await seen()).toMatch(/^b /);
+    write({ c: '' });
+    expect(await seen()).toMatch(/^c /);
+    expect(await seen('--merge-request', 'main')).toMatch(/^bc \S+ \/\/work /);
+    expect(await seen('--merge-request', 'main', '--ref', 'work')).toMatch(/^b /);
+    expect(await seen('--variable', 'CI_COMMIT_TAG=v1', '--changed', 'a')).toMatch(/^abc \S+ \/v1\/ /);
+  });
+
+  it('gives protected variables to the default branch only, and never shows them', async () => {
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': 'a: {script: x, variables: {B: $KEY}, rules: [if: $KEY]}',
+      'v.json': '[{"key": "KEY", "value": "hidden", "protected": true}]',
+    });
+    const flags = ['-C', path, '--variables-file', join(path, 'v.json')];
+    expect((await planOf(...flags)).jobs[0]!.variables).toEqual({ B: '${KEY}' });
+    expect((await dryRun(...flags, '--json', '--variable', 'CI_COMMIT_BRANCH=other')).stdout).toBe(
+      '{"pipeline":null}\n',
+    );
+  });
+});
+
+describe('a check', () => {
+  it('reports errors of child pipelines with line and column', async () => {
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': 't: {trigger: {include: c.yml}}',
+      'c.yml': 'a:\n  script: x\n  stge: test',
+    });
+    const result = await startHere(['pipeline', 'check', '-C', path]).ended;
+    expect(result).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^c\.yml:3:3: error: .*unknown keys: stge/),
+    });
+  });
+
+  it('accepts the pipeline of this project', async () => {
+    const result = await startHere(['pipeline', 'check', '--json', '-C', join(import.meta.dirname, '../../../..')])
+      .ended;
+    expect(JSON.parse(result.stdout)).toEqual({ valid: true, errors: [], warnings: [] });
+  });
+});
