@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -81,6 +81,45 @@ describe('a pipeline', () => {
     write({ text: 'new', added: '', ignored: '' });
     expect((await run().ended).stdout).toContain('show | new added text v1-dirty tag=\n');
     expect((await run('--ref', 'v1').ended).stdout).toContain('show | old text v1 tag=v1\n');
+  });
+
+  it('has an empty folder for a submodule that is not checked out', async () => {
+    const { run, commit, git, path } = await project('a: {script: echo $(ls) $(git status --short)}');
+    git('update-index', '--add', '--cacheinfo', `160000,${commit()},library`);
+    mkdirSync(join(path, 'library'));
+    commit();
+    expect((await run().ended).stdout).toContain('a | library\n');
+  });
+
+  it('starts a job whose optional need is missing in the parent pipeline', async () => {
+    const { run } = await project('t: {trigger: {include: child.yml}, variables: {PARENT: $CI_PIPELINE_ID}}', {
+      'child.yml': `
+        a: {script: echo, needs: [{pipeline: $PARENT, job: absent, optional: true}]}
+        b: {script: echo, needs: [{pipeline: $PARENT, job: absent}]}`,
+    });
+    expect(await statusOf(idIn((await run().ended).stdout))).toMatchObject({ 't > a': 'success', 't > b': 'failed' });
+  });
+
+  it('leaves no secrets if its group cannot be created', async () => {
+    const { args, path } = await project('a: {script: echo}', { 'v.yml': 'A: {value: long s3cret, masked: true}' });
+    const { token } = await client.tokens.create({
+      name: 'no-jobs',
+      scopes: ['blobs:read', 'blobs:write', 'secrets:write'],
+    });
+    const { stderr } = await pipeline(...args, '--token', token, '--variables-file', join(path, 'v.yml')).ended;
+    expect([stderr, await client.secrets.list()]).toEqual([expect.stringContaining('jobs:write'), []]);
+  });
+
+  it('runs although an earlier one cannot be interrupted', async () => {
+    const { run } = await project('a: {script: echo}');
+    const { labels } = await client.groups.get(idIn((await run().ended).stdout));
+    const { id } = await client.groups.create({ labels: { 'pipeline.origin': labels['pipeline.origin']! } });
+    await client.jobs.submit({ group: id, command: ['sleep', '600'] });
+    onTestFinished(async () => void (await client.groups.cancel(id)));
+    expect(await run().ended).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(`cannot interrupt the earlier pipeline ${id}`),
+    });
   });
 
   it('runs one job with its dependencies, and returns artifacts, reports and coverage', async () => {

@@ -13,7 +13,7 @@ import type { Project } from './open-project.ts';
 import type { Plan } from './plan/plan.ts';
 import { Variables } from './plan/variables.ts';
 import { FOLDERS } from './run/job-script.ts';
-import { packPrivate, storeSecrets } from './run/private-variables.ts';
+import { deleteSecrets, packPrivate, storeSecrets } from './run/private-variables.ts';
 import { keep, LABELS, type RunRecord, storeRecord } from './run/record.ts';
 import { StoredRun } from './run/stored-run.ts';
 
@@ -45,22 +45,39 @@ export async function createRun(client: QuorateClient, source: Project, request:
     keep(client, project, record.sources, 'tree'),
   ]);
   signal.throwIfAborted();
-  await storeSecrets(client, project, packed);
+  try {
+    await storeSecrets(client, project, packed);
+    return new StoredRun(
+      client,
+      await client.groups.create({ project, ...describeGroup(source, plan, digest) }),
+      record,
+    );
+  } catch (error) {
+    // The first error is the one to report. Secrets that remain are deleted when they have expired.
+    await deleteSecrets(client, project, record.secrets).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** @param digest that of its record */
+function describeGroup(
+  source: Project,
+  plan: Plan,
+  digest: string,
+): { readonly name: string; readonly labels: Record<string, string> } {
   const {
     CI_PROJECT_PATH: path,
     CI_COMMIT_REF_NAME: ref,
     CI_PIPELINE_SOURCE: event,
     CI_CONFIG_PATH: file,
   } = source.event;
-  const group = await client.groups.create({
-    name: (plan.name || `${path} ${ref}`).slice(0, LIMITS.nameLength),
-    project,
+  return {
+    name: (plan.name || `${path} ${ref}`).slice(0, LIMITS.nameLength).toWellFormed(),
     labels: {
       [LABELS.record]: digest,
       [LABELS.origin]: `${originOf(source.checkout.folder)}/${shortHash([ref, event, file])}`,
     },
-  });
-  return new StoredRun(client, group, record);
+  };
 }
 
 /** Identifies a working copy. The label `LABELS.origin` begins with it. */

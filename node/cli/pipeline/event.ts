@@ -62,7 +62,7 @@ export async function eventVariables(checkout: Checkout, remote: Remote | null, 
 
 async function refVariables(checkout: Checkout, given: Values): Promise<Values> {
   const [full, defaultBranch] = await Promise.all([
-    checkout.ask('rev-parse', '--verify', '--symbolic-full-name', '--end-of-options', checkout.ref ?? 'HEAD'),
+    findFullRef(checkout),
     given['CI_DEFAULT_BRANCH'] ?? findDefaultBranch(checkout),
   ]);
   const found = full?.replace(/^refs\/(?:heads|tags|remotes\/[^/]+)\//, '') ?? checkout.ref ?? defaultBranch;
@@ -87,6 +87,16 @@ async function refVariables(checkout: Checkout, given: Values): Promise<Values> 
   }
   if (tag || (!branch && full?.startsWith('refs/tags/'))) return { ...common, CI_COMMIT_TAG: name };
   return { ...common, CI_COMMIT_BRANCH: name, CI_COMMIT_REF_PROTECTED: String(name === defaultBranch) };
+}
+
+/** As `refs/heads/main`. Checking out a tag detaches HEAD, so a detached HEAD stands for its tag if it has one. */
+async function findFullRef(checkout: Checkout): Promise<string | null> {
+  const ref = checkout.ref ?? 'HEAD';
+  const full = await checkout.ask('rev-parse', '--verify', '--symbolic-full-name', '--end-of-options', ref);
+  if (full !== 'HEAD') return full;
+  return (
+    (await checkout.ask('for-each-ref', '--count=1', '--points-at=HEAD', '--format=%(refname)', 'refs/tags')) ?? full
+  );
 }
 
 async function findDefaultBranch(checkout: Checkout): Promise<string> {

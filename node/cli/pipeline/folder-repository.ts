@@ -6,7 +6,7 @@ import type { Repository } from './config/repository.ts';
 import { askGit, gitPaths } from './git.ts';
 
 export interface FolderRepository extends Repository {
-  /** The files and symbolic links. */
+  /** The files, the symbolic links, and the folders of submodules, which git expects even if they are empty. */
   entries(): Promise<readonly ScannedEntry[]>;
 }
 
@@ -16,7 +16,11 @@ export function folderRepository(folder: string): FolderRepository {
   const entries = (): Promise<readonly ScannedEntry[]> => (listed ??= listFiles(folder));
   return {
     entries,
-    paths: async () => (await entries()).map(({ path }) => path).toSorted(),
+    paths: async () =>
+      (await entries())
+        .filter(({ kind }) => kind !== 'directory')
+        .map(({ path }) => path)
+        .toSorted(),
     async read(path) {
       const file = await realpath(join(folder, path)).catch(() => null);
       if (file === null || !file.startsWith(join(await realpath(folder), sep))) return null;
@@ -26,9 +30,8 @@ export function folderRepository(folder: string): FolderRepository {
 }
 
 async function listFiles(folder: string): Promise<readonly ScannedEntry[]> {
-  const found = (await isTracked(folder))
-    ? await listWithGit(folder)
-    : await Array.fromAsync(scanFolder(folder, { ignore: 'git' }));
+  if (await isTracked(folder)) return (await listWithGit(folder)).filter(({ kind }) => kind !== 'other');
+  const found = await Array.fromAsync(scanFolder(folder, { ignore: 'git' }));
   return found.filter(({ kind }) => kind === 'file' || kind === 'symlink');
 }
 

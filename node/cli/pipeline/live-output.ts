@@ -35,6 +35,8 @@ export class LiveOutput implements Disposable {
   readonly #width: number;
   readonly #shown = new Map<string, Shown>();
   readonly #following = new Semaphore(FOLLOWED_AT_ONCE);
+  /** Each write that waits for a slow reader adds listeners to the stream, and Node warns about more than ten. */
+  readonly #writing = new Semaphore(1);
   readonly #stop = new AbortController();
   #explaining: NodeJS.Timeout | undefined;
 
@@ -133,6 +135,6 @@ export class LiveOutput implements Disposable {
 
   #write(job: JobState, lines: readonly string[]): Promise<void> {
     const name = this.#output.paint('dim', `${padEnd(plain(fullName(job)), this.#width)} |`);
-    return this.#output.write(lines.map((line) => `${name} ${line}\n`).join(''));
+    return this.#writing.run(() => this.#output.write(lines.map((line) => `${name} ${line}\n`).join('')));
   }
 }

@@ -75,8 +75,8 @@ async function start(
   if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
   const run = await undoneByInterrupt(context, 'no job was started', async (signal) => {
     const created = await createRun(client, project, { ...request, signal });
-    for (const id of await cancelSuperseded(created)) {
-      if (!options.json) await context.stderr.line(`quorate: interrupted the earlier pipeline ${id}`);
+    for (const message of await cancelSuperseded(created)) {
+      if (!options.json) await context.stderr.line(`quorate: ${plain(message)}`);
     }
     if (signal.aborted) await created.end('cancel');
     signal.throwIfAborted();

@@ -1,6 +1,9 @@
 import { UsageError } from '../usage-error.ts';
 import type { Planned, PlannedJob } from './plan/plan.ts';
 
+/** What `parallel` adds to the name of a job. */
+const INSTANCE_SUFFIX = / \d+\/\d+|: \[.*\]/;
+
 /** Keeps the named jobs and all that they wait for. @throws UsageError for a job that the pipeline does not have */
 export function selectJobs(planned: Planned, names: readonly string[]): Planned {
   const kept = new Set(names.flatMap((name) => findJobs(planned, name)));
@@ -28,7 +31,8 @@ export function selectJobs(planned: Planned, names: readonly string[]): Planned 
 export function findJobs({ plan, excluded, reason }: Planned, name: string): readonly PlannedJob[] {
   const found = plan?.jobs.filter((job) => job.name === name || job.definition === name) ?? [];
   if (found.length > 0) return found;
-  const why = excluded.find((job) => job.name === name)?.reason ?? (plan === null ? reason : null);
+  const pattern = new RegExp(`^${RegExp.escape(name)}(?:${INSTANCE_SUFFIX.source})?$`);
+  const why = excluded.find((job) => pattern.test(job.name))?.reason ?? (plan === null ? reason : null);
   throw new UsageError(
     `the pipeline has no job ${name}${why === null ? '' : `: ${why}`}`,
     'quorate pipeline run --dry-run',

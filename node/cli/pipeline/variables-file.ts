@@ -11,7 +11,8 @@ export interface ProjectVariable extends Variable {
   readonly protected?: true;
 }
 
-const key = z.string().regex(/^\w+$/, 'a name has only letters, digits and _');
+const NAME_RULE = 'a name has only letters, digits and _';
+const key = z.string().regex(/^\w+$/, NAME_RULE);
 const flag = z.union([z.boolean(), z.stringbool()]).nullish();
 const attributes = { masked: flag, hidden: flag, protected: flag, raw: flag };
 
@@ -87,7 +88,13 @@ function check<Value>(schema: z.ZodType<Value>, data: unknown, file: string): Va
   const [issue] = result.error.issues;
   if (issue === undefined || issue.path.length === 0)
     throw new UsageError(`${file}: expected lines of KEY=VALUE or KEY: VALUE`);
-  throw new UsageError(`${file}: ${z.core.toDotPath(issue.path)}: ${issue.message}`);
+  // A wrong key may be a part of a value that lacks its quotes.
+  if (issue.code === 'invalid_key') throw new UsageError(`${file}: ${NAME_RULE}`);
+  const message =
+    issue.code === 'unrecognized_keys'
+      ? `has an unknown key; known are ${Object.keys(described.shape).join(', ')}`
+      : issue.message;
+  throw new UsageError(`${file}: ${z.core.toDotPath(issue.path)}: ${message}`);
 }
 
 /** GitLab cannot mask values of several lines, such as keys, so files and protected variables count as private too. */

@@ -110,7 +110,7 @@ export interface ScriptJob extends AnyJob {
   readonly reports: Readonly<Record<string, readonly string[]>>;
   readonly caches: readonly Cache[];
   /** `needs:pipeline:job`: artifacts of the parent pipeline or of another of its children. */
-  readonly pipelineNeeds: readonly { readonly pipeline: string; readonly job: string }[];
+  readonly pipelineNeeds: readonly { readonly pipeline: string; readonly job: string; readonly optional: boolean }[];
   /** Audiences by the name of the variable. */
   readonly idTokens: Readonly<Record<string, readonly string[]>>;
   /** A pattern of RE2 without the slashes. */

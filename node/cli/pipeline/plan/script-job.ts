@@ -37,8 +37,8 @@ export async function scriptFieldsOf(
     artifacts: artifactsOf(definition),
     reports: reportsOf(keywords),
     caches: await Promise.all(caches.map(async (cache) => cacheOf(cache, await cacheKeys.keyOf(cache, variables)))),
-    pipelineNeeds: needsOf(keywords.needs).flatMap(({ pipeline, job, artifacts = true }) =>
-      pipeline !== undefined && job !== undefined && artifacts ? [{ pipeline, job }] : [],
+    pipelineNeeds: needsOf(keywords.needs).flatMap(({ pipeline, job, artifacts = true, optional = false }) =>
+      pipeline !== undefined && job !== undefined && artifacts ? [{ pipeline, job, optional }] : [],
     ),
     idTokens: Object.fromEntries(Object.entries(keywords.id_tokens ?? {}).map(([key, { aud }]) => [key, listOf(aud)])),
     coverage: keywords.coverage?.trim().slice(1, -1) ?? null,

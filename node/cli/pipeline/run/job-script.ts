@@ -47,6 +47,7 @@ export function scriptOf(job: ScriptJob, { variables, caches, dependencies, noti
       { length: dependencies },
       (_, at) => `${restore(`${FOLDERS.dependencies}/${at}/${FOLDERS.artifacts}`)} || return`,
     ),
+    '[ "$CI_JOB_STATUS" != canceled ] || return 1',
     `${step(job.script)}\n${NOTE_RESULT}`,
     `${step(job.afterScript)}\n[ "$_code" = 0 ] || echo 'after_script failed, which does not change the result'`,
     '[ "$CI_JOB_STATUS" != canceled ] || return "$_exit"',

@@ -41,7 +41,7 @@ export function scriptSpec(start: Start<ScriptJob>, tagRule: 'require' | 'ignore
     ...(tagRule === 'ignore'
       ? [`WARNING: the tags are ignored, because no runner has all of them: ${tags.join(', ')}`]
       : []),
-    ...(job.services.length > 0 && !containers.image ? ['WARNING: services are ignored without an image'] : []),
+    ...serviceWarnings(job, containers, variables),
   ];
   const hasSources = !['none', 'empty'].includes(variables.expand('$GIT_STRATEGY'));
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
@@ -137,7 +137,11 @@ function serviceOf(service: Service, ofJob: Variables): NonNullable<JobSpec['ser
     const parts = variables.partsOf(variable);
     if (!variable.file && parts.every((part) => typeof part === 'string')) env[variable.key] = parts.join('');
   }
-  for (const { key, value, raw } of service.variables) if (!raw) env[key] = publicText(value, variables);
+  for (const { key, value, raw } of service.variables) {
+    // In `PASSWORD: $PASSWORD`, the reference means the variable of the job.
+    const others = service.variables.filter((other) => other.key !== key);
+    if (!raw) env[key] = publicText(value, new Variables([...ofJob, ...others]));
+  }
   const [alias] = service.aliases;
   return {
     image: publicText(service.name, ofJob),
@@ -146,6 +150,17 @@ function serviceOf(service: Service, ofJob: Variables): NonNullable<JobSpec['ser
     ...(service.command !== null && { command: [...service.command] }),
     env,
   };
+}
+
+function serviceWarnings(job: ScriptJob, { image }: Pick<JobSpec, 'image'>, variables: Variables): readonly string[] {
+  if (job.services.length === 0) return [];
+  if (image === undefined) return ['WARNING: services are ignored without an image'];
+  const isPrivate = (key: string): boolean =>
+    variables.parts(`\${${key}}`).some((part) => typeof part !== 'string' && part.private);
+  const missing = job.variables.map(({ key }) => key).filter(isPrivate);
+  return missing.length === 0
+    ? []
+    : [`WARNING: services do not get variables with private values: ${missing.join(', ')}`];
 }
 
 /** GitLab's users write `[""]` for none. */

@@ -91,12 +91,13 @@ export class JobStarter {
   }
 
   #fromOtherPipelines({ pipelineNeeds }: ScriptJob, variables: Variables): readonly JobState[] {
-    return pipelineNeeds.map((need) => {
+    return pipelineNeeds.flatMap((need) => {
       const [id, name] = [variables.expand(need.pipeline), variables.expand(need.job)];
       const found = allPipelines(this.#run.state())
         .find((one) => new Variables(one.variables.predefined).expand('$CI_PIPELINE_ID') === id)
         ?.jobs.find(({ planned, status }) => planned.name === name && status === 'success');
-      if (found !== undefined) return found;
+      if (found !== undefined) return [found];
+      if (need.optional) return [];
       throw new Rejection('notFound', `needs: the pipeline ${id} has no job ${name} that has succeeded`);
     });
   }

@@ -1,4 +1,6 @@
-import { isFinalView } from '../../../../src/api/views.ts';
+import { type GroupView, isFinalView } from '../../../../src/api/views.ts';
+import { isClientError } from '../../../../src/client/client-error.ts';
+import { Rejection } from '../../../../src/errors.ts';
 import { LIMITS } from '../../../../src/limits.ts';
 import { allJobs, hasStarted } from './pipeline-state.ts';
 import { LABELS } from './record.ts';
@@ -6,20 +8,40 @@ import { StoredRun } from './stored-run.ts';
 
 /**
  * Does what a new push does at GitLab: cancels the interruptible work of running pipelines that came from the same
- * working copy and ref with other files. @returns their ids
+ * working copy and ref with other files. A failure is only reported, because the new pipeline can run regardless.
+ * @returns messages for the user
  */
 export async function cancelSuperseded({ client, group, record }: StoredRun): Promise<readonly string[]> {
-  const { items } = await client.groups.list({ limit: LIMITS.listMax });
-  const cancelled: string[] = [];
-  for (const { id, labels, project, state, createdAt, counts } of items) {
-    const isEarlier =
-      labels[LABELS.origin] === group.labels[LABELS.origin] && project === group.project && createdAt < group.createdAt;
-    const live = counts.waiting + counts.queued + counts.assigned + counts.running;
-    if (!isEarlier || state !== 'open' || live === 0) continue;
-    const earlier = await StoredRun.open(client, id);
-    if (earlier.record.revision !== record.revision && (await interrupt(earlier))) cancelled.push(id);
+  const cancel = async ({ id }: GroupView): Promise<readonly string[]> => {
+    try {
+      const earlier = await StoredRun.open(client, id);
+      const isCancelled = earlier.record.revision !== record.revision && (await interrupt(earlier));
+      return isCancelled ? [`interrupted the earlier pipeline ${id}`] : [];
+    } catch (error) {
+      return [`cannot interrupt the earlier pipeline ${id}: ${reasonOf(error)}`];
+    }
+  };
+  try {
+    const { items } = await client.groups.list({ limit: LIMITS.listMax });
+    const earlier = items.filter((other) => isEarlier(other, group) && isRunning(other));
+    return (await Array.fromAsync(earlier, cancel)).flat();
+  } catch (error) {
+    return [`cannot list earlier pipelines: ${reasonOf(error)}`];
   }
-  return cancelled;
+}
+
+function isEarlier({ labels, project, createdAt }: GroupView, than: GroupView): boolean {
+  return labels[LABELS.origin] === than.labels[LABELS.origin] && project === than.project && createdAt < than.createdAt;
+}
+
+function isRunning({ state, counts }: GroupView): boolean {
+  return state === 'open' && counts.waiting + counts.queued + counts.assigned + counts.running > 0;
+}
+
+/** @throws the error if it is a bug */
+function reasonOf(error: unknown): string {
+  if (isClientError(error) || error instanceof Rejection) return error.message;
+  throw error;
 }
 
 /** @returns whether it has cancelled anything */

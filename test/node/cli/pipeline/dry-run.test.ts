@@ -27,6 +27,42 @@ describe('a dry run', () => {
     expect(await dryRun('-C', path, '--job', 'b')).toMatchObject({ code: 2, stderr: expect.stringContaining('$NO') });
   });
 
+  it.each([
+    ['unit 2/2', [['build 1/2'], ['unit 2/2']]],
+    ['unit', [['build 1/2'], ['unit 1/2', 'unit 2/2']]],
+    ['report', [['build 1/2', 'build 2/2'], ['lint'], ['report']]],
+    ['ship: [b]', [['build 1/2', 'build 2/2'], ['lint', 'unit 1/2', 'unit 2/2'], ['report'], ['ship: [b]']]],
+  ])('selects %s with all that it waits for', async (name, starts) => {
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': `
+        ship: {stage: deploy, script: x, when: manual, parallel: {matrix: [TO: [a, b]]}}
+        report: {script: x, needs: [lint]}
+        lint: {script: x}
+        unit: {script: x, parallel: 2, needs: [build 1/2]}
+        build: {stage: build, script: x, parallel: 2}`,
+    });
+    expect((await planOf('-C', path, '--job', name)).starts).toEqual(starts);
+  });
+
+  it('plays only the selected instance of a job, and explains why a parallel job is excluded', async () => {
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': 'a: {script: x, parallel: 2, when: manual}\nb: {script: x, parallel: 2, rules: [if: $NO]}',
+    });
+    expect((await planOf('-C', path, '--play', 'a 2/2')).starts).toEqual([['a 2/2']]);
+    expect((await dryRun('-C', path, '--job', 'b')).stderr).toContain('$NO');
+  });
+
+  it('takes a tag that is checked out for the event', async () => {
+    const { path, commit, git } = await projectFolder({
+      '.gitlab-ci.yml': 'tag: {script: x, only: [v1]}\nbranch: {script: x, only: [branches]}',
+    });
+    commit();
+    git('tag', 'v1');
+    expect(namesOf(await planOf('-C', path))).toEqual(['branch']);
+    git('checkout', 'v1');
+    expect(namesOf(await planOf('-C', path))).toEqual(['tag']);
+  });
+
   it('takes the event and its changes from git', async () => {
     const config = `
       variables: {EVENT: $CI_PROJECT_URL $CI_COMMIT_BRANCH/$CI_COMMIT_TAG/$CI_MERGE_REQUEST_SOURCE_BRANCH_NAME $CI_COMMIT_TITLE}

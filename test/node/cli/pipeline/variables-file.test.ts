@@ -27,6 +27,8 @@ it.each([
   ['A: "s3cret', 'not dotenv, YAML or JSON'],
   ['A: *s3cret', 'alias'],
   ['A: [s3cret]', 'f: A: must be a value'],
+  ['A: {value: a,s3cret, masked: true}', 'f: A: has an unknown key'],
+  ['A: 1\nB=s3cret: 2', 'a name has only letters'],
   ['s3cret', 'expected lines'],
   ['[{"key": "A", "value": null, "hidden": true}]', 'does not export hidden variables'],
 ])('refuses %j without quoting it', (text, message) => {

@@ -58,6 +58,18 @@ describe('the spec of a job', () => {
     expect(spec.services![0]!.env).not.toHaveProperty('KEY');
   });
 
+  it('warns about variables of the job that its services lack', async () => {
+    const job = { image: 'a', services: ['b'], variables: { KEY: '$KEY', URL: 'a:$KEY', DB: 'c' } };
+    const { stdin } = await specOf(job, [{ key: 'KEY', value: 'KEY', private: true }]);
+    expect(stdin).toContain("'WARNING: services do not get variables with private values: KEY, URL'");
+  });
+
+  it('lets a variable of a service refer to the variable that it overrides', async () => {
+    const job = { image: 'a', services: [{ name: 'b', variables: { KEY: '$KEY-2' } }] };
+    expect((await specOf(job, [{ key: 'KEY', value: '1' }])).services![0]!.env).toMatchObject({ KEY: '1-2' });
+    await expect(specOf(job, [{ key: 'KEY', value: 'KEY', private: true }])).rejects.toThrow('KEY is private');
+  });
+
   it('cannot have a private variable in its image', async () => {
     await expect(specOf({ image: '$KEY' }, [{ key: 'KEY', value: 'KEY', private: true }])).rejects.toThrow(
       'KEY is private',
@@ -97,6 +109,15 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     symlinkSync('../outside', join(path, 'build/link'));
     expect(run(path, await specOf({ script: 'cat d/* link/x', cache: { paths: ['d'] } })).stdout).toMatch(/\nscaa$/);
     expect(readFileSync(join(path, 'outside/x'), 'utf8')).toBe('o');
+  });
+
+  it('does not start its commands if it was cancelled during its preparation', async () => {
+    const { path } = await projectFolder({});
+    const { status, stdout } = run(
+      path,
+      await specOf({ hooks: { pre_get_sources_script: ['kill $$'] }, script: 'echo deployed' }),
+    );
+    expect([status, stdout.includes('deployed')]).toEqual([1, false]);
   });
 
   it('gets private values unchanged from several secrets', async () => {
