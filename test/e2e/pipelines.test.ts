@@ -190,6 +190,16 @@ describe('a pipeline', () => {
     expect(await client.groups.get(id)).toMatchObject({ state: 'finished', counts: { succeeded: 2 } });
   });
 
+  it('answers in JSON when it is resumed, played and cancelled', async () => {
+    const { run } = await project('a: {script: echo, when: manual}\nb: {script: echo, rules: [when: manual]}');
+    const { id } = JSON.parse((await run('--json').ended).stdout).pipeline;
+    const answer = async (...args: string[]) =>
+      JSON.parse((await pipeline(...args, id, '--json').ended).stdout).pipeline;
+    expect(await answer('resume')).toMatchObject({ id, ends: 'manual' });
+    expect((await answer('play', 'a')).jobs[0].ends).toBe('success');
+    expect(await answer('cancel')).toMatchObject({ ends: 'canceled' });
+  });
+
   it('lets its jobs submit jobs', async () => {
     const { run } = await project('a: {script: quorate run --cpu 0 -- expr 6 + 7}');
     expect((await run().ended).stdout).toContain('a | 13\n');

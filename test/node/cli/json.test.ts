@@ -250,6 +250,12 @@ const CASES: Readonly<Record<string, Case>> = {
 
 /** Those that no fake node can answer, with where they are seen to; and those without --json, with the reason. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
+  'pipeline check': 'test/node/cli/pipeline/dry-run.test.ts',
+  'pipeline run': 'test/e2e/pipelines.test.ts',
+  'pipeline play': 'test/e2e/pipelines.test.ts',
+  'pipeline resume': 'test/e2e/pipelines.test.ts',
+  'pipeline status': 'test/e2e/pipelines.test.ts',
+  'pipeline cancel': 'test/e2e/pipelines.test.ts',
   dev: 'test/node/cli/nodes.test.ts',
   up: 'test/node/cli/nodes.test.ts',
   login: 'test/node/cli/login.test.ts',
