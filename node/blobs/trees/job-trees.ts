@@ -1,6 +1,5 @@
 import { lstatSync, mkdirSync, writeFileSync } from 'node:fs';
-import { open, rm, writeFile } from 'node:fs/promises';
-import { Readable } from 'node:stream';
+import { rm, writeFile } from 'node:fs/promises';
 import { type Digest, formatName } from '../../../src/cas/digest.ts';
 import { invalid } from '../../../src/cas/directory.ts';
 import { Rejection } from '../../../src/errors.ts';
@@ -11,21 +10,12 @@ import { concat } from '../blob-bytes.ts';
 import { findOutputs, foldersOf } from './find-outputs.ts';
 import { InputFiles } from './input-files.ts';
 import { materialise, type TreeSource } from './materialise.ts';
-import type {
-  InputSharing,
-  JobTrees,
-  JobTreesOptions,
-  KeepOptions,
-  OutputPlaces,
-  TreeBlobs,
-  TreePart,
-} from './port.ts';
+import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from './port.ts';
+import { putTree } from './put-tree.ts';
 import { rethrowMissing } from './read-directory.ts';
-import { type FolderFile, type FolderTree, READ_ONLY, SMALL_BYTES, treeOf } from './tree-of-folder.ts';
-import { pathOf, UserOutputs } from './user-outputs.ts';
+import { type FolderTree, SMALL_BYTES, treeOf } from './tree-of-folder.ts';
+import { UserOutputs } from './user-outputs.ts';
 
-/** Concurrent puts. */
-const PUTS_AT_ONCE = 4;
 /** What was found in a folder by then is enough to say whether its files fill the disk. */
 const MEASURE_MS = 2_000;
 
@@ -107,8 +97,8 @@ export class DiskJobTrees implements JobTrees {
           });
     if (tree.entries.length === 0) return null;
     this.#expectWithinLimit(tree);
-    const options = { keepUntil: places.keepUntil, acknowledge: places.acknowledge };
-    await this.#put(tree, options, owner === null ? 'own' : 'ofAnother');
+    const { keepUntil, acknowledge, stored } = places;
+    await putTree(this.#blobs, tree, { keepUntil, acknowledge, stored, user: owner === null ? 'own' : 'ofAnother' });
     return { rootDigest: formatName(tree.root), entries: tree.entries.length, bytes: tree.bytes };
   }
 
@@ -120,34 +110,6 @@ export class DiskJobTrees implements JobTrees {
       'tooLarge',
       `they have ${bytes} bytes, and the blobs of a node may take ${this.#outputBytes} (--blob-space)`,
       { limit: { name: 'blobSpaceBytes', value: this.#outputBytes } },
-    );
-  }
-
-  /**
-   * Another user may replace or change the file meanwhile. By the path of an open file it is copied and not linked, and
-   * the digest shows whether the copy is what was read before.
-   */
-  async #putOpen(digest: Digest, source: string, options: KeepOptions): Promise<void> {
-    await using file = await open(source, READ_ONLY);
-    await this.#blobs.putFile(digest, pathOf(file.fd), options);
-  }
-
-  /** Folders are stored after their contents, so that a folder that exists is complete. */
-  async #put({ files, directories }: FolderTree, options: KeepOptions, user: 'own' | 'ofAnother'): Promise<void> {
-    await Readable.from(files.values()).forEach(
-      async ({ digest, source, bytes }: FolderFile) => {
-        if (bytes !== null) await this.#blobs.put(digest, bytes, options);
-        else if (user === 'own') await this.#blobs.putFile(digest, source, options);
-        else await this.#putOpen(digest, source, options);
-      },
-      { concurrency: PUTS_AT_ONCE },
-    );
-    await Readable.from(directories.values()).forEach(
-      async ({ digest, bytes }: { readonly digest: Digest; readonly bytes: Uint8Array }) => {
-        await this.#blobs.putFolder(digest, bytes, options);
-      },
-      // Without durability the order on the disk is undefined anyway.
-      { concurrency: options.acknowledge === 'durable' ? 1 : PUTS_AT_ONCE },
     );
   }
 }

@@ -29,6 +29,8 @@ export interface OutputPlaces {
   readonly digestFunction?: DigestFunction;
   /** `written` does not wait until the outputs are durable, for outputs that can be produced again. */
   readonly acknowledge: Acknowledge;
+  /** A tree that the cluster keeps anyway. What the outputs have in common with it is not stored again. */
+  readonly stored?: BlobName;
 }
 
 /** Copies the files of jobs between the blob store and the folders of the jobs, in the blob thread. */

@@ -35,6 +35,8 @@ const UNNAMED_MS = 10 * 60_000;
 export class JobCaches {
   readonly #dependencies: JobCachesDependencies;
   readonly #uses: NameUses;
+  /** The digests of caches that could not be restored, and so may lack blobs. */
+  readonly #suspect = new Set<string>();
 
   constructor(dependencies: JobCachesDependencies) {
     this.#dependencies = dependencies;
@@ -86,6 +88,10 @@ export class JobCaches {
     try {
       await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'cache');
       await moveInto(work, path, restored);
+      this.#suspect.delete(found.digest);
+    } catch (error) {
+      this.#suspect.add(found.digest);
+      throw error;
     } finally {
       await rm(restored, { recursive: true, force: true });
     }
@@ -99,14 +105,17 @@ export class JobCaches {
     const names = namesOfPath(path);
     const keepUntil = Date.now() + UNNAMED_MS;
     const places = { work, outputs: null, patterns: [names.join('/')], keepUntil, acknowledge: 'durable' } as const;
-    const kept = await trees.keep(places);
+    const { project } = plan;
+    const current = () => core.read('stale', (state) => state.names.in(CACHE_SPACE, project).get(name));
+    const before = await current();
+    const isWhole = before !== undefined && !this.#suspect.delete(before.digest) && cache.mode !== 'write';
+    const kept = await trees.keep({ ...places, ...(isWhole && { stored: parseName(before.digest) }) });
     const root = kept === null ? null : await this.#folderAt(parseName(kept.rootDigest), names);
     // An empty folder would replace what earlier jobs have stored.
     if (kept === null || root === null || isEmptyBlob(root))
       throw new Rejection('notFound', `${path} is no folder with files`);
-    const { project } = plan;
     const [digest, ttlMs] = [formatName(root), parseDuration(ttl)];
-    const known = await core.read('stale', (state) => state.names.in(CACHE_SPACE, project).get(name));
+    const known = await current();
     if (known?.digest === digest && known.ttlMs === ttlMs) return this.#uses.record(CLUSTER, known);
     const content = { digest, content: 'tree', parts: [], bytes: kept.bytes, attributes: {}, ttlMs } as const;
     const set = [{ space: CACHE_SPACE, project, name, ...content }];

@@ -50,7 +50,7 @@ async function openCaches() {
     return join(folder, name);
   };
   const names = () => [...core.replica.state.names.values()];
-  return { caches, core, trees, fake, folder, names, makeWork, logged: () => lines.join('') };
+  return { blobs, caches, core, trees, fake, folder, names, makeWork, logged: () => lines.join('') };
 }
 
 describe('the caches of jobs', () => {
@@ -94,6 +94,27 @@ describe('the caches of jobs', () => {
     await caches.restore(job, next, never);
     const [source, result] = await Promise.all(['source', 'build/result'].map((path) => lstat(join(next, path))));
     expect(result?.mtimeMs).toBeLessThan(source?.mtimeMs ?? 0);
+  });
+
+  it('store only the files that have changed, unless they could not be restored', async () => {
+    const { blobs, caches, makeWork } = await openCaches();
+    const job = jobWith([{ key: 'k', path: 'deps' }]);
+    const work = await makeWork('work');
+    await mkdir(join(work, 'deps'));
+    const [stored, { put }] = [[] as string[], blobs];
+    blobs.put = (digest, bytes, options) => {
+      stored.push(Buffer.from(bytes).toString());
+      return put(digest, bytes, options);
+    };
+    for (const name of ['a', 'b']) {
+      await writeFile(join(work, 'deps', name), name);
+      await caches.store(job, work, 'succeeded');
+    }
+    expect(stored).toEqual(['a', 'b']);
+    blobs.open = () => Promise.reject(new Fault('corrupt', 'lost'));
+    await caches.restore(job, await makeWork('next'), never);
+    await caches.store(job, work, 'succeeded');
+    expect(stored).toEqual(['a', 'b', 'a', 'b']);
   });
 
   it('come from a fallback, and belong to a project', async () => {
