@@ -145,6 +145,28 @@ export const LIMITS = {
   pipelineDotenvBytes: 64 * 1024,
   /** How long a pipeline can be continued, and how long its jobs are kept. */
   pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
+  /** Tests of one run of `quorate test`. */
+  tests: 500_000,
+  /** Its retries, or repetitions, of one test. */
+  testRuns: 10_000,
+  /** Its workers in one pool. */
+  testWorkers: 256,
+  /** How long a batch of tests may print nothing, unless `--output-timeout` is set. */
+  testSilenceMs: 10 * 60 * 1000,
+  /** The output of one test case that is kept. */
+  testOutputLength: 32 * 1024,
+  /** The files with the results and the coverage of one batch of tests. */
+  testResultBytes: 2 * 1024 * 1024 * 1024,
+  /** A Marathonfile, or a file with names of tests. */
+  testFileBytes: 8 * 1024 * 1024,
+  /** The history of the tests of one branch, compressed. The oldest results are removed first. */
+  testHistoryBytes: 16 * 1024 * 1024,
+  /** Results of one test in that history. */
+  testHistorySamples: 50,
+  /** Branches of one test suite that have a history. */
+  testHistoryBranches: 100,
+  /** How long the history of a branch is kept without a run. */
+  testHistoryTtlMs: 90 * 24 * 60 * 60 * 1000,
   /** Secrets of the cluster. */
   secrets: 1000,
   /** The name of a secret. */

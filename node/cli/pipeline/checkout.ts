@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { Rejection } from '../../../src/errors.ts';
 import { type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { UsageError } from '../usage-error.ts';
-import { folderRepository, type FolderRepository } from './folder-repository.ts';
-import { askGit, git, gitPaths } from './git.ts';
+import { folderRepository, type FolderRepository } from '../folder-repository.ts';
+import { askGit, git, gitPaths } from '../git.ts';
 
 export const CONFIG_FILE = '.gitlab-ci.yml';
 

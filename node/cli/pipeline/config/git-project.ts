@@ -1,6 +1,6 @@
 import { Rejection } from '../../../../src/errors.ts';
 import { LIMITS } from '../../../../src/limits.ts';
-import { askGit, git, gitPaths } from '../git.ts';
+import { askGit, git, gitPaths } from '../../git.ts';
 import { reject } from './report.ts';
 import type { Repository } from './repository.ts';
 

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { folderRepository } from '../folder-repository.ts';
+import { folderRepository } from '../../folder-repository.ts';
 import { download } from './download.ts';
 import { fetchProject, openClone, type Revision } from './git-project.ts';
 import { reject } from './report.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openOtherSources, type OtherSourcesOptions } from '../../../../../node/cli/pipeline/config/other-sources.ts';
 import type { Repository } from '../../../../../node/cli/pipeline/config/repository.ts';
-import { git } from '../../../../../node/cli/pipeline/git.ts';
+import { git } from '../../../../../node/cli/git.ts';
 import { LIMITS } from '../../../../../src/limits.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
 

@@ -1,11 +1,15 @@
 import { existsSync } from 'node:fs';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
-import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
-import type { Repository } from './config/repository.ts';
+import { describeAt, type ScannedEntry, scanFolder } from '../blobs/trees/scan-folder.ts';
 import { askGit, gitPaths } from './git.ts';
 
-export interface FolderRepository extends Repository {
+/** Paths are relative to the folder. */
+export interface FolderRepository {
+  /** Those of the entries, sorted. */
+  paths(): Promise<readonly string[]>;
+  /** Null: there is no such file in the folder. */
+  read(path: string): Promise<Uint8Array | null>;
   /** The files, the symbolic links, and the folders of submodules, which git expects even if they are empty. */
   entries(): Promise<readonly ScannedEntry[]>;
 }
@@ -36,7 +40,8 @@ async function listFiles(folder: string): Promise<readonly ScannedEntry[]> {
 }
 
 async function isTracked(folder: string): Promise<boolean> {
-  return existsSync(join(folder, '.git')) && (await askGit(folder, ['rev-parse', '--git-dir'])) !== null;
+  if ((await askGit(folder, ['rev-parse', '--is-inside-work-tree'])) !== 'true') return false;
+  return existsSync(join(folder, '.git')) || (await askGit(folder, ['check-ignore', '.'])) === null;
 }
 
 async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { Rejection } from '../../../src/errors.ts';
+import { Rejection } from '../../src/errors.ts';
 
 const OUTPUT_BYTES = 256 * 1024 * 1024;
 /** Git sets them for its hooks. They would direct commands for a temporary repository to that of the user. */

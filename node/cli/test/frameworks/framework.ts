@@ -1,0 +1,68 @@
+import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+
+/**
+ * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:
+ *
+ * - `$QUORATE_TEST_IN`: its `files`.
+ * - `$QUORATE_TEST_OUT`: empty. The files directly in it are returned, also after a crash or a timeout. Those whose
+ *   names begin with `coverage` are merged, if they are LCOV, Cobertura, JaCoCo XML or a profile of Go.
+ * - `$QUORATE_TEST_BUILD`: what the step `build` has left there.
+ * - `$QUORATE_TEST_CACHE`: only for `build` on a cluster, as it left the folder in an earlier run.
+ *
+ * On a cluster each worker has a copy of the project, of `$HOME` and of the build folder as `build` left them, at
+ * another path and without the times of the files.
+ */
+export interface Step {
+  readonly script: string;
+  /** Text by the name of the file. */
+  readonly files?: Readonly<Record<string, string>>;
+}
+
+export interface StepResult {
+  /** Null: it was stopped. */
+  readonly exitCode: number | null;
+  /** The end of what it wrote to both streams. */
+  readonly output: string;
+  /** A folder of this machine with the files of `$QUORATE_TEST_OUT`. */
+  readonly folder: string;
+  /** The real path of the project on the machine where it ran. */
+  readonly root: string;
+}
+
+/** How to list and run the tests that one command stands for. */
+export interface Framework {
+  readonly name: string;
+  /** A first guess of what each batch needs besides its tests. */
+  readonly startupMs: number;
+  /** The most tests in one batch. Absent: any number. */
+  readonly batchTests?: number;
+  /** Two batches cannot run in the same folder at the same time. */
+  readonly needsOwnFolder?: true;
+  /** Paths in the project that it needs although git ignores them. They are uploaded unless there is a `--prepare`. */
+  readonly installed?: readonly string[];
+  /** Compiles the tests, once for all workers of a pool. */
+  readonly build?: Step;
+  readonly list: Step;
+  /** @returns none for an empty suite @throws Rejection if listing has failed; the caller shows the output */
+  readList(result: StepResult): Promise<readonly Test[]>;
+  /** Runs exactly these tests on one processor, and prints something at least for each of them. */
+  run(tests: readonly Test[]): Step;
+  /** Returns what can be read, also of missing and damaged files. */
+  readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
+}
+
+export interface FrameworkRequest {
+  /** As the user gave it. */
+  readonly command: readonly string[];
+  /** The project on this machine. */
+  readonly folder: string;
+  /** `--framework`. Null: detect it. */
+  readonly name: string | null;
+  /** `--list`: a shell command that prints the tests of any other framework. */
+  readonly list: string | null;
+  /** `--split`, for frameworks that can do both: whether files and classes stay whole. Null: the framework decides. */
+  readonly split: 'file' | 'test' | null;
+}
+
+/** Returns null if the command is not one of this framework. @throws UsageError for flags that cannot work */
+export type Detect = (request: FrameworkRequest) => Promise<Framework | null>;

@@ -1,0 +1,100 @@
+import { type DurationEstimate, durationOf } from './statistics.ts';
+import type { Sample, Test } from './test.ts';
+
+export interface Candidate {
+  readonly test: Test;
+  readonly samples: readonly Sample[];
+  /** From its history, or else from the tests that have run. */
+  readonly expectedMs: number;
+}
+
+/** What is known about a pool when one of its workers asks for a batch. */
+export interface Outlook {
+  /** Those that run, and those that are about to. */
+  readonly workers: number;
+  /** The expected time of all queued tests. */
+  readonly queuedMs: number;
+  /** For each running batch, the expected time until its end. */
+  readonly runningMs: readonly number[];
+  /** What the framework needs for each batch besides its tests. */
+  readonly startupMs: number;
+}
+
+/** Chooses the next batch. @param queue in its order, not empty, and with each test once @returns at least one of them */
+export type Batching = <Item extends Candidate>(queue: readonly Item[], outlook: Outlook) => readonly Item[];
+
+/** The part of its share of the remaining work that a worker takes, if all durations are known and if none is. */
+const TAKEN = { known: 0.8, unknown: 0.4 };
+/** A share of fewer start-up times is not divided further. */
+const LEAST_STARTUPS = 3;
+/** Failures are reported, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
+const LONGEST = { ms: 30_000, startups: 50 };
+
+/** Batches shrink towards the end, so that all workers finish together and the framework starts only a few times. */
+export function adaptive(): Batching {
+  return (queue, outlook) => {
+    const { startupMs } = outlook;
+    const known = queue.filter(({ samples }) => samples.length > 0).length / queue.length;
+    const shareMs = shareOf(outlook);
+    const partMs = shareMs * (TAKEN.unknown + known * (TAKEN.known - TAKEN.unknown));
+    if (shareMs <= LEAST_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
+    return fill(queue, Math.min(partMs, Math.max(LONGEST.ms, LONGEST.startups * startupMs)));
+  };
+}
+
+/** How long the asking worker has to work if the queue is divided so that all end together. */
+function shareOf({ workers, queuedMs, runningMs }: Outlook): number {
+  let [sharing, totalMs] = [Math.max(workers - runningMs.length, 1), queuedMs];
+  for (const ms of runningMs.toSorted((a, b) => a - b)) {
+    if (ms >= totalMs / sharing) break;
+    sharing += 1;
+    totalMs += ms;
+  }
+  return totalMs / sharing;
+}
+
+/** The first test, then others of its group, then those of the next groups, as far as they fit. */
+function fill<Item extends Candidate>(queue: readonly Item[], limitMs: number): readonly Item[] {
+  const batch: Item[] = [];
+  let leftMs = limitMs;
+  for (const group of Map.groupBy(queue, ({ test }) => test.group).values()) {
+    const groupMs = group.reduce((sum, { expectedMs }) => sum + expectedMs, 0);
+    // Loading a group is not worth it for a small rest.
+    if (batch.length > 0 && groupMs > leftMs && leftMs < limitMs / 5) continue;
+    for (const item of group) {
+      if (batch.length > 0 && item.expectedMs > leftMs) continue;
+      batch.push(item);
+      leftMs -= item.expectedMs;
+    }
+  }
+  return batch;
+}
+
+/** Each test alone. */
+export function isolate(): Batching {
+  return (queue) => queue.slice(0, 1);
+}
+
+/** All tests of one suite, such as a class. */
+export function bySuite(): Batching {
+  return (queue) => queue.filter(({ test }) => test.suite === queue[0]?.test.suite);
+}
+
+export interface FixedSizeOptions extends DurationEstimate {
+  readonly size: number;
+  /** A batch ends with the test that makes it longer than this. */
+  readonly durationMs?: number;
+  /** So many tests at the end run alone. */
+  readonly lastMile?: number;
+}
+
+export function fixedSize({ size, durationMs = Infinity, lastMile = 0, ...estimate }: FixedSizeOptions): Batching {
+  return (queue) => {
+    const batch = queue.slice(0, Math.max(Math.min(size, queue.length - lastMile), 1));
+    let totalMs = 0;
+    const last = batch.findIndex(
+      ({ samples, expectedMs }) => (totalMs += durationOf(samples, estimate) ?? expectedMs) > durationMs,
+    );
+    return last === -1 ? batch : batch.slice(0, last + 1);
+  };
+}

@@ -1,0 +1,24 @@
+/** `quorate/test`: the parts of `quorate test` for building other schedulers. docs/test-library.md */
+
+export { adaptive, bySuite, fixedSize, isolate } from './batching.ts';
+export type { Batching, Candidate, FixedSizeOptions, Outlook } from './batching.ts';
+export { countVerdicts, lowerBoundMs } from './report.ts';
+export type { Attempt, BatchEnd, BatchReport, CaseReport, Report, TestReport, Verdict } from './report.ts';
+export { Scheduler } from './scheduler.ts';
+export type { Batch, BatchOutcome, SchedulerOptions, Worker } from './scheduler.ts';
+export { fixedShardsMs, simulate } from './simulate.ts';
+export type { Scenario, Simulated, SimulatedTest } from './simulate.ts';
+export { durationOf, successRateOf } from './statistics.ts';
+export type { DurationEstimate, Period } from './statistics.ts';
+export {
+  asListed,
+  bySuccessRate,
+  DEFAULT_STRATEGIES,
+  longestFirst,
+  preventive,
+  randomOrder,
+  times,
+} from './strategies.ts';
+export type { PreventiveOptions, Repetition, Sorting, Strategies } from './strategies.ts';
+export { qualifiedName } from './test.ts';
+export type { BatchResults, CaseResult, History, Sample, Test, TestResult } from './test.ts';

@@ -1,0 +1,66 @@
+/** The smallest part of a suite that its framework runs alone: a function, a class or a file. */
+export interface Test {
+  /** Unique, and as people select it in the framework: `tests/test_a.py::TestK::test_m`. */
+  readonly id: string;
+  /** The `classname` of its cases in the framework's JUnit XML: `tests.test_a.TestK`. */
+  readonly suite: string;
+  /** The `name` there. Null: it stands for all cases of the suite. */
+  readonly name: string | null;
+  /** Tests of one group, such as a file or a package, share the cost of loading it. */
+  readonly group: string;
+  /** Markers, tags or annotations. Absent: the framework does not list them. */
+  readonly tags?: readonly string[];
+}
+
+/** One execution of a test case. A test has several cases if it is a file, or has subtests. */
+export interface CaseResult {
+  readonly suite: string;
+  readonly name: string;
+  readonly status: 'passed' | 'failed' | 'skipped';
+  readonly ms: number;
+  /** Relative to the project. */
+  readonly file?: string;
+  /** Why it failed or was skipped, in short. */
+  readonly message?: string;
+  /** The stack trace, and what it printed. */
+  readonly output?: string;
+  /** It stands for a failure outside of the cases, as in an import or a hook, and is absent when there is none. */
+  readonly outside?: true;
+}
+
+/** One complete execution of a test. */
+export interface TestResult {
+  /** With its imports and hooks, but without the start of the framework. */
+  readonly ms: number;
+  /** In a stable order. Names may repeat. */
+  readonly cases: readonly CaseResult[];
+}
+
+/** What a framework has reported about a batch. */
+export interface BatchResults {
+  /** By the id of the test. Those that did not run to their end are absent. */
+  readonly results: ReadonlyMap<string, TestResult>;
+  /** What was running when the command crashed or was stopped, if that is known. */
+  readonly unfinished?: { readonly test: string; readonly name?: string };
+  /** Why results are missing, such as a truncated file. */
+  readonly problem?: string;
+  /** A failure that belongs to no test and fails the run, such as an unhandled error. */
+  readonly error?: string;
+}
+
+/** An earlier execution of a test. */
+export interface Sample {
+  /** When its run began, in milliseconds since 1970. */
+  readonly at: number;
+  readonly ms: number;
+  readonly passed: boolean;
+}
+
+/** The samples of a test, oldest first. */
+export type History = (test: Test) => readonly Sample[];
+
+/** How a case is named in messages, filters and the history. */
+export function qualifiedName({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
+  if (name === null) return suite;
+  return suite === '' ? name : `${suite}#${name}`;
+}

@@ -1,0 +1,73 @@
+import type { CaseReport, Verdict } from './report.ts';
+import type { Strategies } from './strategies.ts';
+import { type CaseResult, qualifiedName, type Test, type TestResult } from './test.ts';
+
+export interface Run extends TestResult {
+  readonly batch: number;
+}
+
+export interface VerdictRules extends Pick<Strategies, 'passes'> {
+  readonly isQuarantined: (test: Test, one: Pick<CaseResult, 'suite' | 'name'>) => boolean;
+}
+
+/** Each case of a test once, with its attempts from all runs. */
+export function judge(test: Test, pool: string, runs: readonly Run[], rules: VerdictRules): readonly CaseReport[] {
+  const common = { test: test.id, pool };
+  if (runs.length === 0)
+    return [{ ...common, suite: test.suite, name: test.name ?? test.id, verdict: 'notRun', attempts: [] }];
+  const byName = runs.map((run) => ({
+    run,
+    cases: new Map(numberRepeated(run.cases).map((one) => [qualifiedName(one), one])),
+  }));
+  return Array.from(new Map(byName.flatMap(({ cases }) => [...cases])), ([key, one]) => {
+    const attempts = byName.flatMap(({ run, cases }) => attemptIn(run, cases.get(key), one));
+    const verdict = verdictOf(attempts, rules.passes);
+    const { suite, name, file } = one;
+    const isExcused = verdict === 'failed' && rules.isQuarantined(test, one);
+    return {
+      ...common,
+      suite,
+      name,
+      ...(file !== undefined && { file }),
+      verdict: isExcused ? 'quarantined' : verdict,
+      attempts,
+    };
+  });
+}
+
+/** A failure outside of the cases has passed in a run that reports no such failure. */
+function attemptIn(
+  { batch, cases }: Run,
+  found: CaseResult | undefined,
+  { outside }: CaseResult,
+): CaseReport['attempts'] {
+  if (found === undefined)
+    return outside && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
+  const { status, ms, message, output } = found;
+  return [{ status, ms, batch, ...(message && { message }), ...(output && { output }) }];
+}
+
+function verdictOf(attempts: CaseReport['attempts'], passes: Strategies['passes']): Verdict {
+  const hasPassed = attempts.some(({ status }) => status === 'passed');
+  if (attempts.some(({ status }) => status === 'failed')) return hasPassed && passes === 'any' ? 'flaky' : 'failed';
+  return hasPassed ? 'passed' : 'skipped';
+}
+
+export function hasFailure({ cases }: TestResult): boolean {
+  return cases.some(({ status }) => status === 'failed');
+}
+
+/** The second case with a name becomes `name (2)`, so that it cannot be taken for a retry of the first. */
+export function numberRepeated<Case extends Pick<CaseResult, 'suite' | 'name'>>(
+  cases: readonly Case[],
+): readonly Case[] {
+  const taken = new Set(cases.map(qualifiedName));
+  const counts = new Map<string, number>();
+  return cases.map((one) => {
+    const key = qualifiedName(one);
+    let count = (counts.get(key) ?? 0) + 1;
+    while (count > 1 && taken.has(`${key} (${count})`)) count += 1;
+    counts.set(key, count);
+    return count === 1 ? one : { ...one, name: `${one.name} (${count})` };
+  });
+}
