@@ -7,6 +7,10 @@ workflow:
       when: never
     - when: always
 
+variables:
+  # Some tests need a short path that other users can enter.
+  TMPDIR: /tmp
+
 default:
   interruptible: true
   cache: &packages
