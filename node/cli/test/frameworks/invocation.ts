@@ -1,0 +1,38 @@
+import { basename } from 'node:path';
+import { quote } from '../../../../src/quote.ts';
+
+/** Programs that start the program named in their arguments. */
+const LAUNCHER =
+  /^(env|cross-env|dotenv|nice|time|timeout|xvfb-run|(python|pypy)[\d.]*|coverage|uvx?|poetry|pipenv|pdm|hatch|pixi|conda|node|np[mx]|pnp[mx]|yarn|bunx?)$/;
+
+/** A command, divided after the name of the framework. */
+export interface Invocation {
+  readonly program: readonly string[];
+  readonly args: readonly string[];
+}
+
+/** How many words a flag consumes, unless it is written as `--flag=value`. It never consumes another flag. */
+export type Flags = Readonly<Record<string, number>>;
+
+/** Null: the command does not start a program with such a name. */
+export function findProgram(command: readonly string[], name: RegExp): Invocation | null {
+  const at = command.findIndex((word) => name.test(basename(word)));
+  if (at < 0 || (at > 0 && !LAUNCHER.test(basename(command[0] ?? '')))) return null;
+  return { program: command.slice(0, at + 1), args: command.slice(at + 1) };
+}
+
+/** `--a-b`, `--aB` and `--aB.c` are all the flag `--aB`, as in the tools of JavaScript. */
+export function withoutFlags(args: readonly string[], flags: Flags): string[] {
+  let values = 0;
+  return args.filter((word) => {
+    if (!word.startsWith('-')) return (values -= 1) < 0;
+    const name = word.replace(/=.*/s, '').replace(/(?<=\w)-(\w)/g, (_, letter: string) => letter.toUpperCase());
+    const count = flags[name] ?? flags[name.replace(/\..*/, '')];
+    values = word.includes('=') ? 0 : (count ?? 0);
+    return count === undefined;
+  });
+}
+
+export function shellWords(words: readonly string[]): string {
+  return words.map(quote).join(' ');
+}
