@@ -24,7 +24,9 @@ export interface Outlook {
 export type Batching = <Item extends Candidate>(queue: readonly Item[], outlook: Outlook) => readonly Item[];
 
 /** The part of its share of the remaining work that a worker takes, if all durations are known and if none is. */
-const TAKEN = { known: 0.8, unknown: 0.4 };
+const TAKEN = { known: 0.8, unknown: 0.5 };
+/** Found with the simulator. */
+const BLIND_FACTOR = 2;
 /** A share of fewer start-up times is not divided further. */
 const LEAST_STARTUPS = 3;
 /** Failures are reported, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
@@ -36,7 +38,9 @@ export function adaptive(): Batching {
     const { startupMs } = outlook;
     const known = queue.filter(({ samples }) => samples.length > 0).length / queue.length;
     const shareMs = shareOf(outlook);
-    const partMs = shareMs * (TAKEN.unknown + known * (TAKEN.known - TAKEN.unknown));
+    // A blind batch may turn out far too long. The square root balances that risk against the cost of more starts.
+    const blindMs = Math.min(shareMs * TAKEN.unknown, BLIND_FACTOR * Math.sqrt(shareMs * startupMs));
+    const partMs = known * shareMs * TAKEN.known + (1 - known) * blindMs;
     if (shareMs <= LEAST_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
     return fill(queue, Math.min(partMs, Math.max(LONGEST.ms, LONGEST.startups * startupMs)));
   };

@@ -1,4 +1,6 @@
-/** Assumed until something is measured. */
+import type { Test } from './test.ts';
+
+/** Assumed at least until something is measured. With too low a guess, the first batches would take all tests. */
 const UNKNOWN_TEST_MS = 300;
 /** Tests are not free even if their framework reports 0. */
 const LEAST_TEST_MS = 0.2;
@@ -6,32 +8,47 @@ const LEAST_TEST_MS = 0.2;
 const HISTORY_WEIGHT_MS = 2000;
 const STARTUP_SAMPLES = 9;
 
+export interface Estimated {
+  readonly test: Test;
+  /** Its duration in earlier runs; null if there were none. */
+  readonly usualMs: number | null;
+}
+
+interface Sum {
+  readonly count: number;
+  readonly ms: number;
+}
+
+const NONE: Sum = { count: 0, ms: 0 };
+
 /** Corrects expected durations with those of the current run, whose machines may be faster or slower. */
 export class Estimates {
   readonly #known = { expectedMs: HISTORY_WEIGHT_MS, measuredMs: HISTORY_WEIGHT_MS };
-  readonly #all: { count: number; totalMs: number };
+  readonly #groups = new Map<string, Sum>();
   readonly #startups: number[];
+  readonly #guessMs: number;
+  #all = NONE;
 
-  /** @param usual the durations of all tests that have a history */
-  constructor(usual: readonly number[], startupMs: number) {
-    this.#all = { count: usual.length, totalMs: usual.reduce((sum, ms) => sum + ms, 0) };
+  constructor(tests: readonly Estimated[], startupMs: number) {
     this.#startups = [startupMs];
+    this.#guessMs = Math.max(startupMs, UNKNOWN_TEST_MS);
+    for (const { test, usualMs } of tests) if (usualMs !== null) this.#add(test, usualMs);
   }
 
   get startupMs(): number {
-    return this.#startups.toSorted((a, b) => a - b)[(this.#startups.length - 1) >> 1] ?? 0;
+    return this.#startups.toSorted((a, b) => a - b)[this.#startups.length >> 1] ?? 0;
   }
 
-  /** @param usualMs from the history of the test; null without one */
-  expectedMs(usualMs: number | null): number {
-    const { count, totalMs } = this.#all;
-    if (usualMs === null) return count === 0 ? UNKNOWN_TEST_MS : Math.max(totalMs / count, LEAST_TEST_MS);
-    return Math.max((usualMs * this.#known.measuredMs) / this.#known.expectedMs, LEAST_TEST_MS);
+  /** A new test is expected to take as long as others of its group, or else as all others. */
+  expectedMs({ test, usualMs }: Estimated): number {
+    if (usualMs !== null) return Math.max((usualMs * this.#known.measuredMs) / this.#known.expectedMs, LEAST_TEST_MS);
+    const meanMs = (this.#all.ms + this.#guessMs) / (this.#all.count + 1);
+    const { count, ms } = this.#groups.get(test.group) ?? NONE;
+    return Math.max((ms + meanMs) / (count + 1), LEAST_TEST_MS);
   }
 
-  noteTest(usualMs: number | null, measuredMs: number): void {
-    this.#all.count += 1;
-    this.#all.totalMs += measuredMs;
+  noteTest({ test, usualMs }: Estimated, measuredMs: number): void {
+    this.#add(test, measuredMs);
     if (usualMs === null) return;
     this.#known.expectedMs += usualMs;
     this.#known.measuredMs += measuredMs;
@@ -39,5 +56,11 @@ export class Estimates {
 
   noteStartup(ms: number): void {
     if (this.#startups.push(Math.max(ms, 0)) > STARTUP_SAMPLES) this.#startups.shift();
+  }
+
+  #add({ group }: Test, measuredMs: number): void {
+    const plus = ({ count, ms }: Sum = NONE): Sum => ({ count: count + 1, ms: ms + measuredMs });
+    this.#all = plus(this.#all);
+    this.#groups.set(group, plus(this.#groups.get(group)));
   }
 }

@@ -59,10 +59,7 @@ export class PoolQueue {
     });
     const ranked = this.tasks.map((task) => ({ task, rank: sorting(task.test, task.samples) }));
     this.#sorted = ranked.sort((a, b) => a.rank - b.rank).map(({ task }) => task);
-    this.estimates = new Estimates(
-      this.tasks.flatMap(({ usualMs }) => usualMs ?? []),
-      options.startupMs,
-    );
+    this.estimates = new Estimates(this.tasks, options.startupMs);
     this.#retriesLeft = totalRetries ?? Math.max(tests.length, LEAST_TOTAL_RETRIES);
   }
 
@@ -83,12 +80,9 @@ export class PoolQueue {
       task,
       test: task.test,
       samples: task.samples,
-      expectedMs: estimates.expectedMs(task.usualMs),
+      expectedMs: estimates.expectedMs(task),
     }));
-    const queuedMs = this.tasks.reduce(
-      (sum, task) => sum + this.#neededRuns(task) * estimates.expectedMs(task.usualMs),
-      0,
-    );
+    const queuedMs = this.tasks.reduce((sum, task) => sum + this.#neededRuns(task) * estimates.expectedMs(task), 0);
     const chosen = this.#options.batching(queue, { ...others, queuedMs, startupMs: estimates.startupMs });
     assert(chosen.length > 0, 'a batch has at least one test');
     const batch = chosen.slice(0, this.#options.batchTests).map(({ task }) => task);
@@ -102,7 +96,7 @@ export class PoolQueue {
     task.batched -= 1;
     task.runs.push(run);
     if (hasFailure(run)) task.failedOn.add(machine);
-    else this.estimates.noteTest(task.usualMs, run.ms);
+    else this.estimates.noteTest(task, run.ms);
     task.usualMs ??= run.ms;
     const isFailing =
       task.failedOn.size > 0 &&

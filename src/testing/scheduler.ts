@@ -84,7 +84,7 @@ export class Scheduler {
     const tasks = queue.take({ machine, machines, workers: machines.length + starting, runningMs });
     if (tasks.length === 0) return null;
     const { estimates } = queue;
-    const expectedMs = tasks.reduce((sum, { usualMs }) => sum + estimates.expectedMs(usualMs), estimates.startupMs);
+    const expectedMs = tasks.reduce((sum, task) => sum + estimates.expectedMs(task), estimates.startupMs);
     const batch = {
       index: this.#batches.length,
       worker,

@@ -19,6 +19,7 @@ import { restart } from './restart.ts';
 import { scheduling } from './scheduling.ts';
 import { snapshot } from './snapshot.ts';
 import { type BenchRun, formatTable, type Table } from './table.ts';
+import { flakyTests, testStrategies } from './test-strategies.ts';
 import { trees } from './trees.ts';
 
 /** Measures the named tables, or all, on this machine and prints them. */
@@ -42,6 +43,8 @@ const TABLES: readonly Table[] = [
   followers,
   bazel,
   remoteExecution,
+  testStrategies,
+  flakyTests,
 ];
 const LEAST_COUNT = 10;
 

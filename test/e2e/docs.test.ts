@@ -87,6 +87,7 @@ const READERS: Readonly<Record<string, Reader>> = {
     before: `printf 'test: {script: echo tested}\\ndeploy: {script: echo deployed, when: manual}' > .gitlab-ci.yml`,
     prints: ['| tested\n', '| deployed\n'],
   },
+  'docs/tests.md': { before: 'mkdir t; echo true > t/a.sh', prints: ['passed: 1 passed'] },
   'docs/logs.md': { before: 'echo "ID=$(quorate submit -- echo hello)"', prints: ['hello\nhello\n'] },
   'docs/running-a-cluster.md': {
     before: `

@@ -1,0 +1,113 @@
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Rejection } from '../../../src/errors.ts';
+import { LIMITS } from '../../../src/limits.ts';
+import type { BatchOutcome } from '../../../src/testing/scheduler.ts';
+import type { BatchResults, CaseResult, Test } from '../../../src/testing/test.ts';
+import type { Framework, Step } from './frameworks/framework.ts';
+import type { CoverageMerger } from './results/coverage-merger.ts';
+import { type RanStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from './workers/workspace.ts';
+
+/** What a shell ends with if it cannot start a program. */
+const NOT_STARTED: readonly (number | null)[] = [126, 127];
+
+export interface StepsOptions extends Omit<StepLimits, 'signal'> {
+  /** A command that each worker runs first. */
+  readonly setup: string | undefined;
+}
+
+/** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
+export class Steps {
+  readonly #framework: Framework;
+  readonly #coverage: CoverageMerger;
+  readonly #options: StepsOptions;
+
+  constructor(framework: Framework, coverage: CoverageMerger, options: StepsOptions) {
+    this.#framework = framework;
+    this.#coverage = coverage;
+    this.#options = options;
+  }
+
+  async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
+    const { setup: script } = this.#options;
+    if (script === undefined) return;
+    const { exitCode, output } = await this.#run(workspace, { script }, { signal }, async (ran) => ran);
+    if (exitCode !== 0)
+      throw new WorkerLost(`--setup failed with exit code ${exitCode}: ${lastLineOf(output)}`, 'giveUp');
+  }
+
+  /** @throws StepFailed */
+  list(workspace: Workspace, signal: AbortSignal): Promise<readonly Test[]> {
+    return this.#run(
+      workspace,
+      this.#framework.list,
+      { signal, outputTimeoutMs: LIMITS.testSilenceMs },
+      async (ran) => {
+        signal.throwIfAborted();
+        if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
+        if (NOT_STARTED.includes(ran.exitCode)) throw new CommandMissing(ran.output);
+        const listed = await this.#framework.readList(ran).catch((error: unknown) => {
+          throw error instanceof Rejection ? new StepFailed(workspace.mask(error.message), ran.output) : error;
+        });
+        if (listed.length > LIMITS.tests)
+          throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
+        return [...new Map(listed.map((test) => [test.id, test])).values()];
+      },
+    );
+  }
+
+  batch(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
+    return this.#run(workspace, this.#framework.run(tests), { ...this.#options, signal }, async (ran) => {
+      const { exitCode, output, timeout } = ran;
+      const read = masked(await this.#framework.readResults(tests, ran), workspace);
+      const { results, unfinished } = read;
+      if (exitCode === null && timeout === null) return { results, end: 'stopped' };
+      if (results.size === 0 && unfinished === undefined && NOT_STARTED.includes(exitCode))
+        throw new CommandMissing(output);
+      await this.#coverage.add(ran);
+      if (exitCode !== null)
+        return { problem: `it has no result; the exit code was ${exitCode}`, ...read, output, end: 'exited' };
+      const error =
+        results.size === tests.length ? { error: `the command ${timeout} after its last test\n${output}` } : {};
+      return { ...read, ...error, problem: `it ${timeout}`, output, end: 'timedOut' };
+    });
+  }
+
+  async #run<Result>(
+    workspace: Workspace,
+    step: Step,
+    limits: StepLimits,
+    read: (ran: RanStep) => Promise<Result>,
+  ): Promise<Result> {
+    await using folder = await mkdtempDisposable(join(tmpdir(), 'quorate-step-'));
+    const ran = await workspace.run(step, folder.path, limits);
+    return await read({ ...ran, output: workspace.mask(ran.output) });
+  }
+}
+
+/** This machine lacks the framework. Others may have it. */
+class CommandMissing extends WorkerLost {
+  constructor(output: string) {
+    super(`the command cannot be started: ${lastLineOf(output)}`, 'giveUp');
+  }
+}
+
+function lastLineOf(output: string): string {
+  return output.trimEnd().split('\n').at(-1) ?? '';
+}
+
+function masked({ results, error, ...rest }: BatchResults, workspace: Workspace): BatchResults {
+  const mask = ({ name, message, output, ...one }: CaseResult): CaseResult => ({
+    ...one,
+    name: workspace.mask(name),
+    ...(message && { message: workspace.mask(message) }),
+    // Only failures keep their output, so that a large suite fits into memory.
+    ...(output && one.status === 'failed' && { output: workspace.mask(output) }),
+  });
+  return {
+    ...rest,
+    results: new Map(results.entries().map(([id, result]) => [id, { ...result, cases: result.cases.map(mask) }])),
+    ...(error !== undefined && { error: workspace.mask(error) }),
+  };
+}

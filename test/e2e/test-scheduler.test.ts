@@ -1,0 +1,98 @@
+import { spawn } from 'node:child_process';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { cleanEnvironment } from '../support/node-process.ts';
+import { QUORATE } from '../support/program.ts';
+import { shellSuite, UNTIL_GO } from '../support/shell-suite.ts';
+import { useCluster } from '../support/use-cluster.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+describe('quorate test on three nodes', () => {
+  const cluster = useCluster({ size: 3, flags: ['--cpu', '1'] });
+  let env: Record<string, string>;
+  let client: QuorateClient;
+
+  beforeAll(async () => {
+    const files = await Promise.all(cluster().nodes.map((node) => node.requireFile()));
+    env = { QUORATE_URL: files.map(({ http }) => http).join(','), QUORATE_TOKEN: await cluster().adminToken() };
+    client = await cluster().client(...cluster().nodes);
+  });
+
+  const untilWorkersEnded = async () => client.groups.wait((await client.groups.list()).items[0]!.id);
+
+  it('prepares again only when a lock file has changed, and uses the current sources', async () => {
+    const { run, project, shared, verdicts } = await shellSuite(
+      { a: '[ "$(cat venv/bin/tool ~/x)" = "$PWD" ]', gone: ':' },
+      env,
+    );
+    const flags = [
+      '--prepare',
+      'echo >> $SHARED/runs; mkdir -p venv/bin; touch venv/pyvenv.cfg ~/x; pwd > venv/bin/tool',
+    ];
+    project.commit();
+    await run(...flags);
+    project.git('mv', 't/gone', 't/added');
+    await run(...flags);
+    expect([verdicts(), shared.read('runs')]).toEqual([{ a: 'passed', added: 'passed' }, '\n']);
+    project.write({ 'uv.lock': 'new' });
+    await run(...flags);
+    expect(shared.read('runs')).toBe('\n\n');
+    expect(await run('--prepare', 'echo broken; exit 1')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('broken'),
+    });
+  });
+
+  it('masks secrets, and uploads ignored files only on request', async () => {
+    await client.secrets.set({ name: 'KEY' }, 'a long s3cret');
+    const { run, project, report } = await shellSuite({ a: 'echo $KEY *.dat; exit 1' }, env);
+    project.write({ '.gitignore': '*.dat', 'a.dat': '', 'b.dat': '' });
+    expect(await run('--secret', 'KEY', '--include', 'b.dat')).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('*** b.dat'),
+    });
+    expect(JSON.stringify(report())).not.toContain('s3cret');
+  });
+
+  it('ends its jobs on an interrupt, and reports the results so far', async () => {
+    const { start, shared, verdicts } = await shellSuite({ a: ':', b: 'touch $SHARED/begun; sleep 600' }, env);
+    const command = start('--batch-size', '2');
+    await waitUntil('the test', () => shared.read('begun'));
+    command.interrupt();
+    expect([(await command.ended).code, verdicts()]).toEqual([130, { a: 'passed', b: 'notRun' }]);
+    await untilWorkersEnded();
+  });
+
+  it('leaves no job when it is killed', async () => {
+    const { project, shared } = await shellSuite({ a: 'touch $SHARED/begun; sleep 600' }, env);
+    const args = ['test', '--workers', '1', '--env', `SHARED=${shared.path}`, '--list', 'echo t/a', '--', 'sh'];
+    const command = spawn(QUORATE, args, {
+      cwd: project.path,
+      env: cleanEnvironment({ ...env, TMPDIR: shared.path }),
+      stdio: 'ignore',
+    });
+    onTestFinished(() => void command.kill('SIGKILL'));
+    await waitUntil('the test', () => shared.read('begun'));
+    command.kill('SIGKILL');
+    expect((await client.jobs.wait((await client.jobs.list()).items[0]!.id)).exitCode).toBe(129);
+  });
+
+  it('loses and fails no test when the machine dies that leads, serves the command and runs tests', async () => {
+    const names = Array.from({ length: 30 }, (_, at) => `t${at}`);
+    const { start, shared, report } = await shellSuite(
+      Object.fromEntries(names.map((name) => [name, `echo >> $SHARED/begun; ${UNTIL_GO}`])),
+      env,
+    );
+    await cluster().transferTo(cluster().node(0));
+    const command = start('--retries', '0', '--batch-size', '4');
+    await waitUntil('three batches', () => shared.read('begun').length === 3 || null);
+    await cluster().node(0).killMachine();
+    shared.write({ go: '' });
+    expect(await command.ended).toMatchObject({ code: 0 });
+    const { cases, batches } = report();
+    expect(cases.map(({ name, verdict, attempts }) => [name, verdict, attempts.length])).toEqual(
+      names.toSorted().map((name) => [name, 'passed', 1]),
+    );
+    expect(batches.map(({ end }) => end)).toContain('lost');
+  });
+});

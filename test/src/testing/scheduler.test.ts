@@ -1,0 +1,210 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import {
+  type BatchOutcome,
+  bySuccessRate,
+  bySuite,
+  type CaseResult,
+  fixedShardsMs,
+  fixedSize,
+  isolate,
+  preventive,
+  randomOrder,
+  Scheduler,
+  type SchedulerOptions,
+  simulate,
+  times,
+} from '../../../src/testing/index.ts';
+import { simulatedSuite } from '../../support/simulated-suite.ts';
+
+const testsOf = (ids: string) => Array.from(ids, (id) => ({ id, suite: id < 'c' ? 'S' : 'T', name: id, group: '' }));
+const one = (name: string, status: CaseResult['status']): CaseResult => ({ suite: 'S', name, status, ms: 1 });
+const exited = (ids: string, failing = ''): BatchOutcome => ({
+  end: 'exited',
+  results: new Map(
+    Array.from(ids, (id) => [id, { ms: 1, cases: [one(id, failing.includes(id) ? 'failed' : 'passed')] }]),
+  ),
+});
+const samples = (results: string, ms = 1) => Array.from(results, (result, at) => ({ at, ms, passed: result === '+' }));
+
+/** Gives each batch to the first worker that may have one. `log` has the machine and the tests of each. */
+function play(
+  ids: string,
+  options: Partial<SchedulerOptions>,
+  run: (ids: string, batch: number) => BatchOutcome = (some) => exited(some),
+) {
+  const scheduler = new Scheduler({ tests: testsOf(ids), batching: fixedSize({ size: 100 }), ...options });
+  const workers = (options.pools ?? ['', '']).map((pool, at) => ({ id: `${at}`, machine: `${at}`, pool }));
+  for (const worker of workers) scheduler.join(worker);
+  const log: string[] = [];
+  while (scheduler.open() > 0) {
+    const batch = workers
+      .values()
+      .map((worker) => scheduler.next(worker, 0))
+      .find(Boolean)!;
+    const some = batch.tests.map(({ id }) => id).join('');
+    log.push(batch.worker.machine + some);
+    const outcome = run(some, batch.index);
+    scheduler.finish(batch, outcome, 1);
+    expect(scheduler.finish(batch, outcome, 1)).toEqual([]);
+  }
+  const { cases } = scheduler.report();
+  return { log: log.join(' '), cases, verdicts: cases.map(({ verdict }) => verdict).join(' ') };
+}
+
+describe('a test that fails', () => {
+  it('is retried on another machine, and is flaky if it passes there', () => {
+    expect(play('abc', { retries: 2 }, (ids, batch) => exited(ids, batch === 0 ? 'ab' : 'b'))).toMatchObject({
+      log: '0abc 1ab 0b',
+      verdicts: 'flaky failed passed',
+    });
+  });
+
+  it('is retried only within the total quota', () => {
+    expect(play('abc', { totalRetries: 2 }, (ids) => exited(ids, ids)).log).toBe('0abc 1ab');
+  });
+
+  it('is retried on the same machine once the other one has left', () => {
+    const scheduler = new Scheduler({ tests: testsOf('a') });
+    const [first, second] = [
+      { id: '1', machine: '1', pool: '' },
+      { id: '2', machine: '2', pool: '' },
+    ];
+    for (const worker of [first, second]) scheduler.join(worker);
+    scheduler.finish(scheduler.next(first, 0)!, exited('a', 'a'), 1);
+    expect(scheduler.next(first, 1)).toBeNull();
+    scheduler.leave(second);
+    expect(scheduler.next(first, 1)?.tests).toHaveLength(1);
+  });
+
+  it('is not retried in quarantine', () => {
+    expect(play('ab', { isQuarantined: ({ id }) => id === 'a' }, (ids) => exited(ids, 'a'))).toMatchObject({
+      log: '0ab',
+      verdicts: 'quarantined passed',
+    });
+  });
+
+  it('is not excused by another case with its name', () => {
+    const results = new Map([
+      ['a', { ms: 1, cases: [one('x', 'failed'), one('x', 'passed'), one('x (2)', 'skipped')] }],
+    ]);
+    expect(
+      play('a', {}, () => ({ end: 'exited', results })).cases.map(({ name, verdict }) => `${name} ${verdict}`),
+    ).toEqual(['x failed', 'x (3) passed', 'x (2) skipped']);
+  });
+
+  it('fails in its own pool only', () => {
+    expect(
+      play('a', { pools: ['x', 'y'], retries: 0 }, (ids, batch) => exited(ids, batch === 0 ? '' : 'a')).verdicts,
+    ).toBe('passed failed');
+  });
+});
+
+describe('repetitions', () => {
+  it.each([
+    ['', 1],
+    ['++++', 1],
+    ['+-', 3],
+    ['++++-', 1],
+    ['--', 5],
+  ])('after the results "%s" are %i', (results, count) => {
+    expect(preventive({ minSuccessRate: 0.8, maxCount: 5 })(samples(results))).toBe(count);
+  });
+
+  it('are dropped once one has passed', () => {
+    expect(
+      play('a', { repetition: times(5), retries: 0 }, (ids, batch) => exited(ids, batch === 0 ? 'a' : '')).log,
+    ).toBe('0a 1a');
+  });
+
+  it('all take place and all must pass, to reproduce a flaky test', () => {
+    const { cases } = play('a', { repetition: times(4), passes: 'all', dropsUnneeded: false }, (ids, batch) =>
+      exited(ids, batch === 1 ? 'a' : ''),
+    );
+    expect(cases).toMatchObject([{ verdict: 'failed', attempts: { length: 4 } }]);
+  });
+});
+
+describe('a batch without results', () => {
+  it('is halved until the test that hangs is alone', () => {
+    const { log, cases } = play('abcdefgh', { retries: 0 }, (ids) =>
+      ids.includes('c') ? { ...exited(''), end: 'timedOut' } : exited(ids),
+    );
+    expect(log).toBe('0abcdefgh 0abcd 0ab 0cd 0c 0d 0efgh');
+    expect(cases.filter(({ verdict }) => verdict !== 'passed')).toMatchObject([
+      { name: 'c', attempts: [{ message: 'it did not end in time' }] },
+    ]);
+  });
+
+  it('needs no halving if the framework names the test', () => {
+    const hang = (ids: string): BatchOutcome => ({
+      ...exited(ids.split('c')[0]!),
+      end: 'timedOut',
+      unfinished: { test: 'c' },
+    });
+    expect(play('abcde', { retries: 0 }, (ids) => (ids.includes('c') ? hang(ids) : exited(ids))).log).toBe(
+      '0abcde 0c 0de',
+    );
+  });
+
+  it('runs again without a retry if its worker was lost, but not for ever', () => {
+    const lost = { ...exited(''), end: 'lost' } as const;
+    expect(play('a', { retries: 0 }, (ids, batch) => (batch < 3 ? lost : exited(ids))).verdicts).toBe('passed');
+    expect(play('a', { lostRetries: 1 }, () => lost)).toMatchObject({ log: '0a 0a', verdicts: 'notRun' });
+  });
+
+  it('never loses or fails a test, whatever happens to batches', () => {
+    const fault = fc.record({ end: fc.constantFrom('lost', 'timedOut', 'exited', 'stopped'), done: fc.nat(5) });
+    fc.assert(
+      fc.property(fc.array(fault, { maxLength: 20 }), fc.integer({ min: 1, max: 9 }), (faults, size) => {
+        const { cases } = play(
+          'abcdefghi',
+          { retries: 0, lostRetries: 20, batching: fixedSize({ size }) },
+          (ids, batch) => {
+            const next = faults[batch];
+            return next === undefined || ids.length === 1
+              ? exited(ids)
+              : { ...exited(ids.slice(0, next.done)), end: next.end };
+          },
+        );
+        expect(cases.map(({ verdict, attempts }) => [verdict, attempts.length])).toEqual(Array(9).fill(['passed', 1]));
+      }),
+    );
+  });
+});
+
+it('an error outside of the tests fails the run', () => {
+  expect(play('a', {}, (ids) => ({ ...exited(ids), error: 'unhandled' })).verdicts).toBe('passed failed');
+});
+
+describe('the strategies', () => {
+  const history: SchedulerOptions['history'] = ({ id }) =>
+    ({ a: samples('++-', 10), b: samples('-+', 30), c: samples('++', 20) })[id] ?? [];
+
+  it.each([
+    [{}, '0d 0b 0c 0a'],
+    [{ failedFirst: true }, '0a 0d 0b 0c'],
+    [{ sorting: bySuccessRate('descending') }, '0c 0a 0b 0d'],
+    [{ batching: bySuite() }, '0cd 0ab'],
+    [{ batching: fixedSize({ size: 3, lastMile: 2 }) }, '0bd 0c 0a'],
+    [{ batching: fixedSize({ size: 4, durationMs: 40 }) }, '0bd 0ac'],
+    [{ batching: fixedSize({ size: 4 }), batchTests: 3 }, '0bcd 0a'],
+  ])('%o give the batches %s', (options, log) => {
+    expect(play('abcd', { history, batching: isolate(), ...options }).log).toBe(log);
+  });
+
+  it('shuffle by a seed', () => {
+    const [first, same, other] = [1, 1, 2].map(
+      (seed) => play('abcdefgh', { batching: isolate(), sorting: randomOrder(seed) }).log,
+    );
+    expect([first === same, first === other]).toEqual([true, false]);
+  });
+
+  it.each([1, 2, 3])('by default end within 10 %% of the lower bound, and before fixed shards (seed %i)', (seed) => {
+    const { tests, history: known } = simulatedSuite({ tests: 2000, medianMs: 200 }, seed);
+    const scenario = { tests, workers: 8, startupMs: 1000 };
+    const { totalMs, lowerBoundMs } = simulate(scenario, { history: known });
+    expect(totalMs).toBeGreaterThan(lowerBoundMs);
+    expect(totalMs).toBeLessThan(Math.min(1.1 * lowerBoundMs, fixedShardsMs(scenario)));
+  });
+});
