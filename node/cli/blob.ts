@@ -133,7 +133,7 @@ export async function* checked(chunks: AsyncIterable<Uint8Array>, hash: string):
     throw new Rejection('hashMismatch', 'the bytes that came are not those of the hash');
 }
 
-async function hashOf(path: string): Promise<string> {
+export async function hashOf(path: string): Promise<string> {
   const hasher = createHash('sha256');
   for await (const chunk of createReadStream(path, { highWaterMark: 1024 * 1024 })) hasher.update(chunk as Buffer);
   return hasher.digest('hex');

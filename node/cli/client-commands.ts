@@ -11,6 +11,8 @@ import { declareQueues } from './queue-commands.ts';
 import { declareSchedules } from './schedule-commands.ts';
 import { declareSecrets } from './secret-commands.ts';
 import { declareSubmitting } from './submitting-commands.ts';
+import { declareTests } from './test/history/tests-commands.ts';
+import { declareTest } from './test/test-command.ts';
 
 /** What asks a running cluster, in the order of the help. */
 export function declareClientCommands(declare: Declare): void {
@@ -23,6 +25,8 @@ export function declareClientCommands(declare: Declare): void {
   declareSecrets(declare);
   declareCaches(declare);
   declarePipelines(declare);
+  declareTest(declare);
+  declareTests(declare);
   declareGitlab(declare);
   declareMachines(declare);
   declareMore(declare);
