@@ -1,27 +1,13 @@
-import { execFile } from 'node:child_process';
 import { copyFile, mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { rolldown } from 'rolldown';
-import { dts } from 'rolldown-plugin-dts';
-import { expandTypes } from './client-types.ts';
+import { bundleClient } from './libraries.ts';
 import { npmPack } from './npm-pack.ts';
 
-/** Builds the client from its sources: one module and one file of declarations, without dependencies. */
-
-const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
 /** What it needs of the platform: `AbortSignal.any` came with 20.3. */
 const ENGINES = { node: '>=20.3' };
 const CLIENT = { types: './client.d.ts', default: './client.js' };
-
-/** Writes `client.js` and `client.d.ts`. */
-export async function bundleClient(folder: string): Promise<void> {
-  await bundleModule(join(folder, 'client.js'));
-  await using declarations = await mkdtempDisposable(join(tmpdir(), 'quorate-declarations-'));
-  await bundleDeclarations(declarations.path, join(folder, 'client.d.ts'));
-}
 
 /**
  * Builds the package of the client alone.
@@ -36,34 +22,6 @@ export async function buildClient(name: string, bundled: string, work: string, d
   await copyFile(join(ROOT, 'LICENSE'), join(work, 'LICENSE'));
   await copyFile(join(ROOT, 'docs/client.md'), join(work, 'README.md'));
   return npmPack(work, destination);
-}
-
-async function bundleModule(file: string): Promise<void> {
-  await using bundle = await rolldown({ input: join(ROOT, 'src/client/index.ts'), platform: 'neutral' });
-  await bundle.write({ file, format: 'es' });
-}
-
-/**
- * The compiler writes a file for each source that is reached; of these the bundle keeps what is exported. It does not
- * check the types again, and one thread needs half of the processor time.
- */
-async function bundleDeclarations(folder: string, file: string): Promise<void> {
-  const flags =
-    '--ignoreConfig --noCheck --singleThreaded --declaration --emitDeclarationOnly --allowImportingTsExtensions --strict --exactOptionalPropertyTypes --skipLibCheck --target esnext --module nodenext --types node';
-  await run(
-    join(ROOT, 'node_modules/.bin/tsc'),
-    [...flags.split(' '), '--rootDir', 'src', '--outDir', folder, 'src/client/index.ts'],
-    { cwd: ROOT },
-  );
-  await expandTypes(folder);
-  await using bundle = await rolldown({
-    input: join(folder, 'client/index.d.ts'),
-    platform: 'neutral',
-    external: /^[^./]/,
-    treeshake: { moduleSideEffects: false },
-    plugins: [dts({ dtsOnly: true, generator: 'oxc', tsconfig: false, cwd: folder })],
-  });
-  await bundle.write({ file, format: 'es' });
 }
 
 async function writeManifest(name: string, folder: string): Promise<void> {

@@ -4,27 +4,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { installClient } from '../support/client-package.ts';
+import { checkTypes, readExamples } from '../support/page-examples.ts';
 import { useCluster } from '../support/use-cluster.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
 const PAGE = join(ROOT, 'docs/client.md');
-
-interface Example {
-  readonly name: string;
-  readonly code: string;
-  readonly output: string;
-}
-
-/** The programs of the page, each with the output that the page shows below it. */
-async function readExamples(): Promise<readonly Example[]> {
-  const page = await readFile(PAGE, 'utf8');
-  return page.split(/^## /m).flatMap((section) => {
-    const heading = section.slice(0, section.indexOf('\n'));
-    const blocks = [...section.matchAll(/^```js\n(.*?)^```\n\n```text\n(.*?)^```$/gms)];
-    return blocks.map(([, code = '', output = ''], at) => ({ name: `${heading} ${at + 1}`, code, output }));
-  });
-}
 
 /** A Node of the machine's own, older than that of the project; null: there is none. */
 function olderNode(): string | null {
@@ -32,7 +17,7 @@ function olderNode(): string | null {
   return found.find((path) => path !== '' && !path.startsWith(ROOT)) ?? null;
 }
 
-const examples = await readExamples();
+const examples = await readExamples(PAGE);
 const older = olderNode();
 const cluster = useCluster({ size: 1 });
 let folder: string;
@@ -46,17 +31,6 @@ async function runProgram(node: string, file: string): Promise<string> {
   const { http } = await cluster().node(0).requireFile();
   const env = { ...process.env, QUORATE_URL: http, QUORATE_TOKEN: await cluster().adminToken() };
   return (await run(node, [file], { cwd: folder, env })).stdout;
-}
-
-/** @returns what the type checker objects to */
-async function checkTypes(files: readonly string[]): Promise<string> {
-  const flags = '--ignoreConfig --noEmit --strict --exactOptionalPropertyTypes --target esnext --module nodenext';
-  const types = ['--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')];
-  const checking = run(join(ROOT, 'node_modules/.bin/tsc'), [...flags.split(' '), ...types, ...files], { cwd: folder });
-  return await checking.then(
-    () => '',
-    (error: unknown) => (error as { readonly stdout: string }).stdout,
-  );
 }
 
 describe('the package of the client', () => {
@@ -74,18 +48,18 @@ describe('the package of the client', () => {
   it('tells the type checker of all that the page uses, without further packages', async () => {
     const files = examples.map((_, at) => `example-${at}.ts`);
     for (const [at, { code }] of examples.entries()) await writeFile(join(folder, files[at] ?? ''), code);
-    expect(await checkTypes(files)).toBe('');
+    expect(await checkTypes(folder, files)).toBe('');
   });
 
   it('has the types that programs were written against', async () => {
     const program = await readFile(join(import.meta.dirname, 'client-program.ts'), 'utf8');
     await writeFile(join(folder, 'program.ts'), program.replace('../../src/client/index.ts', 'quorate/client'));
-    expect(await checkTypes(['program.ts'])).toBe('');
+    expect(await checkTypes(folder, ['program.ts'])).toBe('');
     await writeFile(
       join(folder, 'wrong.ts'),
       "import type { JobView } from 'quorate/client';\nexport const job: JobView = {};\n",
     );
-    expect(await checkTypes(['wrong.ts'])).toContain('JobView');
+    expect(await checkTypes(folder, ['wrong.ts'])).toContain('JobView');
   });
 
   it.skipIf(older === null)('runs on the Node that the machine has', async () => {

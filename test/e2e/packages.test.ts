@@ -86,6 +86,15 @@ describe('the packages for npm', () => {
     const script = `import { QuorateClient } from '${name}'; console.log(typeof QuorateClient)`;
     expect((await run('node', ['--input-type=module', '-e', script], { cwd: folder, env })).stdout).toBe('function\n');
   });
+
+  it('have the library for test schedulers', async () => {
+    const args = [
+      '--input-type=module',
+      '-e',
+      "import * as test from 'quorate/test'; console.log(test.Scheduler.name)",
+    ];
+    expect((await run(process.execPath, args, { cwd: folder, env })).stdout).toBe('Scheduler\n');
+  });
 });
 
 describe('the executable', () => {
