@@ -69,8 +69,12 @@ export const LIMITS = {
   labels: 64,
   /** Constraints of a job. */
   constraints: 32,
-  /** Kinds of custom resources that one job requests. */
+  /** Kinds of custom resources that one job requests, or that one node declares with `--resource`. */
   customResources: 32,
+  /** Devices of one machine. */
+  devices: 64,
+  /** One `--device` of a node, with its labels and variables. */
+  deviceLength: 1024,
   /** A name, a queue, a project, or the value of a label. */
   nameLength: 256,
   /** An idempotency key. */

@@ -17,6 +17,8 @@ export interface NodeOptions {
   readonly runner?: false;
   readonly cpu?: string;
   readonly memory?: string;
+  readonly resource?: readonly string[];
+  readonly device?: readonly string[];
   readonly label?: readonly string[];
   readonly isolation?: readonly string[];
   readonly jobUser?: string;
@@ -58,6 +60,12 @@ export function nodeOptions(command: Command): void {
     .option('--no-runner', 'run no jobs on this machine')
     .option('--cpu <N>', 'processors that jobs may take (all)')
     .option('--memory <SIZE>', 'memory that jobs may take (all)')
+    .option('--resource <NAME=N>', 'a custom resource that jobs may take, as license=4; may be repeated', repeated)
+    .option(
+      '--device <KIND,K=V>',
+      'a device for one job at a time, as android,abi=x86_64,env.ANDROID_SERIAL=emulator-5554; may be repeated',
+      repeated,
+    )
     .option('--label <K=V>', 'a label of this machine for constraints; may be repeated', repeated)
     .option(
       '--isolation <WAY>',

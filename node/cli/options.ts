@@ -44,6 +44,7 @@ export interface SpecOptions {
   readonly cpu?: number;
   readonly memory?: string;
   readonly gpu?: number;
+  readonly resource?: Readonly<Record<string, number>>;
   readonly maxMemory?: string;
   readonly maxCpu?: number;
   readonly maxProcesses?: number;
@@ -89,6 +90,7 @@ export function specOptions(command: Command, nameFlag = 'name'): Command {
     .option('--cpu <N>', 'processors that it takes, as 2 or 0.5', decimal)
     .option('--memory <SIZE>', 'memory that it takes, as 512MiB or 2G')
     .option('--gpu <N>', 'GPUs that it takes', wholeNumber)
+    .option('--resource <NAME=N>', 'a custom resource or device that it takes; may be repeated', amounts)
     .option('--max-memory <SIZE>', 'it fails when it needs more; without this its queue may enforce --memory')
     .option('--max-cpu <N>', 'processors that it gets at most, even if others are idle', decimal)
     .option('--max-processes <N>', 'processes and threads that it may have', atLeastOne)
@@ -165,6 +167,12 @@ export function decimalOrNone(text: string): number | 'none' {
 export function decimal(text: string): number {
   if (!/^\d{1,15}(\.\d+)?$|^\.\d+$/.test(text)) throw new InvalidArgumentError('It must be a number.');
   return Number(text);
+}
+
+function amounts(text: string, earlier: SpecOptions['resource']): SpecOptions['resource'] {
+  const at = text.indexOf('=');
+  if (at <= 0) throw new InvalidArgumentError('It must be NAME=N, as android=1.');
+  return { ...earlier, [text.slice(0, at)]: decimal(text.slice(at + 1)) };
 }
 
 function retryCount(text: string): number | 'never' {

@@ -30,10 +30,13 @@ export async function configFor(
   }
 }
 
-function toSettings({ label, allowHost, allowOrigin, ...same }: Omit<NodeOptions, 'config' | 'json'>): RawSettings {
+function toSettings(options: Omit<NodeOptions, 'config' | 'json'>): RawSettings {
+  const { label, resource, device, allowHost, allowOrigin, ...same } = options;
   return {
     ...same,
     ...(label === undefined ? {} : { labels: splitLabels(label, '--label') }),
+    ...(resource === undefined ? {} : { resources: splitLabels(resource, '--resource') }),
+    ...(device === undefined ? {} : { devices: device }),
     ...(allowHost === undefined ? {} : { allowHosts: allowHost }),
     ...(allowOrigin === undefined ? {} : { allowOrigins: allowOrigin }),
   };

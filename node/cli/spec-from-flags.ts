@@ -20,7 +20,7 @@ export async function specFromFlags(
   const { image, isolation, network, cpu, gpu, idleTimeout, retention } = options;
   // Nodes of earlier releases refuse the short units.
   const memory = options.memory === undefined ? undefined : expandSizeUnit(options.memory);
-  const resources = without({ cpu, memory, gpu });
+  const resources = without({ cpu, memory, gpu, custom: options.resource });
   const { maxMemory, maxCpu, maxProcesses } = options;
   const limits = without({ memory: maxMemory, cpu: maxCpu, processes: maxProcesses });
   return without({

@@ -110,6 +110,10 @@ export class Attempts {
     );
   }
 
+  stateOf(key: AttemptKey): Held['state'] | 'unknown' {
+    return this.#held.get(attemptName(key))?.state ?? 'unknown';
+  }
+
   /** Sends all held starts and ends to a node that has just connected. */
   replay(): void {
     for (const held of this.#held.values()) this.#report(held);

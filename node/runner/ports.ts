@@ -6,6 +6,7 @@ import type { AttemptEnd } from '../../src/jobs/job.ts';
 import type { AttemptLimits } from '../../src/jobs/attempt-limits.ts';
 import type { Isolation } from '../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../src/jobs/spec.ts';
+import type { DeviceRequest } from '../../src/resources/devices.ts';
 import type { ContainerImages } from './isolation/container-image.ts';
 import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { ExecRequest } from './exec/messages.ts';
@@ -40,6 +41,8 @@ export interface Assignment {
   readonly inputs?: string;
   /** A folder with `bin/quorate` and all that this needs, for the PATH of the job. Absent: it gets no such command. */
   readonly commandLine?: string;
+  /** The attempt starts when these are free, and gets their variables. */
+  readonly devices?: readonly DeviceRequest[];
 }
 
 /** The ways to run jobs on a machine. One that is in neither field is still being tried. */

@@ -5,6 +5,7 @@ import type { Isolation } from '../../src/jobs/isolation.ts';
 import { LATEST_LEVEL } from '../../src/state/cluster-level.ts';
 import { Attempts, type AttemptsOptions } from './attempts.ts';
 import { isAttemptKey, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
+import { DeviceQueue } from './device-queue.ts';
 import { DiskWatch, type DiskWatchDependencies, type DiskWatchOptions } from './disk-watch.ts';
 import { roomNow } from '../platform/disk-room.ts';
 import { type ExecConnection, ExecProcesses } from './exec/exec-processes.ts';
@@ -52,6 +53,7 @@ export class Runner {
   readonly #dependencies: RunnerDependencies;
   readonly #options: AttemptsOptions;
   readonly #attempts: Attempts;
+  readonly #devices: DeviceQueue;
   readonly #exec: ExecProcesses;
   readonly #disk: DiskWatch;
   #onShutdown: (() => void) | null = null;
@@ -61,8 +63,10 @@ export class Runner {
   constructor(dependencies: RunnerDependencies, options: AttemptsOptions & { readonly disk: DiskWatchOptions }) {
     this.#dependencies = dependencies;
     this.#options = options;
-    const emit = (event: Extract<FromRunner, { kind: 'event' }>['event']) =>
+    const emit = (event: Extract<FromRunner, { kind: 'event' }>['event']) => {
       dependencies.send({ kind: 'event', event });
+      if (event.kind === 'ended') queueMicrotask(() => this.#devices.advance());
+    };
     this.#disk = new DiskWatch(
       {
         logger: dependencies.logger,
@@ -80,6 +84,10 @@ export class Runner {
       this.#sendWelcome();
     });
     this.#attempts = new Attempts({ ...dependencies, emit, isDiskLow: () => this.#disk.isLow, onExit }, options);
+    this.#devices = new DeviceQueue({
+      attempts: this.#attempts,
+      discard: (folder) => dependencies.remover.remove(folder),
+    });
   }
 
   get live(): number {
@@ -105,7 +113,7 @@ export class Runner {
       case 'start':
         return this.#start(message.assignment);
       case 'stop':
-        return this.#ifValid(message.key, () => this.#attempts.stop(message.key, stopCause(message.why)));
+        return this.#ifValid(message.key, () => this.#devices.stop(message.key, stopCause(message.why)));
       case 'forget':
         return this.#ifValid(message.key, () => this.#attempts.forget(message.key));
       case 'renew':
@@ -126,7 +134,7 @@ export class Runner {
   tick(): void {
     ifOver(this.#dependencies.lease, () => {
       const reason = 'its runner had no contact with the cluster until its lease expired';
-      this.#attempts.stopAll({ outcome: 'lost', reason }, LEASE_GRACE_MS);
+      this.#loseAll(reason, LEASE_GRACE_MS);
     });
     this.#attempts.check();
     this.#dependencies.processes.check();
@@ -137,10 +145,16 @@ export class Runner {
   /** Ends all jobs as lost and accepts no new ones. */
   stopAll(reason: string): void {
     this.#stopping = true;
-    this.#attempts.stopAll({ outcome: 'lost', reason }, this.#options.graceMs);
+    this.#loseAll(reason, this.#options.graceMs);
+  }
+
+  #loseAll(reason: string, graceMs: number): void {
+    this.#devices.stopWaiting({ outcome: 'lost', reason });
+    this.#attempts.stopAll({ outcome: 'lost', reason }, graceMs);
   }
 
   #welcome(): void {
+    this.#devices.dropWaiting();
     this.#sendWelcome();
     this.#attempts.replay();
   }
@@ -168,7 +182,7 @@ export class Runner {
       // does not start.
       if (this.#isDetecting && !this.#dependencies.enclosures.has(isolation)) {
         void this.#dependencies.detection.then(() => this.#start(assignment));
-      } else this.#attempts.start(assignment);
+      } else this.#devices.start(assignment);
     });
   }
 

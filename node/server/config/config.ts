@@ -1,4 +1,5 @@
 import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { Device } from '../../../src/resources/devices.ts';
 import type { Address } from '../../platform/address.ts';
 import type { MirroredRegistry } from '../../blobs/mirror/port.ts';
 import type { LayerSettings } from '../../blobs/port.ts';
@@ -45,6 +46,9 @@ export interface RunnerConfig {
   /** Null for all CPUs of the machine. */
   readonly cpu: number | null;
   readonly memoryBytes: number | null;
+  /** Amounts of custom resources that are no devices. */
+  readonly resources: Readonly<Record<string, number>>;
+  readonly devices: readonly Device[];
   readonly labels: Readonly<Record<string, string>>;
   /** The ways in which jobs may run here. The first one that needs no image is for jobs that do not choose. */
   readonly isolations: readonly Isolation[];

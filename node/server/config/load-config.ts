@@ -97,9 +97,14 @@ function bulkBeside(p2p: Address): Address {
 
 function runnerOf(settings: Settings): RunnerConfig | null {
   if (settings.runner === false) return null;
+  const { resources = {}, devices = [] } = settings;
+  const twice = devices.find(({ kind }) => Object.hasOwn(resources, kind));
+  if (twice !== undefined) refuse('--resource', `${twice.kind} is declared by both --resource and --device`);
   return {
     cpu: settings.cpu ?? null,
     memoryBytes: settings.memory ?? null,
+    resources,
+    devices,
     labels: settings.labels ?? {},
     isolations: settings.isolation ?? ISOLATIONS,
     jobUser: settings.jobUser === undefined ? null : checkJobUser(settings.jobUser),

@@ -5,6 +5,7 @@ import { expandSizeUnit, parseDuration, parseSize } from '../../../src/units.ts'
 import { parseAddress, type Address } from '../../platform/address.ts';
 import { parseMirroredRegistry } from '../../blobs/mirror/mirrored-registry.ts';
 import { LOG_LEVELS } from './config.ts';
+import { devices, resources } from './resource-settings.ts';
 
 /**
  * The settings of a node, by their names in the configuration file. Flags and environment variables contain the same
@@ -90,6 +91,8 @@ export const settingsSchema = z
     runner: flag,
     cpu,
     memory: size,
+    resources,
+    devices,
     labels,
     isolation: z
       .array(z.enum(ISOLATIONS, `must be one of ${ISOLATIONS.join(', ')}`))
@@ -141,6 +144,8 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   runner: '--no-runner',
   cpu: '--cpu',
   memory: '--memory',
+  resources: '--resource',
+  devices: '--device',
   labels: '--label',
   isolation: '--isolation',
   jobUser: '--job-user',

@@ -23,8 +23,8 @@ export function checkFlags(flags: RawSettings): Promise<Settings> {
 }
 
 /**
- * Validates environment variables. Empty variables count as not set. Lists are separated by commas, QUORATE_NO_RUNNER
- * turns the runner off.
+ * Validates environment variables. Empty variables count as not set. Lists are separated by commas, devices by
+ * semicolons. QUORATE_NO_RUNNER turns the runner off.
  */
 export function checkEnvironment(env: Readonly<Record<string, string | undefined>>): Promise<Settings> {
   const raw: Partial<Record<SettingName, unknown>> = {};
@@ -86,6 +86,9 @@ function fromText(name: SettingName, text: string): unknown {
     case 'cacheProperty':
     case 'allowClientEnv':
       return splitList(text);
+    case 'devices':
+      return splitList(text, ';');
+    case 'resources':
     case 'labels':
       return splitLabels(splitList(text), variableOf(name));
     case 'runner':
@@ -110,9 +113,9 @@ export function splitLabels(pairs: readonly string[], field: string): Record<str
   return labels;
 }
 
-function splitList(text: string): readonly string[] {
+function splitList(text: string, separator = ','): readonly string[] {
   return text
-    .split(',')
+    .split(separator)
     .map((item) => item.trim())
     .filter((item) => item !== '');
 }

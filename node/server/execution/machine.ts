@@ -1,6 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { arch, cpus, hostname, platform, totalmem } from 'node:os';
-import type { Resources } from '../../../src/resources/resources.ts';
+import { deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
+import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
 import type { NodeConfig, RunnerConfig } from '../config/config.ts';
 import { readProcessLimits } from './process-limits.ts';
 
@@ -15,7 +16,7 @@ export async function machineResources(config: RunnerConfig, dataDir: string): P
     memoryBytes: config.memoryBytes ?? Math.min(totalmem(), limits.memoryBytes),
     gpu: 0,
     diskBytes: disk.bavail * disk.bsize,
-    custom: {},
+    custom: { ...mapAmounts(config.resources, toMilli), ...deviceAmounts(config.devices) },
   };
 }
 
@@ -29,5 +30,11 @@ export function hasRootJobs({ mode, runner }: Pick<NodeConfig, 'mode' | 'runner'
 }
 
 export function machineLabels(config: RunnerConfig): Readonly<Record<string, string>> {
-  return { os: platform(), arch: ARCHITECTURES[arch()] ?? arch(), host: hostname(), ...config.labels };
+  return {
+    os: platform(),
+    arch: ARCHITECTURES[arch()] ?? arch(),
+    host: hostname(),
+    ...config.labels,
+    ...deviceLabels(config.devices),
+  };
 }

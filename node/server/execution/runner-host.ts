@@ -6,7 +6,7 @@ import type { Incarnation, JobId, NodeId } from '../../../src/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { type Resources, ZERO } from '../../../src/resources/resources.ts';
+import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { jobsOnRunner } from '../../../src/state/queries.ts';
 import type { LogArchiver } from '../logs/log-archiver.ts';
@@ -30,6 +30,7 @@ import type { JobFiles } from './job-files.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 import { MachineCheck } from './machine-check.ts';
 import { Reports } from './reports.ts';
+import { type DeclaredResources, resourceObstacle } from './resource-obstacle.ts';
 import { isToStop, Starter } from './starter.ts';
 import { StartQueue } from './start-queue.ts';
 
@@ -66,8 +67,7 @@ export interface RunnerHostDependencies {
   readonly renewHere: (runner: NodeId, incarnation: Incarnation) => DispatchAnswer;
 }
 
-export interface RunnerHostOptions extends WantedIsolation {
-  readonly total: Resources;
+export interface RunnerHostOptions extends WantedIsolation, DeclaredResources {
   readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number;
   /** Added to the environment of this attempt. */
@@ -103,8 +103,9 @@ export class RunnerHost {
     this.#reports = new Reports({ runner: self, replica, logger, settled: (event) => this.#settled(event) });
     this.#starter = new Starter(dependencies, {
       env: options.jobEnv,
-      isolation: (spec) => this.#isolationOf(spec),
+      isolation: (spec) => resourceObstacle(spec, options, this.level) ?? this.#isolationOf(spec),
       jobUser: options.jobUser,
+      devices: options.devices,
       incarnation: () => (this.#stopped ? null : (this.#session?.incarnation ?? null)),
       failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
     });

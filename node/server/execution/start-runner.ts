@@ -78,6 +78,7 @@ export async function startRunner(
     {
       total: await machineResources(config.runner, config.dataDir),
       labels: machineLabels(config.runner),
+      devices: config.runner.devices,
       isolations: config.runner.isolations,
       jobUser: config.runner.jobUser,
       leaseMs: config.timing.leaseMs,

@@ -4,6 +4,7 @@ import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { type Device, deviceRequests } from '../../../src/resources/devices.ts';
 import { memoryRuleOf } from '../../../src/state/memory-rule.ts';
 import { machineUnable } from '../../runner/launch-failure.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -33,6 +34,7 @@ export interface StarterOptions {
   readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
   /** The user as which jobs run; null for that of this process. */
   readonly jobUser: string | null;
+  readonly devices: readonly Device[];
   /** The incarnation of the connected runner process, or null if there is none or the node is stopping. */
   readonly incarnation: () => Incarnation | null;
   /** Called for an attempt that could not start because inputs, secrets or an image are missing. */
@@ -172,6 +174,7 @@ export class Starter {
       if (inputs !== undefined) void files.discard(inputs);
       return this.#fail(job, endWithoutSecrets(secrets.reason));
     }
+    const devices = deviceRequests(job.plan.demand.custom, this.#options.devices);
     this.#dependencies.supervisor.start({
       job: job.id,
       attempt,
@@ -184,6 +187,7 @@ export class Starter {
       ...(jobUser === null ? {} : { user: jobUser }),
       limits: attemptLimits(job, memoryRuleOf(replica.state, job.plan.queue)),
       ...(job.spec.secrets === undefined ? {} : { secrets: secrets.values }),
+      ...(devices.length === 0 ? {} : { devices }),
       ...prepared,
     });
   }

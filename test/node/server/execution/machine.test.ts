@@ -9,6 +9,8 @@ it('jobs run as root only where nobody chose another user, a sandbox or `quorate
     labels: {},
     isolations: ['process', 'sandbox'],
     jobUser: null,
+    resources: {},
+    devices: [],
   };
   const config = { mode: 'up', runner } as Pick<NodeConfig, 'mode' | 'runner'>;
   expect(hasRootJobs(config, 0)).toBe(true);

@@ -120,6 +120,7 @@ function setUp(
       labels: {},
       isolations,
       jobUser,
+      devices: [],
       leaseMs: LEASE_MS,
       jobEnv: () => ({}),
     },

@@ -56,6 +56,7 @@ function setUp(spec: object = { inputs }) {
       env: () => ({ A: '1' }),
       isolation: ({ isolation }) => (isolation === 'sandbox' ? 'sandbox' : 'process'),
       jobUser: 'ci',
+      devices: [],
       incarnation: () => session.incarnation,
       failed: (event) => void failed.push(event),
     },

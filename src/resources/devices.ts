@@ -1,0 +1,85 @@
+import { amountOf, type Resources, toMilli } from './resources.ts';
+
+type Labels = Readonly<Record<string, string>>;
+
+/** Something of a machine, such as a phone, that one attempt uses at a time. It is one unit of a custom resource. */
+export interface Device {
+  /** The name of that resource. */
+  readonly kind: string;
+  /** Their values contain no commas. */
+  readonly labels: Labels;
+  /** The variables by which a job finds the device. They also identify it. */
+  readonly env: Readonly<Record<string, string>>;
+}
+
+/** What an attempt needs of the devices of one kind. */
+export interface DeviceRequest {
+  readonly kind: string;
+  readonly count: number;
+  readonly among: readonly Device[];
+}
+
+export function deviceId({ env }: Device): string {
+  return JSON.stringify(Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** Fractions are rounded up, because a device is never shared. */
+export function deviceRequests(demand: Resources['custom'], devices: readonly Device[]): readonly DeviceRequest[] {
+  const byKind = Map.groupBy(devices, ({ kind }) => kind);
+  const countOf = (kind: string): number => Math.ceil(amountOf(demand, kind) / toMilli(1));
+  return Array.from(byKind, ([kind, among]) => ({ kind, count: countOf(kind), among })).filter(
+    ({ count }) => count > 0,
+  );
+}
+
+/** The labels by which a runner announces its devices: `device/android/0` is `abi=x86_64,os-version=34`. */
+export function deviceLabels(devices: readonly Device[]): Labels {
+  const entries = Map.groupBy(devices, ({ kind }) => kind)
+    .values()
+    .flatMap((ofKind) => ofKind.map(({ kind, labels }, index) => [labelName(kind, index), joinPairs(labels)] as const));
+  return Object.fromEntries(entries);
+}
+
+/** The labels of each device of this kind that a runner has. */
+export function devicesOf(runnerLabels: Labels, kind: string): readonly Labels[] {
+  const devices: Labels[] = [];
+  for (;;) {
+    const text = runnerLabels[labelName(kind, devices.length)];
+    if (text === undefined) return devices;
+    devices.push(
+      Object.fromEntries(text.matchAll(/([^,=]+)=([^,]*)/g).map(([, name = '', value = '']) => [name, value])),
+    );
+  }
+}
+
+export function deviceAmounts(devices: readonly Device[]): Resources['custom'] {
+  const byKind = Map.groupBy(devices, ({ kind }) => kind);
+  return Object.fromEntries(byKind.entries().map(([kind, { length }]) => [kind, toMilli(length)]));
+}
+
+/** The variables of a job that holds these devices. */
+export function deviceVariables(devices: readonly Device[]): Device['env'] {
+  return {
+    ...joinValues(devices.map(({ env }) => env)),
+    QUORATE_DEVICE_LABELS: JSON.stringify(joinValues(devices.map(({ labels }) => labels))),
+  };
+}
+
+/** Values of one name are separated by commas, as in CUDA_VISIBLE_DEVICES. */
+function joinValues(records: readonly Labels[]): Labels {
+  const byName = Map.groupBy(
+    records.flatMap((record) => Object.entries(record)),
+    ([name]) => name,
+  );
+  return Object.fromEntries(byName.entries().map(([name, pairs]) => [name, pairs.map(([, value]) => value).join(',')]));
+}
+
+function joinPairs(labels: Labels): string {
+  return Object.entries(labels)
+    .map((pair) => pair.join('='))
+    .join(',');
+}
+
+function labelName(kind: string, index: number): string {
+  return `device/${kind}/${index}`;
+}
