@@ -1,0 +1,56 @@
+import { RE2JS } from 're2js';
+import { qualifiedName } from '../../../src/testing/test.ts';
+import type { VerdictRules } from '../../../src/testing/verdicts.ts';
+import { readNames } from './read-lines.ts';
+import { splitName } from './split-name.ts';
+
+/** It has spaces on both sides, because `Class#method` and `fixes #12` are names. */
+const COMMENT = /\s#(\s.*)?$/;
+const GO_SUBTEST = /^([^#]*#)((?:Test|Fuzz)[\p{L}\d_]*\/\S*)$/u;
+
+/** Reads a file with the id of a test, or the name of a case, a suite or a file in each line. `*` matches any text. */
+export async function readQuarantine(file: string): Promise<VerdictRules['isQuarantined']> {
+  const entries = await readNames(file, COMMENT);
+  const isListed = matcherOf(entries);
+  // In Go, a subtest fails its parents. Their other subtests are cases of their own, and still count.
+  const isParentOfListed = matcherOf(entries.flatMap(parentsOf));
+  return (test, one) => {
+    const name = qualifiedName(one);
+    const names = [
+      test.id,
+      test.group,
+      splitName(test).suite,
+      qualifiedName(test),
+      one.suite,
+      name,
+      ...parentsOf(name),
+    ];
+    return names.some(isListed) || isParentOfListed(name);
+  };
+}
+
+/** `p#TestA/b/c` has the parents `p#TestA` and `p#TestA/b`. One with a wildcard would excuse unrelated cases. */
+function parentsOf(name: string): readonly string[] {
+  const [, suite = '', path = ''] = GO_SUBTEST.exec(name) ?? [];
+  const parents = Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
+  return parents.filter((parent) => !parent.includes('*')).map((parent) => suite + parent);
+}
+
+function matcherOf(entries: readonly string[]): (name: string) => boolean {
+  const exact = new Set(entries.map(canonical));
+  const patterns = [...exact].filter((entry) => entry.includes('*')).map(compileWildcards);
+  return (name) => {
+    const text = canonical(name);
+    return exact.has(text) || patterns.some((pattern) => pattern.matches(text));
+  };
+}
+
+function compileWildcards(entry: string): RE2JS {
+  const literals = entry.split('*').map((part) => RE2JS.quote(part));
+  return RE2JS.compile(literals.join('.*'));
+}
+
+/** Removes differences that the author of the file cannot see or does not mean. */
+function canonical(name: string): string {
+  return name.normalize().replaceAll(/\s+/g, ' ').trim().replace(/^\.\//, '');
+}
