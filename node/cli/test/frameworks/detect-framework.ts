@@ -2,12 +2,16 @@ import { UsageError } from '../../usage-error.ts';
 import { COMPILED } from './compiled/compiled-frameworks.ts';
 import type { Detect, Framework, FrameworkRequest } from './framework.ts';
 import { genericFramework } from './generic.ts';
+import { detectJest } from './jest.ts';
+import { detectPlaywright } from './playwright.ts';
 import { detectPytest } from './pytest.ts';
 import { detectVitest } from './vitest.ts';
 
 const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   pytest: detectPytest,
   vitest: detectVitest,
+  jest: detectJest,
+  playwright: detectPlaywright,
   ...COMPILED,
 };
 

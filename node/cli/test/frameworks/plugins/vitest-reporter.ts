@@ -21,6 +21,7 @@ function textOf({ message = '', stack = '', diff, cause }) {
 
 export default class {
   logs = new Map();
+  ended = new Set();
 
   onInit(vitest) {
     const { config, projects, specifications } = (this.vitest = vitest);
@@ -83,7 +84,8 @@ export default class {
   }
 
   onTestModuleEnd(module) {
-    if (!batch.tests) return;
+    if (!batch.tests || this.ended.has(module.id)) return;
+    this.ended.add(module.id);
     const tests = [...module.children.allTests()].filter((test) => batch.ids.has(idOf(test)));
     const broken = [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0);
     if (broken.length === 0 && tests.some((test) => test.result().state === 'pending')) return;
@@ -99,7 +101,9 @@ export default class {
     }
   }
 
-  onTestRunEnd(_modules, errors) {
+  onTestRunEnd(modules, errors) {
+    // vitest 3 reports no end of a file that cannot be imported.
+    for (const module of modules) if (module.errors().length > 0) this.onTestModuleEnd(module);
     const text = errors.map(textOf).join('\n\n');
     console.log(text);
     if (errors.length === 0 || this.vitest.config.dangerouslyIgnoreUnhandledErrors) return;

@@ -1,0 +1,45 @@
+import type { Test } from '../../../../src/testing/test.ts';
+import { UsageError } from '../../usage-error.ts';
+import { readList, readResults } from './events.ts';
+import type { Framework, FrameworkRequest, Step } from './framework.ts';
+import { type Flags, shellWords, withoutFlags } from './invocation.ts';
+import { findNodeTool } from './node-invocation.ts';
+import { JEST_REPORTER, JEST_SEQUENCER } from './plugins/jest-plugins.ts';
+import { batchFiles, RETURN_COVERAGE } from './plugins/node-plugin.ts';
+
+const REMOVED: Flags = {
+  '--watch': 0,
+  '--watchAll': 0,
+  '--runInBand': 0,
+  '-i': 0,
+  '--maxWorkers': 1,
+  '-w': 1,
+  '--bail': 0,
+  '-b': 0,
+  '--json': 0,
+  '--verbose': 0,
+  '--outputFile': 1,
+  '--reporters': Infinity,
+  '--testSequencer': 1,
+  '--coverageReporters': Infinity,
+  '--coverageDirectory': 1,
+  '--coverageThreshold': 1,
+};
+
+const ADDED = [
+  '--watch=false --watchAll=false --runInBand --bail=0 --verbose=false',
+  '--testSequencer="$QUORATE_TEST_IN/sequencer.cjs" --reporters="$QUORATE_TEST_IN/reporter.cjs"',
+  '--coverageReporters=lcovonly --coverageDirectory="$QUORATE_TEST_IN/coverage" --coverageThreshold={}',
+].join(' ');
+
+export async function detectJest(request: FrameworkRequest): Promise<Framework | null> {
+  const found = await findNodeTool(request, 'jest');
+  if (found === null) return null;
+  if (request.split === 'test') throw new UsageError('jest lists only whole files', 'remove --split test');
+  const args = shellWords(withoutFlags(found.args, REMOVED));
+  const step = (tests: readonly Test[] | null): Step => ({
+    script: `${found.start} ${args} ${ADDED}${tests === null ? ' --listTests' : ''}\n${RETURN_COVERAGE}`,
+    files: { 'sequencer.cjs': JEST_SEQUENCER, 'reporter.cjs': JEST_REPORTER, ...batchFiles(tests, 'file') },
+  });
+  return { name: 'jest', startupMs: 700, ...found.needs, list: step(null), readList, run: step, readResults };
+}
