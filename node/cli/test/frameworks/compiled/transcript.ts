@@ -20,6 +20,8 @@ export interface StartedCase {
 export class Transcript {
   /** The case to which the next lines belong. */
   current: StartedCase | null = null;
+  /** A hook has failed, so failed cases are not the only reason for the exit code. */
+  hasFailedOutside = false;
   readonly #tests: readonly Test[];
   readonly #cases: StartedCase[] = [];
   readonly #outside = { output: '' };
@@ -32,6 +34,11 @@ export class Transcript {
     this.current = { test, name, status: 'running', ms: 0, isNested: name !== test.name, output: '' };
     this.#cases.push(this.current);
     return this.current;
+  }
+
+  end(status: CaseResult['status'], ms: number): void {
+    if (this.current !== null) Object.assign(this.current, { status, ms });
+    this.current = null;
   }
 
   print(line: string): void {
@@ -52,7 +59,7 @@ export class Transcript {
       const { ms, cases } = resultOf(this.#cases.filter(({ test }) => test === running.test));
       results.set(running.test.id, { ms, cases: [...cases, { ...caseOf(running, 'failed'), message }] });
     }
-    if (exitCode === 0 || results.values().some(hasFailure)) return { results };
+    if (exitCode === 0 || (!this.hasFailedOutside && results.values().some(hasFailure))) return { results };
     if (this.#cases.length > 0) return { results, error: `${this.#tests[0]?.group}: ${message}\n${output}` };
     for (const { id, suite, name } of this.#tests)
       results.set(id, { ms: 0, cases: [{ suite, name: name ?? id, status: 'failed', ms: 0, message, output }] });
@@ -82,6 +89,9 @@ function resultOf(started: readonly StartedCase[]): TestResult {
 
 function caseOf({ test: { suite }, name, ms, output }: StartedCase, status: CaseResult['status']): CaseResult {
   if (status === 'passed' || output.trim() === '') return { suite, name, status, ms };
-  const message = output.trim().replace(/\n.*/s, '').slice(0, MESSAGE_LENGTH).toWellFormed();
-  return { suite, name, status, ms, message, output: clipOutput(output) };
+  return { suite, name, status, ms, message: summaryOf(output), output: clipOutput(output) };
+}
+
+export function summaryOf(output: string): string {
+  return output.trim().replace(/\n.*/s, '').slice(0, MESSAGE_LENGTH).toWellFormed();
 }

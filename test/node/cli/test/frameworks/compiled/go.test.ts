@@ -64,7 +64,9 @@ describe.skipIf(!succeeds('command -v go'))('if Go is installed', { timeout: 300
   });
 
   test('keeps the flags and the selection of the user', async () => {
-    const { run } = await open('go test -vet=off -short -run (Über|None)/a_|Folder -skip Folder$ ./... -coverprofile c');
+    const { run } = await open(
+      'go test -vet=off -short -run (Über|None)/a_|Folder -skip Folder$ ./... -coverprofile c',
+    );
     const batch = await run(/./);
     expect(casesOf(batch)).toEqual([
       'm/a/util#TestFolderLong skipped',

@@ -1,0 +1,215 @@
+/**
+ * The source of an extension for Maven, which has no flags to list tests or to run nothing but Surefire. The property
+ * `quorate.step` is one of:
+ *
+ * - `compile`: all plugins run, but Surefire only lists its classes, as lines `MODULE@EXECUTION CLASS`.
+ * - `resolve`: like a batch without tests. On a cluster it copies the artifacts that it needs for the workers.
+ * - `batch`: Surefire runs the listed lines in the file `tests`. Its reports become `MODULE@EXECUTION TEST-….xml`. The
+ *   file `events` gets the lines `MODULE@EXECUTION started`, and then `passed` or `failed`.
+ */
+export const MAVEN_EXTENSION = String.raw`
+import java.io.*;
+import java.lang.reflect.*;
+import java.nio.file.*;
+import java.util.*;
+import java.util.regex.*;
+import javax.inject.*;
+import org.apache.maven.eventspy.AbstractEventSpy;
+import org.apache.maven.execution.*;
+import org.apache.maven.plugin.MojoExecutionException;
+import org.apache.maven.project.MavenProject;
+import org.codehaus.plexus.util.ReflectionUtils;
+import org.eclipse.aether.RepositoryEvent;
+
+@Named @Singleton
+public class QuorateExtension extends AbstractEventSpy implements MojoExecutionListener {
+  static final String SUREFIRE = "maven-surefire-plugin";
+  final String step = System.getProperty("quorate.step");
+  final Path build = Paths.get(System.getenv("QUORATE_TEST_BUILD"));
+  final Path in = Paths.get(System.getenv("QUORATE_TEST_IN"));
+  final Path out = Paths.get(System.getenv("QUORATE_TEST_OUT"));
+
+  @Override public void onEvent(Object event) throws IOException {
+    if (step.equals("compile")) return;
+    if (event instanceof RepositoryEvent) {
+      RepositoryEvent used = (RepositoryEvent) event;
+      if (used.getFile() != null && used.getType().name().endsWith("_RESOLVED"))
+        keep(used.getSession().getLocalRepository().getBasedir().toPath(), used.getFile().toPath());
+    }
+    if (event instanceof ExecutionEvent && ((ExecutionEvent) event).getType() == ExecutionEvent.Type.SessionStarted)
+      leaveOnlySurefire(((ExecutionEvent) event).getSession());
+  }
+
+  void leaveOnlySurefire(MavenSession session) throws IOException {
+    session.getRequest().setGoals(Arrays.asList("test"));
+    session.getRequest().setDegreeOfConcurrency(1);
+    session.getRequest().setBuilderId("singlethreaded");
+    session.getRequest().setReactorFailureBehavior(MavenExecutionRequest.REACTOR_FAIL_FAST);
+    for (MavenProject project : session.getProjects()) {
+      boolean hasTests = !selected(moduleOf(session, project) + "@").isEmpty();
+      project.getBuildPlugins().removeIf(plugin -> !hasTests || !plugin.getArtifactId().equals(SUREFIRE));
+      // Otherwise other modules would look for its classes in the repository.
+      project.addLifecyclePhase("compile");
+      project.addLifecyclePhase("test-compile");
+      if (hasTests) restoreProperties(session, project);
+    }
+  }
+
+  @Override public synchronized void beforeMojoExecution(MojoExecutionEvent event) throws MojoExecutionException {
+    if (!event.getExecution().getArtifactId().equals(SUREFIRE)) return;
+    try {
+      if (step.equals("compile")) list(event);
+      else select(event.getMojo(), groupOf(event));
+    } catch (IOException | ReflectiveOperationException error) {
+      throw new MojoExecutionException("Quorate cannot control Surefire: " + error, error);
+    }
+  }
+
+  void list(MojoExecutionEvent event) throws IOException, ReflectiveOperationException {
+    Object mojo = event.getMojo();
+    if ((Boolean) call(mojo, "isSkipExecution")) return;
+    Object[] suites = (Object[]) get(mojo, "suiteXmlFiles");
+    if (suites != null && suites.length > 0 && get(mojo, "test") == null)
+      throw new IOException("suiteXmlFiles cannot be divided; select classes with -Dtest");
+    Object found = call(mojo, "scanForTestClasses");
+    Method nameAt = found.getClass().getMethod("getClassName", int.class);
+    for (int at = 0; at < (Integer) call(found, "size"); at++)
+      append(build.resolve("list"), groupOf(event) + " " + nameAt.invoke(found, at));
+    saveProperties(event.getSession(), event.getProject());
+    set(mojo, "skip", true);
+  }
+
+  void select(Object mojo, String group) throws IOException, ReflectiveOperationException {
+    Set<String> classes = selected(group + " ");
+    set(mojo, "skip", classes.isEmpty());
+    if (classes.isEmpty()) return;
+    set(mojo, "test", patternOf(group, classes, (String) get(mojo, "test")));
+    set(mojo, "reportsDirectory", out.toFile());
+    set(mojo, "tempDir", "surefire-" + UUID.randomUUID());
+    set(mojo, "skipAfterFailureCount", 0);
+    if (!"0".equals(get(mojo, "forkCount"))) set(mojo, "forkCount", "1");
+    set(mojo, "testFailureIgnore", step.equals("resolve"));
+    set(mojo, "printSummary", true);
+    for (String flag : Arrays.asList("failIfNoTests", "failIfNoSpecifiedTests", "disableXmlReport", "useFile"))
+      set(mojo, flag, false);
+    append(out.resolve("events"), group + " started");
+  }
+
+  /** A pattern of the user that selects methods is kept, and narrowed by excluding the other classes. */
+  String patternOf(String group, Set<String> classes, String own) throws IOException {
+    if (step.equals("resolve")) return classes.iterator().next() + "#quorateSelectsNoMethod";
+    StringJoiner pattern = new StringJoiner(",");
+    boolean hasMethods = own != null && own.contains("#");
+    if (hasMethods) pattern.add(own);
+    for (String name : linesAfter(build.resolve("list"), group + " ")) {
+      boolean isSelected = classes.contains(name) || classes.contains(name.replaceFirst("[$].*", ""));
+      if (isSelected && !hasMethods) pattern.add(exactly(name));
+      if (!isSelected && hasMethods) pattern.add("!" + exactly(name));
+    }
+    return pattern.toString();
+  }
+
+  /** A plain name would also select classes in other packages. */
+  String exactly(String name) {
+    return "%regex[" + name.replace("$", "[$]") + ".class]";
+  }
+
+  @Override public void afterMojoExecutionSuccess(MojoExecutionEvent event) { end(groupOf(event), "passed"); }
+  @Override public void afterExecutionFailure(MojoExecutionEvent event) { end(groupOf(event), "failed"); }
+
+  void end(String group, String outcome) {
+    if (!step.equals("batch")) return;
+    try (DirectoryStream<Path> reports = Files.newDirectoryStream(out, "TEST-*.xml")) {
+      for (Path report : reports) Files.move(report, out.resolve(group + " " + report.getFileName()));
+      append(out.resolve("events"), group + " " + outcome);
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
+  }
+
+  /** Plugins such as JaCoCo configure Surefire through properties, which may contain paths. */
+  void saveProperties(MavenSession session, MavenProject project) throws IOException {
+    Properties saved = new Properties();
+    project.getProperties().forEach((key, value) -> saved.put(key, value.toString()
+        .replace(session.getLocalRepository().getBasedir(), "<quorate-repository>")
+        .replace(System.getProperty("user.dir"), "<quorate-project>")));
+    try (Writer file = Files.newBufferedWriter(propertiesOf(session, project))) { saved.store(file, null); }
+  }
+
+  void restoreProperties(MavenSession session, MavenProject project) throws IOException {
+    Properties saved = new Properties();
+    try (Reader file = Files.newBufferedReader(propertiesOf(session, project))) { saved.load(file); }
+    Path repository = Paths.get(session.getLocalRepository().getBasedir());
+    for (String key : saved.stringPropertyNames()) {
+      Matcher jars = Pattern.compile("<quorate-repository>/(\\S+?\\.jar)").matcher(saved.getProperty(key));
+      while (jars.find()) keep(repository, repository.resolve(jars.group(1)));
+      project.getProperties().put(key, saved.getProperty(key)
+          .replace("<quorate-repository>", repository.toString())
+          .replace("<quorate-project>", System.getProperty("user.dir")));
+    }
+  }
+
+  /** A snapshot is found only with the files next to it. */
+  synchronized void keep(Path repository, Path used) throws IOException {
+    if (System.getenv("QUORATE_TEST_CACHE") == null || !used.startsWith(repository) || !Files.exists(used)) return;
+    boolean isSnapshot = used.getParent().toString().endsWith("-SNAPSHOT");
+    for (File file : isSnapshot ? used.getParent().toFile().listFiles() : new File[] {used.toFile()}) {
+      Path copy = build.resolve("repository").resolve(repository.relativize(file.toPath()));
+      Files.createDirectories(copy.getParent());
+      if (!Files.exists(copy)) Files.copy(file.toPath(), copy);
+    }
+  }
+
+  Path propertiesOf(MavenSession session, MavenProject project) {
+    return build.resolve(moduleOf(session, project) + ".properties");
+  }
+
+  String groupOf(MojoExecutionEvent event) {
+    String execution = event.getExecution().getExecutionId().replaceAll("[ /@]", "_");
+    return moduleOf(event.getSession(), event.getProject()) + "@" + execution;
+  }
+
+  String moduleOf(MavenSession session, MavenProject project) {
+    String name = project.getArtifactId();
+    long count = session.getProjects().stream().filter(one -> one.getArtifactId().equals(name)).count();
+    return count == 1 ? name : project.getGroupId() + "." + name;
+  }
+
+  Set<String> selected(String prefix) throws IOException {
+    return linesAfter(step.equals("batch") ? in.resolve("tests") : build.resolve("list"), prefix);
+  }
+
+  static Set<String> linesAfter(Path file, String prefix) throws IOException {
+    Set<String> rests = new LinkedHashSet<>();
+    for (String line : Files.readAllLines(file)) if (line.startsWith(prefix)) rests.add(line.substring(prefix.length()));
+    return rests;
+  }
+
+  static void append(Path file, String line) throws IOException {
+    Files.write(file, Arrays.asList(line), StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+  }
+
+  /** The parameters differ between the versions of Surefire. */
+  static boolean has(Object mojo, String parameter) {
+    return ReflectionUtils.getFieldByNameIncludingSuperclasses(parameter, mojo.getClass()) != null;
+  }
+
+  static Object get(Object mojo, String parameter) throws IllegalAccessException {
+    return has(mojo, parameter) ? ReflectionUtils.getValueIncludingSuperclasses(parameter, mojo) : null;
+  }
+
+  static void set(Object mojo, String parameter, Object value) throws IllegalAccessException {
+    if (has(mojo, parameter)) ReflectionUtils.setVariableValueInObject(mojo, parameter, value);
+  }
+
+  static Object call(Object target, String name) throws ReflectiveOperationException {
+    for (Class<?> type = target.getClass(); type != null; type = type.getSuperclass())
+      for (Method method : type.getDeclaredMethods()) {
+        if (!method.getName().equals(name) || method.getParameterCount() > 0) continue;
+        method.setAccessible(true);
+        return method.invoke(target);
+      }
+    throw new NoSuchMethodException(name + " (version 2.19 or later is needed)");
+  }
+}
+`;
