@@ -5,13 +5,13 @@ import { readJunit } from '../../../../../node/cli/test/results/read-junit.ts';
 import { clearReports, jsonOf, writeReports } from '../../../../../node/cli/test/results/write-reports.ts';
 import type { CaseReport } from '../../../../../src/testing/report.ts';
 import { projectFolder } from '../../../../support/project-folder.ts';
-import { caseOf, EACH_VERDICT, failure, PASS, runOf } from './report-builders.ts';
+import { BATCH, caseOf, EACH_VERDICT, failure, PASS, runOf } from './report-builders.ts';
 
 async function written(cases: readonly CaseReport[]) {
   const { path: folder } = await projectFolder({ 'notes.txt': 'mine' });
   const targets = { folder, junit: join(folder, 'ci/all.xml'), allure: true };
   await clearReports(targets);
-  const page = await writeReports(runOf(cases), targets);
+  const page = await writeReports(runOf(cases, [BATCH, { ...BATCH, startMs: 1500, endMs: 2000 }]), targets);
   return { ...targets, page, read: (name: string): string => readFileSync(join(folder, name), 'utf8') };
 }
 
@@ -49,15 +49,16 @@ it.each([0, 500])('writes JSON with %i cases of each verdict', async (count) => 
 });
 
 it('gives Allure all attempts, and the deciding one as the latest', async () => {
-  const { folder, read } = await written(EACH_VERDICT);
+  const failsLater = caseOf('ships', 'flaky', PASS, { ...failure('late'), batch: 1 });
+  const { folder, read } = await written(EACH_VERDICT.with(2, failsLater));
   const results = readdirSync(join(folder, 'allure-results'))
     .map((name) => JSON.parse(read(`allure-results/${name}`)) as { start: number; historyId: string; status: string })
     .sort((a, b) => a.start - b.start);
   const tests = [...Map.groupBy(results, ({ historyId }) => historyId).values()];
   expect(tests.map((own) => own.map(({ status }) => status).join()).join(' ')).toBe(
-    'passed failed,failed failed,passed skipped skipped skipped',
+    'passed failed,failed skipped skipped failed,passed skipped',
   );
-  expect(tests[2]?.[1]).toMatchObject({
+  expect(tests[4]?.[1]).toMatchObject({
     fullName: 'cart#ships',
     statusDetails: { flaky: true },
     labels: expect.arrayContaining([
