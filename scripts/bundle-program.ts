@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { copyFile, cp, mkdir, realpath, symlink, writeFile } from 'node:fs/promises';
 import http from 'node:http';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -14,6 +15,7 @@ const MODULES = 'lib/program';
 const OTHER_SYSTEMS = /\/prebuilds\/(?:android|win32)-[^/]+$/;
 const REQUIRED_PACKAGE = /createRequire\(import\.meta\.url\)\((?='[\w-]+')/g;
 const SEPARATE_FILE = /new URL\('([^']+\.ts)', import\.meta\.url\)/g;
+const TEXT_FILE = /readFileSync\(\s*new URL\('([^']+)', import\.meta\.url\),\s*'utf8',?\s*\)/g;
 
 /** @param folder must not exist or be empty */
 export async function bundleProgram(folder: string): Promise<void> {
@@ -31,7 +33,7 @@ export async function bundleProgram(folder: string): Promise<void> {
       'bufferutil',
       'utf-8-validate',
     ],
-    plugins: [bundleSeparateFiles(), bundleRequiredPackages(), importHttpWithoutFetch()],
+    plugins: [inlineTextFiles(), bundleSeparateFiles(), bundleRequiredPackages(), importHttpWithoutFetch()],
   });
   await bundle.write({
     dir: modules,
@@ -55,6 +57,19 @@ async function copyFiles(folder: string, modules: string): Promise<void> {
   await writeFile(join(modules, 'package.json'), '{ "type": "module" }\n');
   await mkdir(join(folder, 'scripts'), { recursive: true });
   await copyFile(join(ROOT, 'scripts/quorate'), join(folder, 'scripts/quorate'));
+}
+
+/** Replaces `readFileSync(new URL('./x', import.meta.url), 'utf8')` in a source by the text of that file. */
+function inlineTextFiles(): Plugin {
+  return {
+    name: 'text-files',
+    transform(code, id) {
+      if (!id.endsWith('.ts')) return null;
+      return code.replaceAll(TEXT_FILE, (_call, path: string) =>
+        JSON.stringify(readFileSync(resolve(dirname(id), path), 'utf8')),
+      );
+    },
+  };
 }
 
 /** Each file that a source starts as a thread or process, `new URL('./x.ts', import.meta.url)`, gets a bundle. */

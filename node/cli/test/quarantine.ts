@@ -2,7 +2,6 @@ import { RE2JS } from 're2js';
 import { qualifiedName } from '../../../src/testing/test.ts';
 import type { VerdictRules } from '../../../src/testing/verdicts.ts';
 import { readNames } from './read-lines.ts';
-import { splitName } from './split-name.ts';
 
 /** It has spaces on both sides, because `Class#method` and `fixes #12` are names. */
 const COMMENT = /\s#(\s.*)?$/;
@@ -16,15 +15,7 @@ export async function readQuarantine(file: string): Promise<VerdictRules['isQuar
   const isParentOfListed = matcherOf(entries.flatMap(parentsOf));
   return (test, one) => {
     const name = qualifiedName(one);
-    const names = [
-      test.id,
-      test.group,
-      splitName(test).suite,
-      qualifiedName(test),
-      one.suite,
-      name,
-      ...parentsOf(name),
-    ];
+    const names = [test.id, test.group, test.suite, qualifiedName(test), one.suite, name, ...parentsOf(name)];
     return names.some(isListed) || isParentOfListed(name);
   };
 }

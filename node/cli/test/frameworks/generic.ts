@@ -61,5 +61,11 @@ async function readList({ folder, exitCode }: StepResult): Promise<readonly Test
   const text = await readFile(join(folder, 'tests'), 'utf8');
   if (text.includes('\0')) throw new Rejection('invalidRequest', '--list printed a null byte; print one test per line');
   const names = text.split(/\r?\n/).filter((line) => line.trim() !== '');
-  return names.map((id) => ({ id, suite: id, name: null, group: id }));
+  return names.map(testOfLine);
+}
+
+/** `pkg.Class#method` is a class and a method. Any other line is a suite of its own. */
+export function testOfLine(id: string): Test {
+  const [, suite = id, name = null] = /^([^#\s]+)#(.+)$/.exec(id) ?? [];
+  return { id, suite, name, group: id };
 }

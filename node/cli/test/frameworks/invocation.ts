@@ -25,16 +25,17 @@ export function findProgram(command: readonly string[], name: RegExp): Invocatio
   return { program: command.slice(0, at + 1), args: command.slice(at + 1) };
 }
 
-export function withoutFlags(args: readonly string[], flags: Flags): string[] {
+/** @param replacement the words that stand in for each removed flag */
+export function withoutFlags(args: readonly string[], flags: Flags, replacement: readonly string[] = []): string[] {
   let values = 0;
-  return args.filter((word, at) => {
-    if (!word.startsWith('-')) return (values -= 1) < 0;
+  return args.flatMap((word, at) => {
+    if (!word.startsWith('-')) return (values -= 1) < 0 ? word : [];
     // The tools of JavaScript read `--a-b`, `--aB` and `--aB.c` as one flag, and let a switch have a value.
     const name = word.replace(/=.*/s, '').replace(/(?<=\w)-(\w)/g, (_, letter: string) => letter.toUpperCase());
     const count = flags[name] ?? flags[name.replace(/\..*/, '')];
     const least = /^(true|false|\d+)$/.test(args[at + 1] ?? '') ? 1 : 0;
     values = count === undefined || word.includes('=') ? 0 : Math.max(count, least);
-    return count === undefined;
+    return count === undefined ? word : replacement;
   });
 }
 

@@ -1,10 +1,12 @@
+import { readFileSync } from 'node:fs';
 import { UsageError } from '../../usage-error.ts';
 import { readList, readResults } from './events.ts';
 import type { Framework, FrameworkRequest } from './framework.ts';
 import { type Flags, shellWords, withoutFlags } from './invocation.ts';
 import { findNodeTool } from './node-invocation.ts';
-import { batchFiles } from './plugins/node-plugin.ts';
-import { PLAYWRIGHT_REPORTER } from './plugins/playwright-reporter.ts';
+import { batchFiles } from './node-plugin.ts';
+
+const PLAYWRIGHT_REPORTER = readFileSync(new URL('./plugins/playwright-reporter.cjs', import.meta.url), 'utf8');
 
 const REMOVED: Flags = { '-x': 0, '--ui': 0, '--addReporter': 1 };
 const REPORTER = '--reporter="$QUORATE_TEST_IN/reporter.cjs"';

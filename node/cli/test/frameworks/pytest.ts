@@ -1,11 +1,13 @@
 import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { quote } from '../../../../src/quote.ts';
 import type { Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../usage-error.ts';
 import { readList, readResults, requestFile } from './events.ts';
 import type { Framework, FrameworkRequest, Step } from './framework.ts';
 import { findProgram } from './invocation.ts';
-import { PYTEST_PLUGIN } from './plugins/pytest-plugin.ts';
+
+const PYTEST_PLUGIN = readFileSync(new URL('./plugins/quorate_plugin.py', import.meta.url), 'utf8');
 
 const HASH_SEEDS = 2 ** 32;
 

@@ -5,13 +5,16 @@ import type { CaseResult } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../results/clip-output.ts';
 import { isFailed } from './events.ts';
 
+/** A failure counts even without a plan, which a program that ends early may never print. */
+const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|not ok($| \d| -)|Bail out!)/;
+
 export interface ReportedCases {
   readonly cases: readonly CaseResult[];
   /** Why the report is incomplete. */
   readonly problem: string | null;
 }
 
-/** Reads the top level of the Test Anything Protocol. Null: the file has neither its version line nor a plan. */
+/** Reads the top level of the Test Anything Protocol. Null: the file has another format. */
 export async function readTap(path: string): Promise<ReportedCases | null> {
   const parser = new Parser();
   const cases: CaseResult[] = [];
@@ -19,7 +22,7 @@ export async function readTap(path: string): Promise<ReportedCases | null> {
   parser.on('assert', (result: Result) => cases.push(caseOf(result)));
   await using file = await open(path).catch(() => null);
   for await (const line of file?.readLines() ?? []) {
-    isTap ||= /^(TAP version \d+|1\.\.\d+( +#.*)?)$/.test(line);
+    isTap ||= TAP_LINE.test(line);
     parser.write(`${line}\n`);
   }
   parser.end();

@@ -1,11 +1,13 @@
+import { readFileSync } from 'node:fs';
 import type { Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../usage-error.ts';
 import { readList, readResults } from './events.ts';
 import type { Framework, FrameworkRequest, Step } from './framework.ts';
 import { type Flags, shellWords, withoutFlags } from './invocation.ts';
 import { findNodeTool } from './node-invocation.ts';
-import { batchFiles, RETURN_COVERAGE } from './plugins/node-plugin.ts';
-import { VITEST_REPORTER } from './plugins/vitest-reporter.ts';
+import { batchFiles, RETURN_COVERAGE } from './node-plugin.ts';
+
+const VITEST_REPORTER = readFileSync(new URL('./plugins/vitest-reporter.mjs', import.meta.url), 'utf8');
 
 const REMOVED: Flags = {
   '--run': 0,

@@ -5,7 +5,6 @@ import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../usage-error.ts';
 import { readNames } from '../read-lines.ts';
 import type { Settings } from '../settings.ts';
-import { splitName } from '../split-name.ts';
 import { flag, kind, regex, text, whole } from './fields.ts';
 
 interface Filter {
@@ -84,7 +83,7 @@ async function readNameFilter(
     const isListed = (name: string): boolean =>
       names.has(name) || (subpackages && names.values().some((parent) => name.startsWith(`${parent}.`)));
     return {
-      matches: (test) => NAMES_OF[type](splitName(test)).some(options.regex ?? isListed),
+      matches: (test) => NAMES_OF[type](test).some(options.regex ?? isListed),
       splits: !FOR_CLASSES.has(type),
     };
   } catch (error) {

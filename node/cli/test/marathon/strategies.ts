@@ -12,7 +12,6 @@ import {
   type Strategies,
   times,
 } from '../../../../src/testing/strategies.ts';
-import { splitName } from '../split-name.ts';
 import { decimal, flag, kind, timeLimit, whole } from './fields.ts';
 
 const percentile = decimal(0, 100).default(50);
@@ -28,7 +27,7 @@ export function batchingSchema(now: number): z.ZodType<Batching> {
   };
   return z.discriminatedUnion('type', [
     kind('isolate', {}).transform(isolate),
-    kind('class-name', {}).transform(byClass),
+    kind('class-name', {}).transform(bySuite),
     kind('fixed-size', options).transform((one) =>
       fixedSize({
         size: one.size,
@@ -39,13 +38,6 @@ export function batchingSchema(now: number): z.ZodType<Batching> {
       }),
     ),
   ]);
-}
-
-function byClass(): Batching {
-  return (queue, outlook) => {
-    const split = queue.map((item) => ({ ...item, test: splitName(item.test), item }));
-    return bySuite()(split, outlook).map(({ item }) => item);
-  };
 }
 
 export function sortingSchema(now: number): z.ZodType<Sorting> {

@@ -29,7 +29,7 @@ it.each([
 });
 
 it('finds the class of a line of --list in a file that PowerShell wrote', async () => {
-  const test = { id: 'a.K#m', suite: 'a.K#m', name: null, group: 'a.K#m' };
+  const test = { id: 'a.K#m', suite: 'a.K', name: 'm', group: 'a.K#m' };
   expect(await excused(Buffer.from('\uFEFFa.K\r\n', 'utf16le'), test, ['m'])).toEqual(['m']);
 });
 

@@ -27,6 +27,17 @@ test.each([
   expect((await suiteOf(FILES, command.split(' '))).framework.name).toBe(name);
 });
 
+test('detects the `npm test` of this project', async () => {
+  const folder = join(import.meta.dirname, '../../../../..');
+  const { framework } = await suiteOf({}, ['npm', 'test'], { folder });
+  expect(framework.list.script).toContain("'vitest' 'run' '--project' 'unit' --run");
+});
+
+test('keeps the files of jest whole when a filter asks for single tests', async () => {
+  const { framework } = await suiteOf({}, ['jest'], { split: 'test' });
+  expect(framework.list.files?.['request.json']).toContain('"split":"file"');
+});
+
 test('uploads the virtual environment that the command names', async () => {
   expect((await suiteOf({}, ['.venv/bin/pytest'])).framework.installed).toEqual(['.venv']);
 });
@@ -50,7 +61,6 @@ test.each([
   ['npm run both', {}, /--framework jest/],
   ['coverage run -m pytest', {}, /--cov/],
   ['vitest --shard=1/2', {}, /remove/],
-  ['jest', { split: 'test' }, /--split/],
   ['run {test} {file}', { list: 'ls' }, /remove one/],
 ] as const)('rejects `%s` with %j', async (command, options, next) => {
   await expect(suiteOf(FILES, command.split(' '), options)).rejects.toMatchObject({

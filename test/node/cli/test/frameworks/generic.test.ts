@@ -41,6 +41,10 @@ test.each([
   ['1..1\nok 1 - a', 'a\nb', ['passed a#a']],
   ['1..2\nok 1 - a\nnot ok 2 - x', 'a\nb', []],
   ['1..2\nok 1 - x', 'a', ['passed a#x', 'failed a#a']],
+  ['not ok 1 - x', 'a', ['failed a#x', 'failed a#a']],
+  ['Bail out! no database', 'a', ['failed a#a']],
+  ['1..0 # SKIP no database', 'a', ['skipped a#a']],
+  ['1..0', 'a\nb', []],
   ['ok then', 'a', ['passed a#a']],
 ])('reads the TAP %j', async (tap, names, summary) => {
   expect((await run(`: {tests}; echo '${tap}'`, names)).summary).toEqual(summary);
@@ -60,4 +64,24 @@ test('fails a test whose JUnit XML is missing', async () => {
 
 test('rejects the list of a command that fails', async () => {
   await expect((await suiteOf({}, ['true'], { list: 'echo a; exit 2' })).list()).rejects.toThrow('exit code 2');
+});
+
+test('does not pass tests whose JUnit XML has no cases', async () => {
+  const script = `: {tests}; echo '<testsuite/>' >{junit}`;
+  expect((await run(script)).summary).toEqual([]);
+  expect((await run(script, 'a')).summary).toEqual(['failed a#a']);
+});
+
+test('does not trust the partial report of a command that fails without a failed case', async () => {
+  const xml = '<testsuite><testcase classname="a" name="x"/></testsuite>';
+  expect((await run(`: {tests}; echo '${xml}' >{junit}; exit 3`)).summary).toEqual([]);
+});
+
+test('reads `Class#method` as a class and a method', async () => {
+  const suite = await suiteOf({ names: 'p.K#m[#1]\nfixes #12' }, ['true'], { list: 'cat names' });
+  expect(await suite.list()).toMatchObject([
+    { id: 'p.K#m[#1]', suite: 'p.K', name: 'm[#1]' },
+    { suite: 'fixes #12', name: null },
+  ]);
+  expect((await suite.run()).cases[0]).toMatchObject({ suite: 'p.K', name: 'm[#1]' });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { succeeds, suiteOf } from './suite-of.ts';
 
 const SOURCE = `require('../lib.js');
@@ -10,8 +10,9 @@ describe('d', () => {
   test.todo('later');
 });`;
 
-test('runs exactly the files of the batch, past failures and with coverage', async ({ skip }) => {
-  skip(!succeeds('command -v jest'), 'jest is not installed');
+beforeEach(({ skip }) => skip(!succeeds('command -v jest'), 'jest is not installed'));
+
+test('runs exactly the files of the batch, past failures and with coverage', async () => {
   const jest = { bail: 1, cacheDirectory: 'cache', coverageThreshold: { global: { lines: 100 } } };
   const files = {
     'package.json': JSON.stringify({ scripts: { test: 'jest --watchAll --max-workers 2 --coverage' }, jest }),
@@ -35,4 +36,10 @@ test('runs exactly the files of the batch, past failures and with coverage', asy
   expect(cases[3]).toMatchObject({ outside: true, message: 'missing is not defined' });
   expect(output.match(/d fails|threshold/g)).toEqual(['d fails']);
   expect(readFileSync(join(folder, 'coverage.lcov'), 'utf8')).toMatch(/SF:lib\.js.*DA:2,0/s);
+});
+
+test('does not add a path to the list before a flag that it overrides', async () => {
+  const files = { 'package.json': '{}', 'wanted.test.js': '', 'other.test.js': '' };
+  const flags = ['--cacheDirectory=cache', '--testPathIgnorePatterns', 'ignored', '--verbose', 'wanted'];
+  expect(await (await suiteOf(files, ['jest', ...flags])).list()).toMatchObject([{ id: 'wanted.test.js' }]);
 });

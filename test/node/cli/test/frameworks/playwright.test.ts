@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { succeeds, suiteOf } from './suite-of.ts';
 
 /** The project has no packages, so it imports the Playwright that runs it. */
@@ -19,6 +19,9 @@ function suiteWith(setup: string) {
   };
   return suiteOf(files, ['playwright', 'test', 'spec', '-x', '--grep-invert', 'unwanted', '--project', 'web']);
 }
+
+// Playwright starts a process for each project and after each failure, which is slow on a busy machine.
+vi.setConfig({ testTimeout: 120_000 });
 
 beforeEach(({ skip }) =>
   skip(!succeeds('grep -q "env node" "$(command -v playwright)"'), 'Playwright for Node is not installed'),
@@ -51,4 +54,11 @@ test('divides the files that allow it, and runs exactly the batch', async () => 
 test('fails the tests whose setup project fails', async () => {
   const { cases } = await (await suiteWith('throw new Error("no login")')).run();
   expect(cases[0]).toMatchObject({ status: 'failed', output: expect.stringContaining('no login') });
+});
+
+test('gives no result to a test that was left out after the failure of another', async () => {
+  const source = `${IMPORT} test.beforeAll(() => { throw new Error('no'); }); test('a', () => {}); test('b', () => {});
+    test.skip('c', () => {});`;
+  const suite = await suiteOf({ 'a.spec.js': source }, ['playwright', 'test'], { split: 'test' });
+  expect((await suite.run()).summary).toEqual(['failed a.spec.js#a', 'skipped a.spec.js#c']);
 });

@@ -69,3 +69,8 @@ test('writes coverage without its threshold, and starts no workers of xdist', as
   expect(ran).toMatchObject({ summary: ['passed test_a#test_a'], exitCode: 0 });
   expect(readFileSync(join(ran.folder, 'coverage.lcov'), 'utf8')).toContain('DA:3,0');
 });
+
+test('does not pass a test that was never called', async () => {
+  const suite = await suiteOf({ 'test_a.py': 'def test_a(): assert False' }, [...PYTEST, '--setup-only']);
+  expect((await suite.run()).summary).toEqual(['skipped test_a#test_a']);
+});

@@ -63,3 +63,8 @@ test('writes coverage without its threshold', async () => {
   expect({ exitCode, output }).toMatchObject({ exitCode: 0 });
   expect(readFileSync(join(folder, 'coverage.lcov'), 'utf8')).toMatch(/SF:lib\.js.*DA:2,0/s);
 });
+
+test('fails a listed test that no longer exists', async () => {
+  const suite = await suiteOf({ [FILE.id]: SOURCE }, VITEST, { split: 'test' });
+  expect((await suite.run([{ ...FILE, id: 'a.test.js:9' }])).cases).toMatchObject([{ status: 'failed' }]);
+});

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { testOfLine } from '../../../../../node/cli/test/frameworks/generic.ts';
 import { readMarathonfile } from '../../../../../node/cli/test/marathon/read-marathonfile.ts';
 import type { Settings } from '../../../../../node/cli/test/settings.ts';
 import type { Sample, Test } from '../../../../../src/testing/test.ts';
 import { projectFolder } from '../../../../support/project-folder.ts';
 
 const NOW = Date.parse('2026-03-14T12:00:00Z');
-const listed = (id: string): Test => ({ id, suite: id, name: null, group: id });
 const TESTS: readonly Test[] = ['a.Cart#add', 'a.Cart#pay', 'a.b.Login#open', 'ab.Cart#list'].map((id) => ({
-  ...listed(id),
+  ...testOfLine(id),
   tags: id.endsWith('pay') ? ['slow'] : [],
 }));
 const SAMPLES: readonly Sample[] = [
@@ -74,7 +74,7 @@ describe('strategies', () => {
     ['{type: success-rate}', -0.6],
     ['{type: success-rate, ascending: true, timeLimit: -PT1H}', 0.5],
   ])('the sorting %j gives the rank %d', async (text, rank) => {
-    expect((await read(`sortingStrategy: ${text}`)).strategies.sorting?.(listed('a'), SAMPLES)).toBe(rank);
+    expect((await read(`sortingStrategy: ${text}`)).strategies.sorting?.(testOfLine('a'), SAMPLES)).toBe(rank);
   });
 
   it.each([
@@ -124,7 +124,7 @@ describe('filters', () => {
   it.each(['method', 'annotation'])('asks for single tests, and rejects those without a %s', async (type) => {
     const { split, filter } = await read(`filteringConfiguration: {blocklist: [{type: ${type}, regex: x}]}`);
     expect(split).toBe('test');
-    expect(() => filter?.([listed('a.sh')])).toThrow(`filters by ${type}s, but those of a.sh are not listed`);
+    expect(() => filter?.([testOfLine('a.sh')])).toThrow(`filters by ${type}s, but those of a.sh are not listed`);
   });
 });
 

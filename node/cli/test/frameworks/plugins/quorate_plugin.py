@@ -1,13 +1,19 @@
-/** Lists or selects the tests of pytest 7 or newer, and writes the events of ../events.ts. */
-export const PYTEST_PLUGIN = String.raw`
+"""Lists or selects the tests of pytest 7 or newer, and writes the events of ../events.ts."""
+
+from __future__ import annotations
+
 import inspect
 import json
 import os
 import time
+from argparse import Namespace
 from collections import Counter, defaultdict
+from typing import Any, Generator, Sequence
 
 import pytest
 from _pytest.junitxml import bin_xml_escape, mangle_test_address
+
+HookWrapper = Generator[None, Any, None]
 
 IN, OUT = os.environ["QUORATE_TEST_IN"], os.environ["QUORATE_TEST_OUT"]
 PROJECT = os.path.join(os.getcwd(), "")
@@ -20,25 +26,25 @@ IS_LISTING = REQUEST["tests"] is None
 os.environ["PYTEST_PLUGINS"] = os.environ["PYTEST_PLUGINS"].rpartition(",")[0]
 
 
-def emit(event, **fields):
+def emit(event: str, **fields: object) -> None:
     EVENTS.write(json.dumps(dict(fields, event=event)) + "\n")
 
 
-def id_of(node):
+def id_of(node: pytest.Item | pytest.Collector) -> str:
     # Parameters may contain the path of the project, which differs between workers.
     return node.nodeid.replace(PROJECT, "")
 
 
-def group_of(node):
+def group_of(node: pytest.Item | pytest.Collector) -> str:
     return id_of(node.getparent(pytest.File) or node)
 
 
-def names_of(node_id):
+def names_of(node_id: str) -> dict[str, str]:
     *suite, name = mangle_test_address(node_id)
     return dict(suite=".".join(suite), name=bin_xml_escape(name))
 
 
-def case_of(node_id, reports):
+def case_of(node_id: str, reports: Sequence[pytest.TestReport | pytest.CollectReport]) -> dict[str, Any]:
     ms = 1000 * sum({one.when: getattr(one, "duration", 0) for one in reports}.values())
     case = dict(names_of(node_id), status="passed", ms=ms, file=node_id.partition("::")[0])
     failed = [one for one in reports if one.failed]
@@ -52,10 +58,12 @@ def case_of(node_id, reports):
         reason = skipped[0].longrepr
         message = reason[2] if isinstance(reason, tuple) else getattr(skipped[0], "wasxfail", "")
         case.update(status="skipped", message=message.replace("Skipped: ", "", 1))
+    elif not any(one.when == "call" for one in reports):
+        case.update(status="skipped", message="pytest did not call it")
     return case
 
 
-def override(options):
+def override(options: Namespace) -> None:
     values = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
     values.update(maxfail=0, stepwise=False, continue_on_collection_errors=True)
     values.update(xmlpath=None, htmlpath=None, report_log=None, json_report=False)
@@ -67,7 +75,7 @@ def override(options):
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_load_initial_conftests(early_config):
+def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
     # pytest-cov starts here, with an earlier copy of the options.
     override(early_config.known_args_namespace)
     os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
@@ -75,26 +83,26 @@ def pytest_load_initial_conftests(early_config):
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_cmdline_main(config):
+def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     override(config.option)
     config.pluginmanager.register(Listing() if IS_LISTING else Batch(config))
     yield
 
 
 class Listing:
-    def __init__(self):
-        self.tests = {}
+    def __init__(self) -> None:
+        self.tests: dict[str, dict[str, Any]] = {}
 
-    def add_collector(self, node_id):
+    def add_collector(self, node_id: str) -> None:
         group = node_id.partition("::")[0]
         test = group if REQUEST["split"] == "file" else node_id
         self.tests[test] = dict(id=test, suite=".".join(mangle_test_address(test)), name=None, group=group)
 
-    def pytest_collectreport(self, report):
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if not report.passed:
             self.add_collector(id_of(report))
 
-    def pytest_collection_finish(self, session):
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
         for item in session.items:
             if REQUEST["split"] == "file":
                 self.add_collector(group_of(item))
@@ -103,47 +111,50 @@ class Listing:
                 self.tests[test] = dict(names_of(test), id=test, group=group_of(item), tags=tags)
         emit("list", tests=list(self.tests.values()))
 
-    def pytest_sessionfinish(self, session):
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if session.exitstatus in (pytest.ExitCode.TESTS_FAILED, pytest.ExitCode.NO_TESTS_COLLECTED):
             session.exitstatus = pytest.ExitCode.OK
 
 
 class Batch:
-    def __init__(self, config):
+    def __init__(self, config: pytest.Config) -> None:
         self.tests = {test["id"]: test["group"] for test in REQUEST["tests"]}
         self.group_sizes = Counter(self.tests.values())
         self.functions = {test.partition("[")[0] for test in self.tests}
         # pytest stops if an argument names a test that is not collected.
         self.may_prune = not any("::" in str(argument) for argument in config.args)
-        self.collect_seconds = Counter()
-        self.seconds = Counter()
-        self.remaining = Counter()
-        self.cases = defaultdict(list)
-        self.reports = []
+        self.collect_seconds: dict[str, float] = defaultdict(float)
+        self.seconds: dict[str, float] = defaultdict(float)
+        self.remaining: Counter[str] = Counter()
+        self.cases: dict[str, list[dict[str, Any]]] = defaultdict(list)
+        self.reports: list[pytest.TestReport] = []
 
-    def test_of(self, node):
+    def test_of(self, node: pytest.Item | pytest.Collector) -> str | None:
         return next((test for test in map(id_of, reversed(node.listchain())) if test in self.tests), None)
 
-    def end(self, test):
+    def end(self, test: str) -> None:
         group = self.tests[test]
         seconds = self.seconds[test] + self.collect_seconds[group] / self.group_sizes[group]
         emit("end", test=test, ms=1000 * seconds, cases=self.cases.pop(test))
 
-    def pytest_collectstart(self, collector):
+    def pytest_collectstart(self, collector: pytest.Collector) -> None:
         is_file = isinstance(collector, pytest.File) and not isinstance(collector, pytest.Package)
         if self.may_prune and is_file and id_of(collector) not in self.group_sizes and self.test_of(collector) is None:
             collector.collect = list
 
     @pytest.hookimpl(tryfirst=True)
-    def pytest_pycollect_makeitem(self, collector, name, obj):
+    def pytest_pycollect_makeitem(
+        self, collector: pytest.Module | pytest.Class, name: str, obj: object
+    ) -> list[pytest.Item] | None:
         # Expanding the parameters of other tests can take longer than the batch.
         if self.may_prune and collector.funcnamefilter(name) and inspect.isfunction(obj):
             function = (id_of(collector) + "::" + name).partition("[")[0]
             if function not in self.functions and self.test_of(collector) is None:
                 return []
+        return None
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_make_collect_report(self, collector):
+    def pytest_make_collect_report(self, collector: pytest.Collector) -> HookWrapper:
         start = time.perf_counter()
         report = (yield).get_result()
         self.collect_seconds[group_of(collector)] += time.perf_counter() - start
@@ -160,11 +171,11 @@ class Batch:
             report.outcome = "passed"
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_collection_modifyitems(self, items):
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> HookWrapper:
         yield
         items[:] = [item for item in items if self.test_of(item) is not None]
 
-    def pytest_collection_finish(self, session):
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
         self.remaining.update(map(self.test_of, session.items))
         for test in self.tests.keys() - self.remaining.keys():
             if test in self.cases:
@@ -172,11 +183,11 @@ class Batch:
             else:
                 emit("problem", text="pytest did not find it again; the ids of parameters must be the same in each run")
 
-    def pytest_runtest_logreport(self, report):
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         self.reports.append(report)
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_protocol(self, item):
+    def pytest_runtest_protocol(self, item: pytest.Item) -> HookWrapper:
         test, self.reports = self.test_of(item), []
         emit("start", test=test, name=names_of(id_of(item))["name"])
         if (yield).excinfo:
@@ -188,7 +199,6 @@ class Batch:
         if self.remaining[test] == 0:
             self.end(test)
 
-    def pytest_sessionfinish(self, session):
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
             session.exitstatus = pytest.ExitCode.OK
-`;

@@ -1,49 +1,37 @@
-/** Receives the files that the user has selected, and lists them or returns those of the batch. */
-export const JEST_SEQUENCER = String.raw`
-const batch = require('./batch.cjs');
+// Reports the results of jest 29 or newer.
 
-const idOf = ({ context, path }) => batch.groupOf(context.config.displayName?.name, path);
+/** @import { Test, TestCaseResult, TestResult } from '@jest/reporters' */
+
+const batch = require('./batch.cjs');
+const { idOf } = require('./jest-sequencer.cjs');
 
 module.exports = class {
-  static idOf = idOf;
-
-  sort(files) {
-    if (!batch.tests) {
-      const tests = files.map((one) => ({ id: idOf(one), group: idOf(one), suite: batch.pathOf(one.path), name: null }));
-      batch.emit('list', { tests: tests.sort((a, b) => (a.id < b.id ? -1 : 1)) });
-    }
-    const selected = files.filter((file) => batch.ids.has(idOf(file)));
-    selected.map(idOf).forEach(batch.expect);
-    return selected;
-  }
-
-  allFailedTests() {
-    throw new Error('--onlyFailures cannot be used; use --failed-first of quorate');
-  }
-
-  cacheResults() {}
-};
-`;
-
-/** Reports the results of jest 29 or newer. */
-export const JEST_REPORTER = String.raw`
-const batch = require('./batch.cjs');
-const { idOf } = require('./sequencer.cjs');
-
-module.exports = class {
+  /** @param {Test} file */
   onTestFileStart(file) {
     this.since = performance.now();
     batch.emit('start', { test: idOf(file) });
   }
 
+  /**
+   * @param {Test} file
+   * @param {{ fullName: string }} started
+   */
   onTestCaseStart(file, { fullName }) {
     batch.emit('start', { test: idOf(file), name: fullName });
   }
 
+  /**
+   * @param {Test} _file
+   * @param {TestCaseResult} result
+   */
   onTestCaseResult(_file, { status, fullName }) {
     console.log(status, fullName);
   }
 
+  /**
+   * @param {Test} file
+   * @param {TestResult} result
+   */
   onTestFileResult(file, { testResults, testExecError, failureMessage, console: logs = [] }) {
     const suite = batch.pathOf(file.path);
     const printed = logs.map(({ message }) => message);
@@ -58,7 +46,10 @@ module.exports = class {
       const message = testExecError.message || testExecError.stack || undefined;
       cases.push({ name: suite, ms: 0, outside: true, ...failure(message, [failureMessage]) });
     }
-    batch.finish(idOf(file), performance.now() - this.since, cases.map((one) => ({ ...one, suite, file: suite })));
+    batch.finish(
+      idOf(file),
+      performance.now() - this.since,
+      cases.map((one) => ({ ...one, suite, file: suite })),
+    );
   }
 };
-`;
