@@ -37,7 +37,16 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
         keep(used.getSession().getLocalRepository().getBasedir().toPath(), used.getFile().toPath());
     }
     if (event instanceof ExecutionEvent && ((ExecutionEvent) event).getType() == ExecutionEvent.Type.SessionStarted)
-      leaveOnlySurefire(((ExecutionEvent) event).getSession());
+      start(((ExecutionEvent) event).getSession());
+  }
+
+  /** Maven only warns about the exceptions of an event spy. */
+  void start(MavenSession session) {
+    try {
+      leaveOnlySurefire(session);
+    } catch (IOException | RuntimeException error) {
+      session.getResult().addException(error);
+    }
   }
 
   void leaveOnlySurefire(MavenSession session) throws IOException {
@@ -47,7 +56,7 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     session.getRequest().setReactorFailureBehavior(MavenExecutionRequest.REACTOR_FAIL_FAST);
     for (MavenProject project : session.getProjects()) {
       boolean hasTests = !selected(moduleOf(session, project) + "@").isEmpty();
-      project.getBuildPlugins().removeIf(plugin -> !hasTests || !plugin.getArtifactId().equals(SUREFIRE));
+      project.getBuild().getPlugins().removeIf(plugin -> !hasTests || !plugin.getArtifactId().equals(SUREFIRE));
       // Otherwise other modules would look for its classes in the repository.
       project.addLifecyclePhase("compile");
       project.addLifecyclePhase("test-compile");
