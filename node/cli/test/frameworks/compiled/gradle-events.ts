@@ -24,6 +24,8 @@ interface Progress {
   readonly results: Map<string, { ms: number; readonly cases: CaseResult[] }>;
   /** The class that has started last, until its task is complete. */
   last: Test | undefined;
+  /** The tasks that have run to their end. Gradle also succeeds if it skips one, as when its classes are missing. */
+  readonly complete: Set<string>;
   /** Since the last case. */
   printed: string;
   /** Failures that belong to no test. */
@@ -33,17 +35,17 @@ interface Progress {
 /** Reads what the init script has recorded. Failed tests do not change the exit code of such a run. */
 export async function readGradleEvents(batch: readonly Test[], result: StepResult): Promise<BatchResults> {
   const { exitCode, output } = result;
-  const progress: Progress = { results: new Map(), last: undefined, printed: '', errors: [] };
+  const progress: Progress = { results: new Map(), last: undefined, complete: new Set(), printed: '', errors: [] };
   const byTask = Map.groupBy(batch, ({ group }) => group);
   for await (const line of linesOf(result, 'events')) {
     const event = eventOf(line);
     if (event === null) return { results: new Map(), problem: 'the events of Gradle are damaged' };
     apply(progress, event, byTask.get(event.task) ?? []);
   }
-  const { results, last, errors } = progress;
+  const { results, last, complete, errors } = progress;
   if (exitCode === 0) {
     // Helpers, abstract classes and those that a filter excludes have no events.
-    for (const { id } of batch) results.getOrInsert(id, { ms: 0, cases: [] });
+    for (const { id, group } of batch) if (complete.has(group)) results.getOrInsert(id, { ms: 0, cases: [] });
   } else if (exitCode === null) {
     if (last !== undefined) results.delete(last.id);
   } else if (last === undefined) errors.push(`Gradle ended with exit code ${exitCode}\n${output}`);
@@ -82,6 +84,7 @@ function apply(progress: Progress, event: Event, tests: readonly Test[]): void {
       if (result !== undefined) result.ms += event.ms;
       return;
     case 'complete':
+      progress.complete.add(event.task);
       progress.last = undefined;
   }
 }

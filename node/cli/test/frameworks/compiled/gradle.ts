@@ -1,9 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Framework, FrameworkRequest } from '../framework.ts';
 import { shellWords } from '../invocation.ts';
 import { readGradleEvents } from './gradle-events.ts';
-import { GRADLE_INIT_SCRIPT } from './gradle-init-script.ts';
 import { LIST_CLASSES, readClasses, selectionOf } from './java-classes.ts';
+
+const GRADLE_INIT_SCRIPT = readFileSync(new URL('../plugins/quorate.gradle', import.meta.url), 'utf8');
 
 /** A daemon serves the next batch of its worker, and ends soon after the run. */
 const DAEMON_IDLE_MS = 20_000;

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { quote } from '../../../../../src/quote.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
@@ -5,9 +6,10 @@ import { UsageError } from '../../../usage-error.ts';
 import type { Framework, FrameworkRequest, Step } from '../framework.ts';
 import { shellWords } from '../invocation.ts';
 import { LIST_CLASSES, QUICK_JVM, readClasses, selectionOf } from './java-classes.ts';
-import { MAVEN_EXTENSION } from './maven-extension.ts';
 import { logged } from './step-files.ts';
 import { readSurefireReports } from './surefire-reports.ts';
+
+const MAVEN_EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
 
 const LATER_GOAL = /^(?:package|integration-test|verify|install|deploy|failsafe:.*)$/;
 const TAKES_NAME = /^(?:-P|-pl|-rf|-f|--activate-profiles|--projects|--resume-from|--file)$/;

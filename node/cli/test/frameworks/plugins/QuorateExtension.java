@@ -1,13 +1,3 @@
-/**
- * The source of an extension for Maven, which has no flags to list tests or to run nothing but Surefire. The property
- * `quorate.step` is one of:
- *
- * - `compile`: all plugins run, but Surefire only lists its classes, as lines `MODULE@EXECUTION CLASS`.
- * - `resolve`: like a batch without tests. On a cluster it copies the artifacts that it needs for the workers.
- * - `batch`: Surefire runs the listed lines in the file `tests`. Its reports become `MODULE@EXECUTION TEST-….xml`. The
- *   file `events` gets the lines `MODULE@EXECUTION started`, and then `passed` or `failed`.
- */
-export const MAVEN_EXTENSION = String.raw`
 import java.io.*;
 import java.lang.reflect.*;
 import java.nio.file.*;
@@ -21,6 +11,15 @@ import org.apache.maven.project.MavenProject;
 import org.codehaus.plexus.util.ReflectionUtils;
 import org.eclipse.aether.RepositoryEvent;
 
+/**
+ * An extension for Maven, which has no flags to list tests or to run nothing but Surefire. The property
+ * `quorate.step` is one of:
+ *
+ * - `compile`: all plugins run, but Surefire only lists its classes, as lines `MODULE@EXECUTION CLASS`.
+ * - `resolve`: like a batch without tests. On a cluster it copies the artifacts that it needs for the workers.
+ * - `batch`: Surefire runs the listed lines in the file `tests`. Its reports become `MODULE@EXECUTION TEST-….xml`. The
+ *   file `events` gets the lines `MODULE@EXECUTION started`, and then `passed` or `failed`.
+ */
 @Named @Singleton
 public class QuorateExtension extends AbstractEventSpy implements MojoExecutionListener {
   static final String SUREFIRE = "maven-surefire-plugin";
@@ -221,4 +220,3 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     throw new NoSuchMethodException(name + " (version 2.19 or later is needed)");
   }
 }
-`;
