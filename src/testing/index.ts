@@ -3,7 +3,7 @@
 export { adaptive, bySuite, fixedSize, isolate } from './batching.ts';
 export type { Batching, Candidate, FixedSizeOptions, Outlook } from './batching.ts';
 export { countVerdicts, lowerBoundMs } from './report.ts';
-export type { Attempt, BatchEnd, BatchReport, CaseReport, Report, TestReport, Verdict } from './report.ts';
+export type { Attempt, BatchEnd, BatchReport, CaseReport, Conclusion, Report, TestReport, Verdict } from './report.ts';
 export { Scheduler } from './scheduler.ts';
 export type { Batch, BatchOutcome, SchedulerOptions, Worker } from './scheduler.ts';
 export { fixedShardsMs, simulate } from './simulate.ts';

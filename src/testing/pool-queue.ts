@@ -1,6 +1,7 @@
 import { assert } from '../errors.ts';
 import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
+import type { Conclusion } from './report.ts';
 import { durationOf } from './statistics.ts';
 import type { Strategies } from './strategies.ts';
 import type { History, Sample, Test } from './test.ts';
@@ -98,9 +99,7 @@ export class PoolQueue {
     if (hasFailure(run)) task.failedOn.add(machine);
     else this.estimates.noteTest(task, run.ms);
     task.usualMs ??= run.ms;
-    const isFailing =
-      task.failedOn.size > 0 &&
-      judge(task.test, '', task.runs, this.#options).some(({ verdict }) => verdict === 'failed');
+    const isFailing = this.#isFailing(task);
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
     const needsRetry = isFailing && passes === 'any' && task.queued + task.batched === 0;
     if (!needsRetry || task.retries >= retries || this.#retriesLeft === 0) return;
@@ -125,6 +124,17 @@ export class PoolQueue {
   split(tasks: readonly Task[]): void {
     const middle = tasks.length >> 1;
     this.#parts.push(...[tasks.slice(middle), tasks.slice(0, middle)].filter((part) => part.length > 0));
+  }
+
+  conclusionOf(task: Task): Conclusion {
+    const { passes, lostRetries } = this.#options;
+    const lacksRuns = task.queued + task.batched > 0 || task.losses > lostRetries;
+    if (this.#isFailing(task)) return lacksRuns && passes === 'any' ? 'incomplete' : 'failed';
+    return task.runs.length === 0 || (lacksRuns && passes === 'all') ? 'incomplete' : 'passed';
+  }
+
+  #isFailing({ test, runs, failedOn }: Task): boolean {
+    return failedOn.size > 0 && judge(test, '', runs, this.#options).some(({ verdict }) => verdict === 'failed');
   }
 
   /** A preventive repetition waits while there is other work: it is dropped if the run before it passes. */

@@ -14,6 +14,9 @@ export interface Report {
  */
 export type Verdict = 'passed' | 'flaky' | 'failed' | 'quarantined' | 'skipped' | 'notRun';
 
+/** `incomplete`: no test has failed for certain, but runs are missing that could change a verdict. */
+export type Conclusion = 'passed' | 'failed' | 'incomplete';
+
 export interface CaseReport {
   /** The id of its test. Null: it stands for an error outside of all tests. */
   readonly test: string | null;

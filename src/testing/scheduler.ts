@@ -1,6 +1,6 @@
 import { assert } from '../errors.ts';
 import { PoolQueue, type QueueOptions, type Task } from './pool-queue.ts';
-import type { BatchEnd, BatchReport, CaseReport, Report } from './report.ts';
+import type { BatchEnd, BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
 import type { BatchResults, CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
@@ -122,6 +122,13 @@ export class Scheduler {
     this.#batches[index] = reportOf(batch, { endMs: now, failed: results.filter(hasFailure).length, end: outcome.end });
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
     return outcome.error === undefined ? failures : [...failures, this.#noteError(batch, outcome.error)];
+  }
+
+  /** The result of the run if it ends now. */
+  conclusion(): Conclusion {
+    const all = new Set(this.#pools.values().flatMap((queue) => queue.tasks.map((task) => queue.conclusionOf(task))));
+    if (this.#errors.length > 0 || all.has('failed')) return 'failed';
+    return all.has('incomplete') ? 'incomplete' : 'passed';
   }
 
   /** The results so far. */

@@ -19,11 +19,13 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
     run,
     cases: new Map(numberRepeated(run.cases).map((one) => [qualifiedName(one), one])),
   }));
+  // If a crash hides the other cases of a file, only the quarantine of the whole file excuses it.
+  const hidesCases = test.name === null && runs.every(({ cases }) => cases.every(({ outside }) => outside));
   return Array.from(new Map(byName.flatMap(({ cases }) => [...cases])), ([key, one]) => {
     const attempts = byName.flatMap(({ run, cases }) => attemptIn(run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
     const { suite, name, file } = one;
-    const isExcused = verdict === 'failed' && rules.isQuarantined(test, one);
+    const isExcused = verdict === 'failed' && rules.isQuarantined(test, hidesCases ? { suite, name: test.id } : one);
     return {
       ...common,
       suite,

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { cleanEnvironment } from '../support/node-process.ts';
@@ -54,6 +55,11 @@ describe('quorate test on three nodes', () => {
     expect(JSON.stringify(report())).not.toContain('s3cret');
   });
 
+  it('exits with 4 if the cluster refuses its workers', async () => {
+    const { run } = await shellSuite({ a: ':' }, env);
+    expect(await run('--secret', 'UNSET')).toMatchObject({ code: 4, stderr: expect.stringContaining('no secret') });
+  });
+
   it('ends its jobs on an interrupt, and reports the results so far', async () => {
     const { start, shared, verdicts } = await shellSuite({ a: ':', b: 'touch $SHARED/begun; sleep 600' }, env);
     const command = start('--batch-size', '2');
@@ -63,17 +69,39 @@ describe('quorate test on three nodes', () => {
     await untilWorkersEnded();
   });
 
-  it('leaves no job when it is killed', async () => {
-    const { project, shared } = await shellSuite({ a: 'touch $SHARED/begun; sleep 600' }, env);
-    const args = ['test', '--workers', '1', '--env', `SHARED=${shared.path}`, '--list', 'echo t/a', '--', 'sh'];
+  /** @returns the process id of the test */
+  async function killDuringTest(...flags: readonly string[]): Promise<string> {
+    const { project, shared } = await shellSuite({ a: 'echo $$ > $SHARED/pid; sleep 600' }, env);
+    const args = [
+      'test',
+      ...flags,
+      '--workers',
+      '1',
+      '--env',
+      `SHARED=${shared.path}`,
+      '--list',
+      'echo t/a',
+      '--',
+      'sh',
+    ];
     const command = spawn(QUORATE, args, {
       cwd: project.path,
       env: cleanEnvironment({ ...env, TMPDIR: shared.path }),
       stdio: 'ignore',
     });
     onTestFinished(() => void command.kill('SIGKILL'));
-    await waitUntil('the test', () => shared.read('begun'));
+    const pid = await waitUntil('the test', () => shared.read('pid').trim() || null);
     command.kill('SIGKILL');
+    return pid;
+  }
+
+  it('leaves no process on this machine when it is killed', async () => {
+    const file = `/proc/${await killDuringTest('--local', '--no-history')}/cmdline`;
+    expect(await waitUntil('its end', () => !existsSync(file) || readFileSync(file).length === 0 || null)).toBe(true);
+  });
+
+  it('leaves no job when it is killed', async () => {
+    await killDuringTest();
     expect((await client.jobs.wait((await client.jobs.list()).items[0]!.id)).exitCode).toBe(129);
   });
 

@@ -15,7 +15,7 @@ result() {
 
 # instrument -w -r -e KEY VALUE COMPONENT
 am() {
-  test "$(cat "$device.installed")" = 'app tests'
+  test "$(cat "$device.app-debug.apk" "$device.app-debug-androidTest.apk")" = 'app tests'
   case "$5 $6 $ANDROID_SERIAL" in
     log*)
       for name in "CartTest#adds[it's \$5]" CartTest#crashesOnce NativeTest#loads StartBenchmark#cold; do
@@ -38,6 +38,6 @@ am() {
 }
 
 case $1 in
-  install) cat "$4" >>"$device.installed" ;;
+  install) cp "$4" "$device.${4##*/}" ;;
   shell) eval "$2" ;;
 esac

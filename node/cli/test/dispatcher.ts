@@ -8,6 +8,8 @@ import { type Site, type Slot, WorkerLost, type Workspace } from './workers/work
 /** A slot is given up after so many workers in a row that finished no batch. */
 const TRIES = 5;
 const PAUSE_MS = 1000;
+/** How long workers may take at the end to return their last results. A frozen machine never does. */
+const GRACE_MS = 5000;
 /** If so many batches report nothing and none reports anything, dividing them further is pointless. */
 const SILENT_BATCHES = 100;
 
@@ -34,7 +36,7 @@ export class Dispatcher {
   #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
   /** Null once a batch has reported something. */
   #silentBatches: number | null = 0;
-  #lastLoss = '';
+  #lastLoss: WorkerLost | null = null;
 
   constructor(dependencies: DispatcherDependencies) {
     this.#dependencies = dependencies;
@@ -44,15 +46,25 @@ export class Dispatcher {
 
   /**
    * Returns when all tests have a verdict, no worker is left for them, or the signal aborts.
-   * @throws WorkerLost or the reason of the signal if the tests were not even listed; StepFailed
+   * @throws WorkerLost, its cause or the reason of the signal if the tests were not even listed; StepFailed
    */
   async run(signal: AbortSignal): Promise<Scheduler> {
     using _interrupt = addAbortListener(signal, () => this.#finish());
-    const ends = await Promise.allSettled([...this.#slots].map((slot, at) => this.#serve(slot, String(at + 1))));
-    for (const end of ends) if (end.status === 'rejected') throw end.reason;
+    using cleanup = new DisposableStack();
+    const overdue = Promise.withResolvers<void>();
+    cleanup.use(
+      addAbortListener(this.#end.signal, () => {
+        cleanup.adopt(setTimeout(overdue.resolve, GRACE_MS), clearTimeout);
+      }),
+    );
+    const served = [...this.#slots].map((slot, at) =>
+      Promise.race([this.#serve(slot, String(at + 1)), overdue.promise]),
+    );
+    for (const end of await Promise.allSettled(served)) if (end.status === 'rejected') throw end.reason;
     if (typeof this.#scheduler !== 'string') return this.#scheduler;
     signal.throwIfAborted();
-    throw new WorkerLost(`no worker could list the tests: ${this.#lastLoss}`);
+    if (this.#lastLoss?.cause instanceof Error) throw this.#lastLoss.cause;
+    throw new WorkerLost(`no worker could list the tests: ${this.#lastLoss?.message}`);
   }
 
   async #serve(slot: Slot, id: string): Promise<void> {
@@ -91,7 +103,7 @@ export class Dispatcher {
       return 'done';
     } catch (error) {
       if (!(error instanceof WorkerLost)) throw error;
-      this.#lastLoss = error.message;
+      this.#lastLoss = error;
       if (!signal.aborted) notice(`${name} is lost: ${error.message}`);
       return error.next;
     } finally {
@@ -146,7 +158,11 @@ export class Dispatcher {
       scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
       throw error;
     });
-    const failures = scheduler.finish(batch, outcome, now());
+    this.#silentBatches = this.#silentBatches === null || outcome.results.size > 0 ? null : this.#silentBatches + 1;
+    const givesUp =
+      batch.tests.length === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
+    const error = givesUp ? { error: 'giving up, because the command reports no results at all' } : {};
+    const failures = scheduler.finish(batch, { ...outcome, ...error }, now());
     onBatch(batch, failures, scheduler);
     const missing = batch.tests.length - outcome.results.size;
     if (missing > 0 && batch.tests.length > 1 && outcome.end !== 'stopped') {
@@ -154,11 +170,7 @@ export class Dispatcher {
         `dividing a batch, because ${missing} of its ${batch.tests.length} tests have no result: ${outcome.problem}`,
       );
     }
-    this.#silentBatches = this.#silentBatches === null || outcome.results.size > 0 ? null : this.#silentBatches + 1;
-    if (failures.length > 0 && (this.#silentBatches ?? 0) >= SILENT_BATCHES) {
-      notice('giving up, because the command reports no results at all');
-      this.#finish();
-    }
+    if (givesUp) this.#finish();
     this.#notify();
   }
 

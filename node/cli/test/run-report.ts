@@ -1,4 +1,4 @@
-import type { Report } from '../../../src/testing/report.ts';
+import type { Conclusion, Report } from '../../../src/testing/report.ts';
 
 /** All that is known about a run of `quorate test`. */
 export interface RunReport extends Report {
@@ -14,5 +14,5 @@ export interface RunReport extends Report {
   /** For the measured durations of all tests on the workers that were there at the same time. */
   readonly lowerBoundMs: number;
   /** `incomplete`: tests could not run because of the cluster. */
-  readonly result: 'passed' | 'failed' | 'interrupted' | 'incomplete';
+  readonly result: Conclusion | 'interrupted';
 }

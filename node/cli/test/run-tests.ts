@@ -10,14 +10,14 @@ import { formatCount } from '../format.ts';
 import { untilInterrupted } from '../interrupt.ts';
 import type { QuietOption } from '../options.ts';
 import { errorFormat, printReport } from '../report-error.ts';
-import { claimResultsFolder } from '../results-folder.ts';
+import { reserveResultsFolder } from '../results-folder.ts';
 import { chooseCluster, type PlaceOptions } from './choose-cluster.ts';
-import { lowerBoundOf, resultOf } from './conclude.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { detectFramework } from './frameworks/detect-framework.ts';
 import type { Framework } from './frameworks/framework.ts';
 import { identifySuite } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
+import { lowerBoundOf } from './lower-bound.ts';
 import { readQuarantine } from './quarantine.ts';
 import { readSettings, type SettingOptions } from './read-settings.ts';
 import { CoverageMerger } from './results/coverage-merger.ts';
@@ -64,13 +64,16 @@ export async function runTests(
   [command]: readonly [command: readonly string[]],
   options: TestOptions,
 ): Promise<number> {
-  const run = await openRun(context, command, options);
+  await using cleanup = new AsyncDisposableStack();
+  const run = await openRun(context, command, options, cleanup);
   using terminal = new TerminalReport(context, options);
   const fail = (what: string, code: string, exitCode: number, next: string | null = null): Promise<number> =>
     printReport(context.stderr, { what, code, exitCode, next }, errorFormat(options));
   const work = async (signal: AbortSignal): Promise<number> => {
     try {
-      const report = await execute(run, terminal, signal);
+      // The reports are written before the site is closed, which takes long if a node is frozen.
+      await using siteCleanup = new AsyncDisposableStack();
+      const report = await execute(run, terminal, signal, siteCleanup);
       await publish(run, terminal, report);
       if (report.cases.length > 0 || options.allowEmpty) return exitCodeOf(report, run.settings);
       return await fail('there are no tests to run', 'noTests', EXIT.none, 'if that is expected, add --allow-empty');
@@ -84,7 +87,12 @@ export async function runTests(
   return await untilInterrupted(context, work, async (exitCode) => exitCode);
 }
 
-async function openRun(context: CommandContext, command: readonly string[], options: TestOptions): Promise<Run> {
+async function openRun(
+  context: CommandContext,
+  command: readonly string[],
+  options: TestOptions,
+  cleanup: AsyncDisposableStack,
+): Promise<Run> {
   const { directory = '.', framework: name = null, list = null, project } = options;
   const folder = await realpath(directory);
   const settings = await readSettings(context, options);
@@ -100,7 +108,7 @@ async function openRun(context: CommandContext, command: readonly string[], opti
     junit: options.junit ?? null,
     allure: options.allure ?? false,
   };
-  await claimResultsFolder(targets.folder);
+  cleanup.use(await reserveResultsFolder(targets.folder));
   await clearReports(targets);
   const history = options.history === false ? null : await openHistory(context, client, { ...identity, project });
   return {
@@ -119,12 +127,16 @@ async function openRun(context: CommandContext, command: readonly string[], opti
   };
 }
 
-async function execute(run: Run, terminal: TerminalReport, signal: AbortSignal): Promise<RunReport> {
+async function execute(
+  run: Run,
+  terminal: TerminalReport,
+  signal: AbortSignal,
+  cleanup: AsyncDisposableStack,
+): Promise<RunReport> {
   const { context, client, options, settings, framework, suite, branch, command } = run;
   const [startedAt, began] = [new Date().toISOString(), performance.now()];
   const now = (): number => Math.round(performance.now() - began);
   const notice = (text: string): void => terminal.notice(text);
-  await using cleanup = new AsyncDisposableStack();
   const request = { ...run, poolBy: settings.poolBy ?? [], cleanup, signal, notice };
   const site = await (client === null
     ? openLocalSite(context, request, join(run.targets.folder, '.prepared'))
@@ -137,7 +149,7 @@ async function execute(run: Run, terminal: TerminalReport, signal: AbortSignal):
     terminal.begin(scheduler.open());
     return scheduler;
   };
-  const steps = new Steps(framework, run.coverage, { ...settings, setup: options.setup });
+  const steps = new Steps(framework, run.coverage, { ...settings, setup: options.setup, device: options.device });
   const scheduler = await new Dispatcher({
     site,
     steps,
@@ -147,7 +159,7 @@ async function execute(run: Run, terminal: TerminalReport, signal: AbortSignal):
     onBatch: terminal.batch.bind(terminal),
   }).run(signal);
   const report = scheduler.report();
-  const result = resultOf(report, { open: scheduler.open(), signal });
+  const result = signal.aborted ? 'interrupted' : scheduler.conclusion();
   return {
     suite,
     branch,

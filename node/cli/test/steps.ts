@@ -5,6 +5,7 @@ import { Rejection } from '../../../src/errors.ts';
 import { LIMITS } from '../../../src/limits.ts';
 import type { BatchOutcome } from '../../../src/testing/scheduler.ts';
 import type { BatchResults, CaseResult, Test } from '../../../src/testing/test.ts';
+import { hasFailure } from '../../../src/testing/verdicts.ts';
 import type { Framework, Step } from './frameworks/framework.ts';
 import type { CoverageMerger } from './results/coverage-merger.ts';
 import { type RanStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from './workers/workspace.ts';
@@ -15,6 +16,8 @@ const NOT_STARTED: readonly (number | null)[] = [126, 127];
 export interface StepsOptions extends Omit<StepLimits, 'signal'> {
   /** A command that each worker runs first. */
   readonly setup: string | undefined;
+  /** The kind of device that each worker has. */
+  readonly device: string | undefined;
 }
 
 /** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
@@ -32,32 +35,45 @@ export class Steps {
   async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
     const { setup: script } = this.#options;
     if (script === undefined) return;
-    const { exitCode, output } = await this.#run(workspace, { script }, { signal }, async (ran) => ran);
-    if (exitCode !== 0)
-      throw new WorkerLost(`--setup failed with exit code ${exitCode}: ${lastLineOf(output)}`, 'giveUp');
+    const { exitCode, output, timeout } = await this.#run(
+      workspace,
+      { script },
+      this.#startLimits(signal),
+      async (ran) => ran,
+    );
+    if (exitCode === 0) return;
+    throw new WorkerLost(`--setup ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLineOf(output)}`, 'giveUp');
   }
 
   /** @throws StepFailed */
   list(workspace: Workspace, signal: AbortSignal): Promise<readonly Test[]> {
-    return this.#run(
-      workspace,
-      this.#framework.list,
-      { signal, outputTimeoutMs: LIMITS.testSilenceMs },
-      async (ran) => {
-        signal.throwIfAborted();
-        if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
-        if (NOT_STARTED.includes(ran.exitCode)) throw new CommandMissing(ran.output);
-        const listed = await this.#framework.readList(ran).catch((error: unknown) => {
-          throw error instanceof Rejection ? new StepFailed(workspace.mask(error.message), ran.output) : error;
-        });
-        if (listed.length > LIMITS.tests)
-          throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
-        return [...new Map(listed.map((test) => [test.id, test])).values()];
-      },
-    );
+    return this.#run(workspace, this.#framework.list, this.#startLimits(signal), async (ran) => {
+      signal.throwIfAborted();
+      if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
+      if (NOT_STARTED.includes(ran.exitCode)) throw new CommandMissing(ran.output);
+      const listed = await this.#framework.readList(ran).catch((error: unknown) => {
+        throw error instanceof Rejection ? new StepFailed(workspace.mask(error.message), ran.output) : error;
+      });
+      if (listed.length > LIMITS.tests)
+        throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
+      return [...new Map(listed.map((test) => [test.id, test])).values()];
+    });
   }
 
-  batch(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
+  /** All tests fail once a device is gone. So if the last one has not passed, the setup shows whether it still works. */
+  async batch(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
+    const outcome = await this.#runTests(workspace, tests, signal);
+    const isSuspect = outcome.results.size < tests.length || [...outcome.results.values()].slice(-1).some(hasFailure);
+    if (isSuspect && this.#options.device !== undefined && !signal.aborted) await this.setUp(workspace, signal);
+    return outcome;
+  }
+
+  /** For setting up and listing, which may be silent for longer than a test. */
+  #startLimits(signal: AbortSignal): StepLimits {
+    return { signal, outputTimeoutMs: Math.max(this.#options.outputTimeoutMs ?? 0, LIMITS.testSilenceMs) };
+  }
+
+  #runTests(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
     return this.#run(workspace, this.#framework.run(tests), { ...this.#options, signal }, async (ran) => {
       const { exitCode, output, timeout } = ran;
       const read = masked(await this.#framework.readResults(tests, ran), workspace);

@@ -200,11 +200,14 @@ describe('the strategies', () => {
     expect([first === same, first === other]).toEqual([true, false]);
   });
 
-  it.each([1, 2, 3])('by default end within 10 %% of the lower bound, and before fixed shards (seed %i)', (seed) => {
-    const { tests, history: known } = simulatedSuite({ tests: 2000, medianMs: 200 }, seed);
-    const scenario = { tests, workers: 8, startupMs: 1000 };
-    const { totalMs, lowerBoundMs } = simulate(scenario, { history: known });
-    expect(totalMs).toBeGreaterThan(lowerBoundMs);
-    expect(totalMs).toBeLessThan(Math.min(1.1 * lowerBoundMs, fixedShardsMs(scenario)));
-  });
+  it.each([1, 2, 3])(
+    'by default end within 10 percent of the lower bound, and before fixed shards (seed %i)',
+    (seed) => {
+      const { tests, history: known } = simulatedSuite({ tests: 2000, medianMs: 200 }, seed);
+      const scenario = { tests, workers: 8, startupMs: 1000 };
+      const { totalMs, lowerBoundMs } = simulate(scenario, { history: known });
+      expect(totalMs).toBeGreaterThan(lowerBoundMs);
+      expect(totalMs).toBeLessThan(Math.min(1.1 * lowerBoundMs, fixedShardsMs(scenario)));
+    },
+  );
 });

@@ -71,7 +71,9 @@ function openerOf(client: QuorateClient, worker: JobTemplate, naming: Naming): S
       throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
     } catch (error) {
       if (!isClientError(error)) throw error;
-      throw new WorkerLost(error.message, isTemporary(error) ? 'replace' : 'giveUp');
+      throw isTemporary(error)
+        ? new WorkerLost(error.message)
+        : new WorkerLost(error.message, 'giveUp', { cause: error });
     }
   };
 }

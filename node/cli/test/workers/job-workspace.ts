@@ -134,9 +134,12 @@ export class JobWorkspace implements Workspace {
   }
 }
 
-async function* stdoutOf({ output }: ExecSession): Shell['output'] {
+async function* stdoutOf({ output }: ExecSession, stderr: Uint8Array[] = []): Shell['output'] {
   let next = await output.next();
-  for (; !next.done; next = await output.next()) if (next.value.stream === 'stdout') yield next.value.data;
+  for (; !next.done; next = await output.next()) {
+    if (next.value.stream === 'stdout') yield next.value.data;
+    else stderr.push(next.value.data);
+  }
   const { exitCode, signal, jobEnded } = next.value;
   if (jobEnded) throw new WorkerLost('its job has ended');
   return exitCode ?? exitCodeOfSignal(signal);
@@ -145,12 +148,15 @@ async function* stdoutOf({ output }: ExecSession): Shell['output'] {
 /** Each field ends with NUL. */
 async function readFields(session: ExecSession, count: number): Promise<readonly string[]> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of stdoutOf(session)) {
+  const stderr: Uint8Array[] = [];
+  for await (const chunk of stdoutOf(session, stderr)) {
     chunks.push(chunk);
     const fields = Buffer.concat(chunks).toString().split('\0');
     if (fields.length > count) return fields.slice(0, count);
   }
-  throw new WorkerLost('its shell has ended at once');
+  throw new WorkerLost(
+    `its shell has ended at once: ${Buffer.concat(stderr).toString().trim() || 'it printed no error'}`,
+  );
 }
 
 function asLoss(error: unknown): unknown {

@@ -1,7 +1,8 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { cp, mkdtempDisposable, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Readable, Writable } from 'node:stream';
 import { quote } from '../../../../src/quote.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { folderRepository } from '../../folder-repository.ts';
@@ -15,6 +16,8 @@ import { type Site, type Slot, StepFailed, type Workspace } from './workspace.ts
 
 /** How long a daemon that has left the process group may keep the output open. */
 const LINGER_MS = 1000;
+/** Descriptor 3 ends with this program, even if that is killed. The processes of the step are killed then. */
+const GUARDED_SHELL = '({ read -r _ <&3; kill -KILL 0; } >/dev/null &); exec /bin/sh -s 3<&-';
 
 /** Runs tests in the folder itself, with the environment of the user. @param stamp a file for the last `--prepare` */
 export async function openLocalSite(context: CommandContext, request: SiteRequest, stamp: string): Promise<Site> {
@@ -81,7 +84,11 @@ function localWorkspace(context: CommandContext, root: string, temporary: string
 }
 
 function startShell(context: CommandContext, script: string): Shell {
-  const child = spawn('/bin/sh', ['-s'], { env: context.env, detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
+  const child = spawn('/bin/sh', ['-c', GUARDED_SHELL], {
+    env: context.env,
+    detached: true,
+    stdio: ['pipe', 'pipe', 'ignore', 'pipe'],
+  }) as ChildProcessByStdio<Writable, Readable, null>;
   const kill = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');

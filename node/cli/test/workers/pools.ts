@@ -38,7 +38,13 @@ export function layOut(
     return { pools: [''], sets: [{ pool: '', constraints: [], workers: workers ?? WORKERS_UNSEEN }] };
   }
   const able = known.filter((runner) => roomOf([runner], options) > 0);
-  if (device !== undefined && poolBy.length > 0) return layOutDevices(mainPlatform(able, options), device, poolBy);
+  if (device !== undefined && poolBy.length > 0) {
+    if (workers === undefined) return layOutDevices(mainPlatform(able, options), device, poolBy);
+    throw new UsageError(
+      '--workers cannot be used with pools of devices, where each device gets a worker',
+      'remove it, or choose machines with --constraint',
+    );
+  }
   const labelled = able.filter(({ labels }) => poolBy.every((label) => label in labels));
   if (labelled.length === 0) throw noRunner(poolBy);
   const sets = Array.from(

@@ -42,8 +42,9 @@ export class WorkerLost extends Error {
   /** Whether another worker is to be started in its place. */
   readonly next: 'replace' | 'giveUp';
 
-  constructor(message: string, next: WorkerLost['next'] = 'replace') {
-    super(message);
+  /** @param options the `cause` is a refusal by the cluster, with which the run ends if it gets no worker at all */
+  constructor(message: string, next: WorkerLost['next'] = 'replace', options: ErrorOptions = {}) {
+    super(message, options);
     this.next = next;
   }
 }

@@ -63,6 +63,14 @@ describe('quorate test on this machine', () => {
     );
   });
 
+  it('leaves no results folder after a usage error', async () => {
+    const { run, project } = await shellSuite({ a: ':' }, {});
+    expect([(await run('--image', 'debian')).code, existsSync(join(project.path, '.quorate-test'))]).toEqual([
+      2,
+      false,
+    ]);
+  });
+
   it.each([
     [['--list', 'true'], 5, 'no tests'],
     [['--list', 'true', '--allow-empty'], 0, ''],

@@ -48,6 +48,10 @@ it('keeps the workers of a pool on its runners and on one platform', () => {
   ]);
 });
 
+it('refuses a number of workers for pools of devices', () => {
+  expect(() => layOut(RUNNERS, { poolBy: ['abi'], options: { device: 'android', workers: 1 } })).toThrow('--workers');
+});
+
 it('refuses pools by a label that no runner has', () => {
   expect(() => layOut(RUNNERS, { poolBy: ['gpu'], options: {} })).toThrow('the labels gpu');
 });

@@ -1,16 +1,4 @@
-import { type BatchReport, countVerdicts, lowerBoundMs, type Report } from '../../../src/testing/report.ts';
-import type { RunReport } from './run-report.ts';
-
-/** @param open the number of tests that still had runs to come */
-export function resultOf(
-  { cases }: Report,
-  { open, signal }: { readonly open: number; readonly signal: AbortSignal },
-): RunReport['result'] {
-  const { failed, notRun } = countVerdicts(cases);
-  if (signal.aborted) return 'interrupted';
-  if (failed > 0) return 'failed';
-  return notRun + open > 0 ? 'incomplete' : 'passed';
-}
+import { type BatchReport, lowerBoundMs, type Report } from '../../../src/testing/report.ts';
 
 /** That of the pool which needs longest. */
 export function lowerBoundOf({ tests, batches }: Report): number {
