@@ -5,8 +5,8 @@ import type { QuorateClient } from '../../src/client/client.ts';
 
 /** A job that only holds a place on a machine for the commands of a client, and ends when that client is gone. */
 
-/** By this pipe the job knows whether its command still runs, and how it ended. */
-const PIPE = 'pipe="${TMPDIR:-/tmp}/quorate-interactive"';
+/** By this pipe the job knows whether its command still runs, and how it ended. Jobs may share TMPDIR. */
+const PIPE = 'pipe="${TMPDIR:-/tmp}/quorate-$QUORATE_JOB_ID"';
 /** How long the job waits for its command: its client may be gone before it started. */
 const CLIENT_SECONDS = 60;
 /** The exit code of a job whose client is gone: that of a process that HUP ended. */
@@ -15,8 +15,8 @@ const HUNG_UP = 129;
 /** The job itself: it ends after its command, with the exit code of that. */
 const JOB = `${PIPE}
 mkfifo "$pipe" || exit
-(sleep ${CLIENT_SECONDS}; : >"$pipe") >/dev/null 2>&1 &
-{ read -r code && read -r end; } <"$pipe"
+(sleep ${CLIENT_SECONDS}; [ -p "$pipe" ] && : >"$pipe") >/dev/null 2>&1 &
+{ rm -f "$pipe"; read -r code && read -r end; } <"$pipe"
 exit "\${code:-${HUNG_UP}}"`;
 
 /** The job lives as long as the shell that runs this. That shell writes the job's exit code to descriptor 9. */

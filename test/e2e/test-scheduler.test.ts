@@ -100,6 +100,14 @@ describe('quorate test on three nodes', () => {
     expect(await waitUntil('its end', () => !existsSync(file) || readFileSync(file).length === 0 || null)).toBe(true);
   });
 
+  it('says why its workers wait', async () => {
+    await client.call('PUT /v1/queues/:name', { params: { name: 'held' }, body: { paused: true } });
+    const command = (await shellSuite({ a: ':' }, env)).start('--queue', 'held');
+    await waitUntil('the reason', () => command.written.stderr.includes('paused') || null);
+    command.interrupt();
+    expect((await command.ended).code).toBe(130);
+  });
+
   it('leaves no job when it is killed', async () => {
     await killDuringTest();
     expect((await client.jobs.wait((await client.jobs.list()).items[0]!.id)).exitCode).toBe(129);
@@ -112,7 +120,7 @@ describe('quorate test on three nodes', () => {
       env,
     );
     await cluster().transferTo(cluster().node(0));
-    const command = start('--retries', '0', '--batch-size', '4');
+    const command = start('--retries', '0', '--batch-size', '4', '--env', `TMPDIR=${shared.path}`);
     await waitUntil('three batches', () => shared.read('begun').length === 3 || null);
     await cluster().node(0).killMachine();
     shared.write({ go: '' });

@@ -1,24 +1,17 @@
 import { countVerdicts, type CaseReport, type Verdict } from '../../../src/testing/report.ts';
 import type { Batch, Scheduler } from '../../../src/testing/scheduler.ts';
-import { type CaseResult, qualifiedName } from '../../../src/testing/test.ts';
+import type { CaseResult } from '../../../src/testing/test.ts';
 import type { CommandContext } from '../command-context.ts';
 import { formatCount, formatDuration } from '../format.ts';
 import type { ConnectionOptions, QuietOption } from '../options.ts';
 import type { Output } from '../output.ts';
 import { plain } from '../plain-text.ts';
 import { Progress } from '../progress.ts';
+import { textOf, titleOf, VERDICT_WORDS } from './results/describe-case.ts';
 import type { RunReport } from './run-report.ts';
 
 /** The report page has all. */
 const SHOWN = { failures: 100, lines: 60, names: 50 };
-const WORDS: Readonly<Record<Verdict, string>> = {
-  passed: 'passed',
-  flaky: 'flaky',
-  failed: 'failed',
-  quarantined: 'quarantined',
-  skipped: 'skipped',
-  notRun: 'not run',
-};
 
 /** What a person sees of a run. With `--json` that is nothing. */
 export class TerminalReport implements Disposable {
@@ -55,13 +48,10 @@ export class TerminalReport implements Disposable {
   batch({ worker }: Batch, failures: readonly CaseResult[], scheduler: Scheduler): void {
     const { stdout } = this.#context;
     this.#progress?.set(this.#total - scheduler.open());
-    for (const { message = '', output = '', ...one } of failures) {
-      const name = nameOf({ ...one, pool: worker.pool });
+    for (const one of failures) {
+      const name = plain(titleOf({ ...one, pool: worker.pool }));
       if (this.#shown.has(name)) continue;
-      const lines =
-        this.#shown.add(name).size > SHOWN.failures
-          ? []
-          : linesOf(output.includes(message) ? output : `${message}\n${output}`);
+      const lines = this.#shown.add(name).size > SHOWN.failures ? [] : linesOf(textOf(one).details);
       if (lines.length > SHOWN.lines) lines.splice(SHOWN.lines / 2, lines.length - SHOWN.lines, '…');
       this.#print(stdout, [
         `${stdout.paint('red', 'FAIL')} ${name} on ${plain(worker.machine)}`,
@@ -77,7 +67,7 @@ export class TerminalReport implements Disposable {
       formatCount(new Set(batches.map((batch) => batch[field])).size, field);
     this.#print(this.#context.stdout, [
       ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) => listOf(cases, verdict)),
-      `\n${result}: ${counts.map(([verdict, count]) => `${count} ${WORDS[verdict as Verdict]}`).join(', ')}`,
+      `\n${result}: ${counts.map(([verdict, count]) => `${count} ${VERDICT_WORDS[verdict as Verdict]}`).join(', ')}`,
       `time: ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}; the lower bound is ${formatDuration(lowerBoundMs)}`,
       `report: ${page}`,
     ]);
@@ -99,14 +89,10 @@ function listOf(cases: readonly CaseReport[], verdict: Verdict): readonly string
   const all = cases.filter((one) => one.verdict === verdict);
   const lines = all.slice(0, SHOWN.names).map(({ attempts, ...one }) => {
     const failed = attempts.filter(({ status }) => status === 'failed').length;
-    return `  ${nameOf(one)} (${failed} of ${formatCount(attempts.length, 'run')} failed)`;
+    return `  ${plain(titleOf(one))} (${failed} of ${formatCount(attempts.length, 'run')} failed)`;
   });
   if (all.length > lines.length) lines.push(`  and ${all.length - lines.length} more`);
-  return all.length === 0 ? [] : [`\n${WORDS[verdict]} tests:`, ...lines];
-}
-
-function nameOf(one: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
-  return plain(one.pool === '' ? qualifiedName(one) : `${qualifiedName(one)} [${one.pool}]`);
+  return all.length === 0 ? [] : [`\n${VERDICT_WORDS[verdict]} tests:`, ...lines];
 }
 
 function linesOf(text: string): string[] {

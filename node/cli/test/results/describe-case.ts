@@ -38,7 +38,10 @@ export function failuresOf({ attempts }: CaseReport): readonly Attempt[] {
 }
 
 /** Both are without the colours of a terminal. `details` includes the message, because GitLab shows only them. */
-export function textOf(attempt: Attempt | undefined): { readonly message: string; readonly details: string } {
+export function textOf(attempt: Pick<Attempt, 'message' | 'output'> | undefined): {
+  readonly message: string;
+  readonly details: string;
+} {
   const message = stripVTControlCharacters(attempt?.message ?? '');
   const output = stripVTControlCharacters(attempt?.output ?? '');
   return { message, details: output.includes(message) ? output : `${message}\n${output}`.trimEnd() };

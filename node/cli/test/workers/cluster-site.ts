@@ -8,6 +8,7 @@ import { describeEnd } from '../../job-exit.ts';
 import { isTemporary } from '../../patiently.ts';
 import { specFromFlags } from '../../spec-from-flags.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
+import { explainWaits } from './explain-waits.ts';
 import { JobWorkspace, type Naming } from './job-workspace.ts';
 import { layOut, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
 import type { SiteRequest } from './site-request.ts';
@@ -32,6 +33,7 @@ export async function openClusterSite(
   const inputs = await ClusterInputs.upload(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project: flags.project });
   cleanup.defer(() => endGroup(client, group));
+  cleanup.use(explainWaits(client, group, request));
   request.notice(`the jobs of this run: quorate jobs --group ${group}`);
   const slotsOf = async ({ pool, constraints, workers }: WorkerSet): Promise<readonly Slot[]> => {
     const template = { ...flags, group, constraints: [...(flags.constraints ?? []), ...constraints] };
