@@ -42,7 +42,9 @@ export class Estimates {
   /** A new test is expected to take as long as others of its group, or else as all others. */
   expectedMs({ test, usualMs }: Estimated): number {
     if (usualMs !== null) return Math.max((usualMs * this.#known.measuredMs) / this.#known.expectedMs, LEAST_TEST_MS);
-    const meanMs = (this.#all.ms + this.#guessMs) / (this.#all.count + 1);
+    // Quick batches end first, and the tests of a group are alike. So the guess counts as much as a whole group.
+    const groups = this.#groups.size;
+    const meanMs = ((groups * this.#all.ms) / Math.max(this.#all.count, 1) + this.#guessMs) / (groups + 1);
     const { count, ms } = this.#groups.get(test.group) ?? NONE;
     return Math.max((ms + meanMs) / (count + 1), LEAST_TEST_MS);
   }

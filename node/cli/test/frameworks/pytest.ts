@@ -10,6 +10,8 @@ import { findProgram } from './invocation.ts';
 const PYTEST_PLUGIN = readFileSync(new URL('./plugins/quorate_plugin.py', import.meta.url), 'utf8');
 
 const HASH_SEEDS = 2 ** 32;
+/** Rewriting the assertions would take two thirds of the time of a listing, during which all other workers wait. */
+const PLAIN_ASSERTS = 'export PYTEST_ADDOPTS="$PYTEST_ADDOPTS --assert=plain"';
 
 /** The plugin is loaded through the environment, which also reaches a pytest behind `make` or a script. */
 export async function detectPytest({ command, name, split }: FrameworkRequest): Promise<Framework | null> {
@@ -25,7 +27,7 @@ export async function detectPytest({ command, name, split }: FrameworkRequest): 
     command.map((word) => quote(word) + (word.startsWith('PYTHONPATH=') ? ':"$QUORATE_TEST_IN"' : '')).join(' '),
   ].join('\n');
   const step = (tests: readonly Test[] | null): Step => ({
-    script,
+    script: tests === null ? `${PLAIN_ASSERTS}\n${script}` : script,
     files: { 'quorate_plugin.py': PYTEST_PLUGIN, ...requestFile(tests, split) },
   });
   const installed = (found?.program ?? []).flatMap((word) => /^(?:\.\/)?(\.?\w[\w.-]*)\/bin\//.exec(word)?.[1] ?? []);

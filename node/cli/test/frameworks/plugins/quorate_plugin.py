@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import inspect
 import json
 import os
@@ -21,6 +22,7 @@ EVENTS = open(os.path.join(OUT, "events.jsonl"), "a", buffering=1)
 with open(os.path.join(IN, "request.json"), encoding="utf-8") as source:
     REQUEST = json.load(source)
 IS_LISTING = REQUEST["tests"] is None
+COLLECTION_THRESHOLD = 500_000
 
 # A pytest that a test starts must not load this plugin.
 os.environ["PYTEST_PLUGINS"] = os.environ["PYTEST_PLUGINS"].rpartition(",")[0]
@@ -87,6 +89,16 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     override(config.option)
     config.pluginmanager.register(Listing() if IS_LISTING else Batch(config))
     yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_collection() -> HookWrapper:
+    # Collecting creates many objects and little garbage. Looking for garbage would take a quarter of its time.
+    thresholds = gc.get_threshold()
+    gc.set_threshold(COLLECTION_THRESHOLD)
+    yield
+    if gc.get_threshold()[0] == COLLECTION_THRESHOLD:
+        gc.set_threshold(*thresholds)
 
 
 class Listing:
