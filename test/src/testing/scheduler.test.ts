@@ -187,7 +187,7 @@ describe('the strategies', () => {
     [{ sorting: bySuccessRate('descending') }, '0c 0a 0b 0d'],
     [{ batching: bySuite() }, '0cd 0ab'],
     [{ batching: fixedSize({ size: 3, lastMile: 2 }) }, '0bd 0c 0a'],
-    [{ batching: fixedSize({ size: 4, durationMs: 40 }) }, '0bd 0ac'],
+    [{ batching: fixedSize({ size: 4, durationMs: 40 }) }, '0d 0bc 0a'],
     [{ batching: fixedSize({ size: 4 }), batchTests: 3 }, '0bcd 0a'],
   ])('%o give the batches %s', (options, log) => {
     expect(play('abcd', { history, batching: isolate(), ...options }).log).toBe(log);
