@@ -5,14 +5,14 @@ import { declareGroups } from './group-commands.ts';
 import { declareJobs } from './job-commands.ts';
 import { declareMachines } from './machine-commands.ts';
 import { declareMore } from './more-commands.ts';
-import { declarePipelines } from './pipeline/pipeline-commands.ts';
+import { declarePipelines } from './pipeline-commands.ts';
 import { declareProjects } from './project-commands.ts';
 import { declareQueues } from './queue-commands.ts';
 import { declareSchedules } from './schedule-commands.ts';
 import { declareSecrets } from './secret-commands.ts';
 import { declareSubmitting } from './submitting-commands.ts';
-import { declareTests } from './test/history/tests-commands.ts';
-import { declareTest } from './test/test-command.ts';
+import { declareTests } from './tests-commands.ts';
+import { declareTest } from './test-command.ts';
 
 /** What asks a running cluster, in the order of the help. */
 export function declareClientCommands(declare: Declare): void {

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
-import { type Declare, setAction } from '../declare.ts';
-import { connectionOptions, decimal, repeated, wholeNumber } from '../options.ts';
+import { type Declare, setAction } from './declare.ts';
+import { connectionOptions, decimal, repeated, wholeNumber } from './options.ts';
 
 export function declarePipelines(declare: Declare): void {
   const pipeline = declare.program.command('pipeline').description('run a .gitlab-ci.yml on the cluster');
@@ -12,29 +12,33 @@ export function declarePipelines(declare: Declare): void {
     .option('--job <NAME>', 'only this job and those that it waits for; may be repeated', repeated)
     .option('--play <NAME>', 'start this manual job when it is its turn; may be repeated', repeated);
   jobOptions(followOptions(includeOptions(eventOptions(run)))).addHelpText('after', RUN_HELP);
-  setAction(declare, run, async () => (await import('./run-pipeline.ts')).runPipeline);
+  setAction(declare, run, async () => (await import('./pipeline/run-pipeline.ts')).runPipeline);
 
   const check = includeOptions(eventOptions(command('check', 'report the errors of the configuration')));
-  setAction(declare, check, async () => (await import('./check.ts')).check);
+  setAction(declare, check, async () => (await import('./pipeline/check.ts')).check);
 
   const play = command('play <JOB>', 'start a manual job, and continue its pipeline')
     .argument('[ID]', WHICH)
     .option('--variable <K=V>', 'a variable for this job; may be repeated', repeated)
     .option('--yes', 'agree to its manual_confirmation');
-  setAction(declare, followOptions(includeOptions(play)), async () => (await import('./existing-pipelines.ts')).play);
+  setAction(
+    declare,
+    followOptions(includeOptions(play)),
+    async () => (await import('./pipeline/existing-pipelines.ts')).play,
+  );
 
   const resume = command('resume', 'continue a pipeline whose command has ended early').argument('[ID]', WHICH);
   setAction(
     declare,
     followOptions(includeOptions(resume)),
-    async () => (await import('./existing-pipelines.ts')).resume,
+    async () => (await import('./pipeline/existing-pipelines.ts')).resume,
   );
 
   const status = command('status', 'show the jobs of a pipeline').argument('[ID]', WHICH);
-  setAction(declare, status, async () => (await import('./existing-pipelines.ts')).status);
+  setAction(declare, status, async () => (await import('./pipeline/existing-pipelines.ts')).status);
 
   const cancel = command('cancel', 'cancel a pipeline with all its jobs').argument('[ID]', WHICH);
-  setAction(declare, cancel, async () => (await import('./existing-pipelines.ts')).cancel);
+  setAction(declare, cancel, async () => (await import('./pipeline/existing-pipelines.ts')).cancel);
 }
 
 const WHICH = 'of the pipeline (the last one that was started in this working copy)';

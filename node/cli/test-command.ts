@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
-import { clientCommand, type Declare, setAction } from '../declare.ts';
-import { atLeastOne, decimal, quietOption, repeated, wholeNumber } from '../options.ts';
+import { clientCommand, type Declare, setAction } from './declare.ts';
+import { atLeastOne, decimal, quietOption, repeated, wholeNumber } from './options.ts';
 
 export function declareTest(declare: Declare): void {
   const test = clientCommand(declare, 'test <COMMAND...>', 'run a test suite on all machines').passThroughOptions();
   quietOption(test).usage('[OPTIONS] -- COMMAND...').addHelpText('after', HELP);
   for (const add of [suiteOptions, strategyOptions, workerOptions, resultOptions]) add(test);
-  setAction(declare, test, async () => (await import('./run-tests.ts')).runTests);
+  setAction(declare, test, async () => (await import('./test/run-tests.ts')).runTests);
 }
 
 function suiteOptions(command: Command): void {
