@@ -65,6 +65,7 @@ export class BlobIndex {
   #totals: Totals;
   readonly #writes = new WriteGroups<Change>((changes) => this.#write(changes));
   #broken = false;
+  #isClosed = false;
   #reopening: Promise<void> | null = null;
 
   /**
@@ -221,6 +222,8 @@ export class BlobIndex {
 
   async close(): Promise<void> {
     await this.#writes.settled();
+    this.#isClosed = true;
+    await this.#reopening?.catch(() => undefined);
     await this.#database.close();
   }
 
@@ -264,6 +267,8 @@ export class BlobIndex {
 
   /** After a failed write, for example on a full disk, LevelDB accepts no more writes until it is opened again. */
   async #reopen(): Promise<void> {
+    // A write that arrives after the end fails too, which must not open the database again.
+    if (this.#isClosed) return;
     await (this.#reopening ??= this.#openAgain().finally(() => (this.#reopening = null)));
   }
 

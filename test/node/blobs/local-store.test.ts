@@ -615,3 +615,9 @@ test('thousands of blobs are looked up and marked as used without disk access or
   ]);
   expect(new Set(await uses())).toEqual(new Set([now]));
 });
+
+test('late writes do not open a closed store again', async () => {
+  const store = await openStore(await tempFolder());
+  await store.close();
+  for (const late of ['first', 'second']) await expect(store.index.setNote('store', late)).rejects.toThrow(Fault);
+});
