@@ -195,7 +195,8 @@ export class Attempts {
         'the folder of an attempt could not be cleaned up',
       );
     }
-    this.#dependencies.retention.keep({ name, endedAt: ending.endedAt, bytes });
+    // Its age counts from now, as after a restart: a node that was away for long has not archived its log yet.
+    this.#dependencies.retention.keep({ name, endedAt: Date.now(), bytes });
   }
 
   /**
