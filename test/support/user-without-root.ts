@@ -35,7 +35,9 @@ set -- setpriv --reuid $uid --regid $uid --clear-groups --inh-caps=-all env HOME
 if ! setpriv --reuid $uid --regid $uid --clear-groups test -r "$checkout/package.json"; then
   # Only the highest folder that is closed is hidden: those above it may have the temporary files.
   top=$checkout
-  until setpriv --reuid $uid --regid $uid --clear-groups test -x "$(dirname "$top")"; do top=$(dirname "$top"); done
+  until [ "$(dirname "$top")" = / ] || setpriv --reuid $uid --regid $uid --clear-groups test -x "$(dirname "$top")"; do
+    top=$(dirname "$top")
+  done
   mkdir "$folder/checkout"
   mount --rbind "$checkout" "$folder/checkout"
   mount -t tmpfs -o mode=755 none "$top"
