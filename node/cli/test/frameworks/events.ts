@@ -41,7 +41,7 @@ const Event = z.discriminatedUnion('event', [
 ]);
 type Event = z.infer<typeof Event>;
 
-/** The file of a step that tells the plugin what to do. @param tests null to list them */
+/** The file with the request to the plugin. @param tests null to list them */
 export function requestFile(tests: readonly Test[] | null, split: FrameworkRequest['split']): Record<string, string> {
   return { 'request.json': JSON.stringify({ split, tests: tests?.map(({ id, group }) => ({ id, group })) ?? null }) };
 }

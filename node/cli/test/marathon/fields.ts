@@ -60,7 +60,7 @@ function parsedBy<Value>(parse: (value: string) => Value, message: string): z.Zo
   });
 }
 
-/** A map that its `type` tells from the alternatives. */
+/** One alternative of a union, selected by its `type`. */
 export function kind<const Type extends string, Shape extends z.ZodRawShape>(
   type: Type | readonly Type[],
   shape: Shape,
