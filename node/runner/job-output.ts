@@ -6,7 +6,7 @@ import { type AttemptLayout, FILE_MODE } from '../platform/attempts/attempt-layo
 import { systemCode } from './launch-failure.ts';
 import type { MakePipe, Pipe } from './make-pipe.ts';
 import type { Assignment } from './ports.ts';
-import { MaskedTexts, SecretMask } from './secret-mask.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from './secret-mask.ts';
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants;
 const STREAMS = ['stdout', 'stderr'] as const;
@@ -22,6 +22,8 @@ export interface JobOutputDependencies {
   readonly logger: Logger;
   readonly makePipe: MakePipe;
 }
+
+type Credentials = Partial<Pick<Assignment, 'secrets' | 'env' | 'commandLine'>>;
 
 /** Who may open a pipe again by a path such as `/dev/stderr`. */
 interface PipeOwner {
@@ -52,10 +54,9 @@ export class JobOutput {
   constructor(
     { logger, makePipe }: JobOutputDependencies,
     layout: AttemptLayout,
-    { secrets = {}, owner }: Pick<Assignment, 'secrets'> & { readonly owner?: PipeOwner },
+    { owner, ...job }: Credentials & { readonly owner?: PipeOwner },
   ) {
-    const values = Object.values(secrets);
-    const texts = values.length === 0 ? null : new MaskedTexts(values);
+    const texts = maskedTextsOf(job);
     try {
       for (const name of STREAMS) {
         // Files that an interrupted start leaves there are removed with the folder.
@@ -111,6 +112,17 @@ export class JobOutput {
     this.#joined.clear();
     return this.#streams.map((stream) => stream.end()).find((failure) => failure !== null) ?? null;
   }
+}
+
+/**
+ * A job with the command line, such as every job of a pipeline, is expected to use its token and to get identity tokens
+ * with it, so both are masked like its secrets. Other jobs without secrets do not pay for a mask.
+ */
+function maskedTextsOf({ secrets = {}, env = {}, commandLine }: Credentials): MaskedTexts | null {
+  const values = Object.values(secrets);
+  if (commandLine === undefined) return values.length === 0 ? null : new MaskedTexts(values);
+  const token = env['QUORATE_TOKEN'];
+  return new MaskedTexts(token === undefined ? values : [...values, token], [IDENTITY_TOKEN_START]);
 }
 
 interface Places {

@@ -1,7 +1,11 @@
+import { LIMITS } from '../../src/limits.ts';
 import { formsOf } from './secret-forms.ts';
 
 const MASK = Buffer.from('***');
 const NOTHING = Buffer.alloc(0);
+
+/** How every identity token of a job begins. The runner does not know these tokens: any node may sign them. */
+export const IDENTITY_TOKEN_START = Buffer.from('{"alg":"ES256","typ":"JWT","kid":').toString('base64url');
 
 /** The number of leading bytes that form the lookup key of a text; each text is longer. */
 const KEY_BYTES = 4;
@@ -23,9 +27,12 @@ export class MaskedTexts {
   readonly #shift: number;
   /** All prefixes shorter than a key, in Latin-1, to detect a text that starts at the end of a chunk. */
   readonly #prefixes = new Set<string>();
+  readonly #tokenStarts: readonly Buffer[];
 
-  constructor(values: Iterable<string>) {
-    const texts = [...values].flatMap(formsOf).toSorted((a, b) => b.length - a.length);
+  /** @param tokenStarts each is masked together with the rest of the JSON Web Token that it begins */
+  constructor(values: Iterable<string>, tokenStarts: readonly string[] = []) {
+    this.#tokenStarts = tokenStarts.map((start) => Buffer.from(start));
+    const texts = [...[...values].flatMap(formsOf), ...this.#tokenStarts].toSorted((a, b) => b.length - a.length);
     const bits = Math.max(PLACE_BITS_MIN, Math.ceil(Math.log2(texts.length * PLACES_PER_TEXT)));
     this.#places = new Uint8Array(2 ** bits);
     this.#shift = 32 - bits;
@@ -69,10 +76,19 @@ export class MaskedTexts {
       const length = Math.min(text.length, left);
       let same = KEY_BYTES;
       while (same < length && text[same] === output[at + same]) same += 1;
-      if (same === length) return length === text.length ? length : 'more';
+      if (same < length) continue;
+      if (length < text.length) return 'more';
+      return this.#tokenStarts.includes(text) ? tokenLengthAt(output, at, then) : length;
     }
     return 0;
   }
+}
+
+function tokenLengthAt(output: Buffer, at: number, then: 'goesOn' | 'ends'): number | 'more' {
+  const text = output.toString('latin1', at, at + LIMITS.identityTokenLength);
+  const end = text.search(/[^\w.-]/);
+  if (end !== -1) return end;
+  return then === 'goesOn' && text.length < LIMITS.identityTokenLength ? 'more' : text.length;
 }
 
 /** Masks one output that arrives in chunks. */

@@ -169,6 +169,14 @@ describe('a pipeline', () => {
     expect(await client.secrets.list()).toEqual([]);
   });
 
+  it('masks the identity tokens of its jobs, and the token that gets them', async () => {
+    await startHere(['cluster', 'set', '--issuer-url', 'https://jobs.example'], env).ended;
+    const { run } = await project(`a:
+      id_tokens: {ID: {aud: vault}}
+      script: ['echo "id=$ID own=$QUORATE_TOKEN"', 'echo $ID | tr . "\\n" | grep -c .']`);
+    expect((await run().ended).stdout).toMatch(/a \| id=\*{3} own=\*{3}\n.*\na \| 3\n/);
+  });
+
   it('runs a manual job once although two people play it, and continues', async () => {
     const { run, path } = await project(`
       deploy: {script: echo $TARGET >> $HERE/deployed, rules: [when: manual], manual_confirmation: Really?}

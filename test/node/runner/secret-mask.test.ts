@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MaskedTexts, SecretMask } from '../../../node/runner/secret-mask.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../node/runner/secret-mask.ts';
+import { LIMITS } from '../../../src/limits.ts';
 
 const TOKEN = 'correct horse/battery+staple?';
 
@@ -68,6 +69,24 @@ describe('a secret in an output', () => {
         if (!result.includes('***')) expect(result).toBe(output.toString('latin1'));
       }),
     );
+  });
+});
+
+describe('an identity token in an output', () => {
+  const header = Buffer.from('{"alg":"ES256","typ":"JWT","kid":"1"}').toString('base64url');
+
+  it('is masked up to its end, however the output is divided', () => {
+    const output = Buffer.from(`"${header}.Y2xhaW1z.c2ln-_" eyJhbGciOiJub25lIn0. ${header}.YQ.Yg`);
+    for (let cut = 0; cut <= output.length; cut += 1) {
+      const masked = new SecretMask(new MaskedTexts([], [IDENTITY_TOKEN_START]));
+      const pieces = [masked.push(output.subarray(0, cut)), masked.push(output.subarray(cut)), masked.end()];
+      expect(Buffer.concat(pieces).toString()).toBe('"***" eyJhbGciOiJub25lIn0. ***');
+    }
+  });
+
+  it('holds back no more than the longest token', () => {
+    const masked = new SecretMask(new MaskedTexts([], [IDENTITY_TOKEN_START]));
+    expect(masked.push(Buffer.from(header.padEnd(LIMITS.identityTokenLength + 2, 'x'))).toString()).toBe('***xx');
   });
 });
 
