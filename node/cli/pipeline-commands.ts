@@ -11,10 +11,10 @@ export function declarePipelines(declare: Declare): void {
     .option('--dry-run', 'only list the jobs, and why each is included or excluded')
     .option('--job <NAME>', 'only this job and those that it waits for; may be repeated', repeated)
     .option('--play <NAME>', 'start this manual job when it is its turn; may be repeated', repeated);
-  jobOptions(followOptions(includeOptions(eventOptions(run)))).addHelpText('after', RUN_HELP);
+  jobOptions(followOptions(sourceOptions(eventOptions(run)))).addHelpText('after', RUN_HELP);
   setAction(declare, run, async () => (await import('./pipeline/run-pipeline.ts')).runPipeline);
 
-  const check = includeOptions(eventOptions(command('check', 'report the errors of the configuration')));
+  const check = sourceOptions(eventOptions(command('check', 'report the errors of the configuration')));
   setAction(declare, check, async () => (await import('./pipeline/check.ts')).check);
 
   const play = command('play <JOB>', 'start a manual job, and continue its pipeline')
@@ -23,14 +23,14 @@ export function declarePipelines(declare: Declare): void {
     .option('--yes', 'agree to its manual_confirmation');
   setAction(
     declare,
-    followOptions(includeOptions(play)),
+    followOptions(sourceOptions(play)),
     async () => (await import('./pipeline/existing-pipelines.ts')).play,
   );
 
   const resume = command('resume', 'continue a pipeline whose command has ended early').argument('[ID]', WHICH);
   setAction(
     declare,
-    followOptions(includeOptions(resume)),
+    followOptions(sourceOptions(resume)),
     async () => (await import('./pipeline/existing-pipelines.ts')).resume,
   );
 
@@ -51,17 +51,17 @@ function eventOptions(command: Command): Command {
     .option('--merge-request <BRANCH>', 'as the pipeline of a merge request into this branch')
     .option('--changed <PATH...>', 'the changed files for rules:changes (what git finds)')
     .option('--variable <K=V>', 'a variable, also one of the event such as CI_COMMIT_TAG; may be repeated', repeated)
+    .option('--secret <NAME>', 'a secret of the cluster as a variable; may be repeated', repeated)
+    .option('--input <K=V>', 'a value for spec:inputs; may be repeated', repeated);
+}
+
+function sourceOptions(command: Command): Command {
+  return command
     .option(
       '--variables-file <FILE>',
       "the project's variables: dotenv, YAML or GitLab's JSON; may be repeated",
       repeated,
     )
-    .option('--secret <NAME>', 'a secret of the cluster as a variable; may be repeated', repeated)
-    .option('--input <K=V>', 'a value for spec:inputs; may be repeated', repeated);
-}
-
-function includeOptions(command: Command): Command {
-  return command
     .option('--allow-include <HOST>', 'fetch included files and projects from this host; may be repeated', repeated)
     .option('--include-project <PATH=DIR>', 'a folder that stands for an included project; may be repeated', repeated);
 }

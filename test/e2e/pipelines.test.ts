@@ -169,6 +169,28 @@ describe('a pipeline', () => {
     expect(await client.secrets.list()).toEqual([]);
   });
 
+  it('compares private variables in the rules of child pipelines, or fails without their values', async () => {
+    const trigger = '{include: child.yml}';
+    const { run, path } = await project(
+      `t: {trigger: ${trigger}}\nm: {trigger: ${trigger}, when: manual}\nn: {trigger: ${trigger}, when: manual}`,
+      {
+        'child.yml': `a: {script: echo, rules: [if: $SITE == "s3cret"]}\nb: {script: echo, rules: [if: $SITE != "s3cret"]}`,
+        'v.yml': 'SITE: {value: s3cret, protected: true}',
+      },
+    );
+    const file = ['--variables-file', join(path, 'v.yml')];
+    const id = idIn((await run(...file).ended).stdout);
+    await pipeline('play', 'm', id, ...file).ended;
+    expect((await pipeline('play', 'n', id).ended).stdout).toContain('needs the value of SITE');
+    expect(await statusOf(id)).toEqual({
+      t: 'success',
+      't > a': 'success',
+      m: 'success',
+      'm > a': 'success',
+      n: 'failed',
+    });
+  });
+
   it('masks the identity tokens of its jobs, and the token that gets them', async () => {
     await startHere(['cluster', 'set', '--issuer-url', 'https://jobs.example'], env).ended;
     const { run } = await project(`a:

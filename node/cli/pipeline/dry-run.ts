@@ -86,7 +86,7 @@ async function childOf(job: PlannedJob, { variables: given }: PipelineRecord, co
   try {
     const child = await planChild(
       { job, path, given, dotenv: [] },
-      { ...context.request, readArtifact: async () => null },
+      { ...context.request, known: [], readArtifact: async () => null },
     );
     return { child: await forecast(child, { ...context, above: path }) };
   } catch (error) {

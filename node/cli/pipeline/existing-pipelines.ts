@@ -11,7 +11,7 @@ import { UsageError } from '../usage-error.ts';
 import { attend, type AttendOptions } from './attend.ts';
 import { Checkout, findProject } from './checkout.ts';
 import { originOf } from './create-run.ts';
-import { type IncludeOptions, otherSourcesOf, parseVariables, remoteOf } from './open-project.ts';
+import { otherSourcesOf, parseVariables, readVariables, remoteOf, type SourceOptions } from './open-project.ts';
 import { printResult } from './print-result.ts';
 import { JobStarter } from './run/job-starter.ts';
 import {
@@ -27,7 +27,7 @@ import { LABELS } from './run/record.ts';
 import { StoredRun } from './run/stored-run.ts';
 
 type Which = readonly [id: string | undefined];
-type ResumeOptions = AttendOptions & IncludeOptions;
+type ResumeOptions = AttendOptions & SourceOptions;
 
 export async function play(
   context: CommandContext,
@@ -92,7 +92,7 @@ async function prepare(
     if (checkout.commit === commit) return checkout.changesSince(ref);
     throw new UsageError(`a child pipeline has compare_to, which needs a working copy of the commit ${commit}`);
   };
-  return new JobStarter(run, { others, changesSince });
+  return new JobStarter(run, { others, changesSince, variables: await readVariables(context, options.variablesFile) });
 }
 
 /** @throws UsageError or Rejection if no job of this name waits for a person */

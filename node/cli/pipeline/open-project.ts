@@ -10,19 +10,20 @@ import type { PlanRequest, Variable } from './plan/plan.ts';
 import { variableOfSecret } from './run/private-variables.ts';
 import { parseVariablesFile, type ProjectVariable } from './variables-file.ts';
 
-export interface IncludeOptions {
+/** What planning needs from the machine of the command. */
+export interface SourceOptions {
+  readonly variablesFile?: readonly string[];
   readonly allowInclude?: readonly string[];
   readonly includeProject?: readonly string[];
 }
 
-export interface ProjectOptions extends IncludeOptions {
+export interface ProjectOptions extends SourceOptions {
   readonly directory?: string;
   readonly file?: string;
   readonly ref?: string;
   readonly mergeRequest?: string;
   readonly changed?: readonly string[];
   readonly variable?: readonly string[];
-  readonly variablesFile?: readonly string[];
   readonly secret?: readonly string[];
   readonly input?: readonly string[];
 }
@@ -56,7 +57,7 @@ export async function openProject(
   }
   const remote = await remoteOf(checkout);
   const flags = parseVariables(options.variable);
-  const read = await readVariables(context, options.variablesFile ?? []);
+  const read = await readVariables(context, options.variablesFile);
   const event = await eventVariables(checkout, remote, {
     CI_CONFIG_PATH: path,
     ...givenEvent([...read, ...flags], options),
@@ -89,7 +90,7 @@ export async function remoteOf(checkout: Checkout): Promise<Remote | null> {
 export function otherSourcesOf(
   { env }: CommandContext,
   remote: Remote | null,
-  { allowInclude: allowed = [], includeProject }: IncludeOptions,
+  { allowInclude: allowed = [], includeProject }: SourceOptions,
 ): OtherSources & AsyncDisposable {
   return openOtherSources(
     { allowed, server: remote?.server ?? null, folders: parsePairs('--include-project', includeProject) },
@@ -114,7 +115,11 @@ function parsePairs(flag: string, pairs: readonly string[] = []): Values {
   return Object.fromEntries(pairs.map(split));
 }
 
-async function readVariables({ stdin }: CommandContext, files: readonly string[]): Promise<readonly ProjectVariable[]> {
+/** @throws UsageError */
+export async function readVariables(
+  { stdin }: CommandContext,
+  files: readonly string[] = [],
+): Promise<readonly ProjectVariable[]> {
   const read = async (file: string) =>
     parseVariablesFile(await readText(file, stdin, 'pipelineFileBytes'), nameOf(file));
   return (await Array.fromAsync(files, read)).flat();

@@ -82,7 +82,8 @@ async function start(
     signal.throwIfAborted();
     return created;
   });
-  const starter = new JobStarter(run, { others: project.request.others, changesSince: project.request.changes });
+  const { others, changes: changesSince } = project.request;
+  const starter = new JobStarter(run, { others, changesSince, variables: project.variables.files });
   return attend(context, run, starter, { ...options, required: options.job ?? [] });
 }
 

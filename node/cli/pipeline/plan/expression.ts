@@ -1,11 +1,13 @@
 import { RE2JS, RE2JSException } from 're2js';
 import { Rejection } from '../../../../src/errors.ts';
+import type { Variable } from './plan.ts';
 import type { Variables } from './variables.ts';
 
 /** The condition of an `if`. Like GitLab, it compares values without expanding the references in them. */
 export type Expression = (variables: Variables) => boolean;
 
-type Value = string | boolean | null | RE2JS;
+/** A `Variable` stands for a value that only a secret of the cluster has. */
+type Value = string | boolean | null | RE2JS | Variable;
 type Term = (variables: Variables) => Value;
 
 const MAX_TOKENS = 200;
@@ -14,14 +16,14 @@ const TOKEN = /\s*(\$\w+|"[^"\n]*"|'[^'\n]*'|\/(?:[^/]|\\\/)+[^\\]\/[ismU]*|null
 const CONSTANTS: Readonly<Record<string, Value>> = { null: null, true: true, false: false };
 
 /** From the lowest precedence to the highest. */
-const OPERATORS: readonly Readonly<Record<string, (left: Value, right: Value) => Value>>[] = [
-  { '||': (left, right) => (isTrue(left) ? left : right) },
-  { '&&': (left, right) => (isTrue(left) ? right : left) },
+const OPERATORS: readonly Readonly<Record<string, (left: Value, right: () => Value) => Value>>[] = [
+  { '||': (left, right) => (isTrue(left) ? left : right()) },
+  { '&&': (left, right) => (isTrue(left) ? right() : left) },
   {
-    '==': (left, right) => left === right,
-    '!=': (left, right) => left !== right,
-    '=~': matches,
-    '!~': (left, right) => !matches(left, right),
+    '==': (left, right) => equals(left, right()),
+    '!=': (left, right) => !equals(left, right()),
+    '=~': (left, right) => matches(known(left), known(right())),
+    '!~': (left, right) => !matches(known(left), known(right())),
   },
 ];
 
@@ -66,14 +68,14 @@ function parseOperation(tokens: string[], level: number): Term {
     if (operate === undefined) return term;
     tokens.shift();
     const [left, right] = [term, parseOperation(tokens, level + 1)];
-    term = (variables) => operate(left(variables), right(variables));
+    term = (variables) => operate(left(variables), () => right(variables));
   }
 }
 
 function parseOperand(tokens: string[]): Term {
   const token = tokens.shift();
   if (token === undefined) throw unexpected(token);
-  if (token.startsWith('$')) return (variables) => variables.get(token.slice(1))?.value ?? null;
+  if (token.startsWith('$')) return (variables) => valueOf(variables.get(token.slice(1)));
   if (token === '!') {
     const negated = parseOperand(tokens);
     return (variables) => !isTrue(negated(variables));
@@ -96,6 +98,22 @@ function parseLiteral(token: string): Value {
   const pattern = parsePattern(token);
   if (pattern === null) throw invalid(`${token} is not a valid RE2 pattern`);
   return pattern;
+}
+
+function valueOf(variable: Variable | undefined): Value {
+  return variable?.stored ? variable : (variable?.value ?? null);
+}
+
+/** @throws Rejection `invalidRequest`, because a guess could start a job that the rule is meant to prevent */
+function known(value: Value): Value {
+  if (value === null || typeof value !== 'object' || value instanceof RE2JS) return value;
+  const advice = 'give it with --variables-file instead of --secret, also to play and resume';
+  throw new Rejection('invalidRequest', `needs the value of ${value.key}, which is in a secret: ${advice}`);
+}
+
+function equals(left: Value, right: Value): boolean {
+  const hasEmpty = [left, right].some((value) => value === null || value === '');
+  return hasEmpty ? left === right : known(left) === known(right);
 }
 
 function isTrue(value: Value): boolean {

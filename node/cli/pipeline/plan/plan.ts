@@ -11,6 +11,8 @@ export interface Variable {
   readonly file?: true;
   /** Its value must not be in a plan, a job spec or a message. */
   readonly private?: true;
+  /** It is private, and `value` only says in which secret of the cluster its value is. That value is not empty. */
+  readonly stored?: true;
   /** The environments whose jobs get it, as `review/*`. Absent: all jobs. */
   readonly scope?: string;
 }

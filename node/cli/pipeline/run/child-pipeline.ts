@@ -5,10 +5,13 @@ import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { GivenVariables, Plan, Planned, PlanRequest, TriggerJob, Variable } from '../plan/plan.ts';
 import { Variables } from '../plan/variables.ts';
 import { numberOf, type Start } from './job-spec.ts';
+import { unpackPrivate } from './private-variables.ts';
 
 /** Where the configuration of a child pipeline comes from. */
 export interface ChildSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes'> {
   readonly readArtifact: Extract<ConfigRoot, { readonly kind: 'trigger' }>['readArtifact'];
+  /** The variables of the project whose values this command knows. */
+  readonly known: readonly Variable[];
 }
 
 type Trigger = Pick<Start<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
@@ -16,7 +19,7 @@ type Trigger = Pick<Start<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
 /** @throws Rejection or InvalidConfig if there can be no child, which fails the trigger job */
 export async function planChild(
   trigger: Trigger,
-  { readArtifact, ...sources }: ChildSources,
+  { readArtifact, known, ...sources }: ChildSources,
 ): Promise<Planned & { readonly plan: Plan; readonly variables: GivenVariables }> {
   const { target } = trigger.job;
   if (target.kind === 'unsupported') throw new Rejection('invalidRequest', target.reason);
@@ -26,7 +29,8 @@ export async function planChild(
   }
   const variables = variablesOfChild(trigger);
   const root = { kind: 'trigger', include: target.include, position: target.position, readArtifact } as const;
-  const { plan, ...planned } = await planPipeline({ ...sources, root, inputs: {}, variables });
+  const withValues = { ...variables, project: unpackPrivate(variables.project, known) };
+  const { plan, ...planned } = await planPipeline({ ...sources, root, inputs: {}, variables: withValues });
   if (plan === null) throw new Rejection('invalidRequest', `the child pipeline would be empty: ${planned.reason}`);
   return { ...planned, plan, variables };
 }

@@ -20,6 +20,8 @@ export interface LocalSources {
   readonly others: OtherSources;
   /** For `compare_to`. */
   readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
+  /** Those of `--variables-file`, for rules: the record does not have private values. */
+  readonly variables: readonly Variable[];
 }
 
 /** Submits the jobs of a run. Doing that twice has the same effect as doing it once. */
@@ -67,6 +69,7 @@ export class JobStarter {
     const { plan, variables } = await planChild(start, {
       repository: await this.#repository(),
       others: this.#local.others,
+      known: this.#local.variables,
       changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
       async readArtifact(job, path) {
         const artifacts = await outputFolder(client, jobs.get(job)?.view ?? null, FOLDERS.artifacts);

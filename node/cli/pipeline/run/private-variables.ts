@@ -24,7 +24,7 @@ export interface Packed {
 export function packPrivate(given: readonly Variable[]): Packed {
   const secrets = new Map<string, string>();
   const lastOfScope = new Map<string | undefined, string>();
-  const variables = given.map((variable) => {
+  const variables = given.map((variable): Variable => {
     if (!variable.private) return variable;
     const { key, value, scope } = variable;
     const fits = (before = HEADING): boolean => Buffer.byteLength(`${before}\n${value}`) <= LIMITS.secretBytes;
@@ -34,14 +34,23 @@ export function packPrivate(given: readonly Variable[]): Packed {
     const before = secrets.get(name) ?? HEADING;
     secrets.set(name, `${before}\n${value}`);
     lastOfScope.set(scope, name);
-    return { ...variable, value: `${name}:${before.split('\n').length}:${value.split('\n').length}` };
+    return { ...variable, stored: true, value: `${name}:${before.split('\n').length}:${value.split('\n').length}` };
   });
   return { variables, secrets };
 }
 
 /** The variable for a secret that the project of the cluster has already. */
 export function variableOfSecret(name: string): Variable {
-  return { key: name, value: name, private: true };
+  return { key: name, value: name, private: true, stored: true };
+}
+
+/** Reverses `packPrivate` for the variables that are known, so that rules can compare their values. */
+export function unpackPrivate(packed: readonly Variable[], known: readonly Variable[]): readonly Variable[] {
+  return packed.map((variable) => {
+    if (!variable.private || placeOf(variable).lines === null) return variable;
+    const { key, scope } = variable;
+    return known.findLast((one) => one.private && one.key === key && one.scope === scope) ?? variable;
+  });
 }
 
 /** Where the value of a stored private variable is. `lines` is null if it is the whole secret. */

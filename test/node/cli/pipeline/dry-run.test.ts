@@ -102,6 +102,20 @@ describe('a dry run', () => {
   });
 });
 
+describe('a rule with a secret of the cluster', () => {
+  it.each([
+    ['$KEY && $KEY != null && "" != $KEY', 0],
+    ['$UNSET && $KEY == "a" || $CI || $KEY =~ /ab/', 0],
+    ['$KEY != "off"', 1],
+    ['"on" =~ $KEY', 1],
+  ])('%s ends a dry run with %d', async (condition, code) => {
+    const { path } = await projectFolder({ '.gitlab-ci.yml': `a: {script: x, rules: [if: '${condition}']}` });
+    const result = await dryRun('-C', path, '--secret', 'KEY');
+    expect(result.code).toBe(code);
+    expect(result.stdout + result.stderr).toContain(code === 0 ? ' matches (if' : 'needs the value of KEY');
+  });
+});
+
 describe('a check', () => {
   it('reports errors of child pipelines with line and column', async () => {
     const { path } = await projectFolder({
