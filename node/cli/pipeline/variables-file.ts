@@ -1,6 +1,7 @@
 import { parseEnv } from 'node:util';
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
+import { MASKED_BYTES_MIN, maskedLines } from '../../../src/secrets/secret.ts';
 import { UsageError } from '../usage-error.ts';
 import type { Variable } from './plan/plan.ts';
 
@@ -44,11 +45,11 @@ export function parseVariablesFile(written: string, file: string): readonly Proj
   if (first === undefined) return [];
   if (/^\s*(?:export\s+)?\w+\s*=/.test(first)) return parseDotenv(text, file);
   const data = parseData(text, file);
-  if (Array.isArray(data)) return check(z.array(exported), data, file).map(toVariable);
+  if (Array.isArray(data)) return check(z.array(exported), data, file).map((entry) => toVariable(entry, file));
   return Object.entries(check(byName, data, file)).flatMap(([name, entry]) => {
     if (typeof entry === 'string') return [{ key: name, value: entry }];
     return Object.entries(entry.values ?? { '*': entry.value ?? '' }).map(([scope, value]) =>
-      toVariable({ ...entry, key: name, value, variable_type: entry.type, environment_scope: scope }),
+      toVariable({ ...entry, key: name, value, variable_type: entry.type, environment_scope: scope }, file),
     );
   });
 }
@@ -98,7 +99,12 @@ function check<Value>(schema: z.ZodType<Value>, data: unknown, file: string): Va
 }
 
 /** GitLab cannot mask values of several lines, such as keys, so files and protected variables count as private too. */
-function toVariable(entry: z.infer<typeof exported>): ProjectVariable {
+function toVariable(entry: z.infer<typeof exported>, file: string): ProjectVariable {
+  if ((entry.masked || entry.hidden) && entry.value !== '' && maskedLines(entry.value).length === 0) {
+    throw new UsageError(
+      `${file}: ${entry.key} cannot be masked: it has no line of at least ${MASKED_BYTES_MIN} bytes`,
+    );
+  }
   const { environment_scope: scope = '*' } = entry;
   const isFile = entry.variable_type === 'file';
   return {

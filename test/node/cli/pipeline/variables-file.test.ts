@@ -30,6 +30,8 @@ it.each([
   ['A: {value: a,s3cret, masked: true}', 'f: A: has an unknown key'],
   ['A: 1\nB=s3cret: 2', 'a name has only letters'],
   ['s3cret', 'expected lines'],
+  ['A: {value: s3cret, masked: true}', 'f: A cannot be masked'],
+  ['[{"key": "A", "value": "s3cret", "hidden": true}]', 'f: A cannot be masked'],
   ['[{"key": "A", "value": null, "hidden": true}]', 'does not export hidden variables'],
 ])('refuses %j without quoting it', (text, message) => {
   expect(() => parseVariablesFile(text, 'f')).toThrow(message);
