@@ -50,14 +50,22 @@ export class Checkout {
     return this.commit === null ? null : askGit(this.folder, args);
   }
 
-  /** What has changed since the last commit in common with a ref. @throws Rejection `notFound` */
-  async changesSince(ref: string): Promise<readonly string[]> {
+  /** The last commit in common with a ref, or that of the ref if there is none. Null: git does not know the ref. */
+  async baseWith(ref: string): Promise<string | null> {
     const { folder, commit } = this;
+    if (commit === null) return null;
     const other =
       (await commitOf(folder, `refs/remotes/origin/${ref.replace(/^refs\/heads\//, '')}`)) ??
       (await commitOf(folder, ref));
-    if (commit === null || other === null) throw new Rejection('notFound', `git knows no ref ${ref} in ${folder}`);
-    const diff = ['diff', '--name-only', '--no-renames', '-z', (await this.ask('merge-base', other, commit)) ?? other];
+    return other && ((await this.ask('merge-base', other, commit)) ?? other);
+  }
+
+  /** What has changed since the last commit in common with a ref. @throws Rejection `notFound` */
+  async changesSince(ref: string): Promise<readonly string[]> {
+    const { folder, commit } = this;
+    const base = await this.baseWith(ref);
+    if (commit === null || base === null) throw new Rejection('notFound', `git knows no ref ${ref} in ${folder}`);
+    const diff = ['diff', '--name-only', '--no-renames', '-z', base];
     if (this.ref !== null) return gitPaths(folder, [...diff, commit, '--']);
     const added = ['ls-files', '-z', '--others', '--exclude-standard'];
     return (await Promise.all([gitPaths(folder, [...diff, '--']), gitPaths(folder, added)])).flat();
@@ -65,10 +73,19 @@ export class Checkout {
 
   /**
    * A folder `.git` with the commit and its tags, as a runner fetches it. It has none of the user's settings, which may
-   * contain credentials.
+   * contain credentials. It has only one commit if a partial clone lacks files of the others.
    * @param depth the number of commits; 0 for all
    */
   async history(depth: number, origin: string | null): Promise<readonly ScannedEntry[]> {
+    try {
+      return await this.#fetchHistory(depth, origin);
+    } catch (error) {
+      if ((await this.ask('config', '--get-regexp', '^remote\\..*\\.promisor$')) === null) throw error;
+      return await this.#fetchHistory(1, origin);
+    }
+  }
+
+  async #fetchHistory(depth: number, origin: string | null): Promise<readonly ScannedEntry[]> {
     const { folder, commit } = this;
     if (commit === null) return [];
     const copy = await temporaryFolder(this.#cleanup);

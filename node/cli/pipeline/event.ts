@@ -55,6 +55,7 @@ export async function eventVariables(checkout: Checkout, remote: Remote | null, 
     ...ref,
     ...commit,
     ...user,
+    ...(await baseVariables(checkout, { ...ref, ...given })),
     ...('CI_MERGE_REQUEST_IID' in ref && mergeRequestDetails({ ...project, ...commit })),
     ...given,
   };
@@ -115,20 +116,51 @@ async function findDefaultBranch(checkout: Checkout): Promise<string> {
 
 async function commitVariables(checkout: Checkout, given: Values): Promise<Values> {
   const commit = checkout.commit ?? NO_COMMIT;
-  const shown = await checkout.ask('log', '-1', '--no-show-signature', '--format=%P%x00%an <%ae>%x00%cI%x00%B', commit);
-  const [parents = '', author = '', time = '', written = ''] = shown?.split('\0') ?? [];
+  const shown = await checkout.ask('log', '-1', '--no-show-signature', '--format=%an <%ae>%x00%cI%x00%B', commit);
+  const [author = '', time = '', written = ''] = shown?.split('\0') ?? [];
   const { CI_COMMIT_SHA: sha = commit, CI_COMMIT_MESSAGE: message = written } = given;
   const [title = '', ...description] = message.split('\n');
   return {
     CI_COMMIT_SHA: sha,
     CI_COMMIT_SHORT_SHA: sha.slice(0, 8),
-    CI_COMMIT_BEFORE_SHA: parents.split(' ')[0] || NO_COMMIT,
     CI_COMMIT_AUTHOR: author,
     CI_COMMIT_TIMESTAMP: time,
     CI_COMMIT_MESSAGE: message,
     CI_COMMIT_TITLE: title,
     CI_COMMIT_DESCRIPTION: description.join('\n').trim(),
   };
+}
+
+/** The commits that scripts compare with to find what the event has changed. */
+async function baseVariables(checkout: Checkout, event: Values): Promise<Values> {
+  const target = targetOf(event);
+  const base = target === null ? null : await checkout.baseWith(target);
+  const pushed = await pushedCommit(checkout, event);
+  const before = pushed !== null && pushed === checkout.commit ? await parentOf(checkout) : pushed;
+  return { CI_COMMIT_BEFORE_SHA: before ?? NO_COMMIT, ...(base !== null && { CI_MERGE_REQUEST_DIFF_BASE_SHA: base }) };
+}
+
+/** Null: the event is no merge request. */
+function targetOf({
+  CI_PIPELINE_SOURCE: source,
+  CI_MERGE_REQUEST_TARGET_BRANCH_NAME: target = '',
+}: Values): string | null {
+  return source === 'merge_request_event' ? target : null;
+}
+
+/** Null: the event is no push of a branch. */
+function branchOf({ CI_PIPELINE_SOURCE: source, CI_COMMIT_BRANCH: branch }: Values): string | null {
+  return source === 'push' && branch ? branch : null;
+}
+
+/** Where `origin` has the branch of a push. Null for a new branch and for other events. */
+async function pushedCommit(checkout: Checkout, event: Values): Promise<string | null> {
+  const branch = branchOf(event);
+  return branch && checkout.ask('rev-parse', '--quiet', '--verify', `refs/remotes/origin/${branch}`);
+}
+
+function parentOf(checkout: Checkout): Promise<string | null> {
+  return checkout.ask('rev-parse', '--quiet', '--verify', `${checkout.commit}^`);
 }
 
 async function userVariables(checkout: Checkout): Promise<Values> {
@@ -178,19 +210,14 @@ export async function changesOf(
   event: Values,
   given: readonly string[] | undefined,
 ): Promise<readonly string[] | null> {
-  const {
-    CI_PIPELINE_SOURCE: source,
-    CI_COMMIT_BRANCH: branch,
-    CI_MERGE_REQUEST_TARGET_BRANCH_NAME: target = '',
-  } = event;
-  const isMergeRequest = source === 'merge_request_event';
-  if (!isMergeRequest && (source !== 'push' || !branch)) return null;
+  const target = targetOf(event);
+  if (target === null && branchOf(event) === null) return null;
   if (given !== undefined || checkout.commit === null) return given ?? null;
-  if (isMergeRequest) return checkout.changesSince(target);
-  const pushed = await checkout.ask('rev-parse', '--quiet', '--verify', `refs/remotes/origin/${branch}`);
+  if (target !== null) return checkout.changesSince(target);
+  const pushed = await pushedCommit(checkout, event);
   if (pushed === null) return null;
   const changes = await checkout.changesSince(pushed);
   if (changes.length > 0) return changes;
-  const parent = await checkout.ask('rev-parse', '--quiet', '--verify', `${checkout.commit}^`);
+  const parent = await parentOf(checkout);
   return parent === null ? null : checkout.changesSince(parent);
 }

@@ -89,6 +89,23 @@ describe('a dry run', () => {
     expect(await seen('--variable', 'CI_COMMIT_TAG=v1', '--changed', 'a')).toMatch(/^abc \S+ \/v1\/ /);
   });
 
+  it('names the commits that a push or a merge request is compared with', async () => {
+    const { path, git, commit } = await projectFolder({
+      '.gitlab-ci.yml':
+        'a: {script: x, rules: [if: $CI], variables: {B: $CI_COMMIT_BEFORE_SHA/$CI_MERGE_REQUEST_DIFF_BASE_SHA}}',
+    });
+    const seen = async (...flags: string[]) => (await planOf('-C', path, ...flags)).jobs[0]!.variables!['B'];
+    const [base, none] = [commit(), '0'.repeat(40)];
+    git('switch', '--create', 'work');
+    const [pushed, parent] = [commit(), commit(), commit()];
+    expect(await seen()).toBe(`${none}/`);
+    git('update-ref', 'refs/remotes/origin/work', pushed);
+    expect(await seen()).toBe(`${pushed}/`);
+    git('update-ref', 'refs/remotes/origin/work', 'HEAD');
+    expect(await seen()).toBe(`${parent}/`);
+    expect(await seen('--merge-request', 'main')).toBe(`${none}/${base}`);
+  });
+
   it('gives protected variables to the default branch only, and never shows them', async () => {
     const { path } = await projectFolder({
       '.gitlab-ci.yml': 'a: {script: x, variables: {B: $KEY}, rules: [if: $KEY]}',
