@@ -15,12 +15,16 @@ export class CacheKeys {
     this.#repository = repository;
   }
 
-  /** `files_commits` depends on the content too, because the changes of a working copy have no commit. */
-  async keyOf({ key = DEFAULT_KEY }: CacheKeyword, variables: Variables): Promise<string> {
+  /**
+   * `files_commits` depends on the content too, because the changes of a working copy have no commit.
+   * @param index its place among the caches of its job
+   */
+  async keyOf({ key = DEFAULT_KEY }: CacheKeyword, index: number, variables: Variables): Promise<string> {
     if (typeof key !== 'object') return String(key);
     const globs = (key.files ?? key.files_commits ?? []).map((glob) => variables.expandKnown(glob));
     const digest = await this.#hashes.getOrInsertComputed(globs.join('\0'), () => this.#hashFiles(globs));
-    return key.prefix === undefined ? digest : `${key.prefix}-${digest}`;
+    // Caches whose files are the same or missing would otherwise replace each other.
+    return `${key.prefix ?? `${index}_${hash('sha256', globs.join('\0')).slice(0, 8)}`}-${digest}`;
   }
 
   async #hashFiles(globs: readonly string[]): Promise<string> {

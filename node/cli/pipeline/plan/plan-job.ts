@@ -67,8 +67,8 @@ export function triggerFieldsOf(config: Config, definition: Definition): Trigger
 function behaviourOf(keywords: JobKeywords, rule: Rule): Behaviour {
   // A rule with `never` excludes its job, and a job with `never` is invalid.
   const when = (rule.when ?? keywords.when ?? 'on_success') as PlannedJob['when'];
-  const isOptional = keywords.when === 'manual' && rule.when !== 'manual';
-  const allowFailure = rule.allow_failure ?? keywords.allow_failure ?? isOptional;
+  // Only the `when` of the job decides the default, whatever that of the rule is.
+  const allowFailure = rule.allow_failure ?? keywords.allow_failure ?? keywords.when === 'manual';
   return {
     when,
     startInMs: durationMs(rule.start_in ?? keywords.start_in ?? 0),

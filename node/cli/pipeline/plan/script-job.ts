@@ -36,7 +36,9 @@ export async function scriptFieldsOf(
     retry: retryOf(keywords),
     artifacts: artifactsOf(definition),
     reports: reportsOf(keywords),
-    caches: await Promise.all(caches.map(async (cache) => cacheOf(cache, await cacheKeys.keyOf(cache, variables)))),
+    caches: await Promise.all(
+      caches.map(async (cache, at) => cacheOf(cache, await cacheKeys.keyOf(cache, at, variables))),
+    ),
     pipelineNeeds: needsOf(keywords.needs).flatMap(({ pipeline, job, artifacts = true, optional = false }) =>
       pipeline !== undefined && job !== undefined && artifacts ? [{ pipeline, job, optional }] : [],
     ),

@@ -13,6 +13,7 @@ test.each([
     { when: 'manual', rules: [{ if: '$CI_COMMIT_BRANCH' }] },
     { when: 'manual', allowFailure: true },
   ],
+  [{ when: 'manual', rules: [{ when: 'manual' }] }, { allowFailure: true }],
   [{ allow_failure: { exit_codes: 3 } }, { allowFailure: [3] }],
   [
     { allow_failure: true, rules: [{ allow_failure: false, interruptible: true }] },
@@ -69,4 +70,13 @@ test('the key of a cache depends on the content of its files', async () => {
   expect(await keyOf({ 'a.lock': '1', other: '' })).toBe(key);
   expect(await keyOf({ 'a.lock': '2' })).not.toBe(key);
   expect(await keyOf({})).toBe('p-default');
+});
+
+test('caches without a prefix have different keys, also if their files are the same or missing', async () => {
+  const cache = ['a.lock', 'a.lock', 'b.lock', 'c.lock'].map((file) => ({ paths: ['deps'], key: { files: [file] } }));
+  const jobs = await jobsOf(
+    { a: job({ cache }), b: job({ cache: cache[2] }), c: job({ cache: cache[3] }) },
+    { files: { 'a.lock': '' } },
+  );
+  expect(new Set(jobs.flatMap((one) => (one as ScriptJob).caches.map(({ key }) => key))).size).toBe(6);
 });
