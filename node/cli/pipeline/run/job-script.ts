@@ -123,6 +123,7 @@ function keepFiles(folder: string, { paths, exclude, untracked, when }: KeptFile
     ...paths.flatMap((path) => ['_found=', ...match('_keep', path), `[ "$_found" ] || ${missing(path)}`]),
     ...(untracked ? ['_keep_untracked'] : []),
     'cd "$_to" || exit',
+    '_drop_special',
     ...exclude.flatMap((path) => match('_drop', path)),
     ') fi',
   ].join('\n');

@@ -200,10 +200,10 @@ function cacheOf(cache: Cache, path: string, variables: Variables): JobCache {
 
 /** GitLab's other reasons are faults of the system, after which the cluster runs a job again in any case. */
 function retryOf({ retry: { max, when, exitCodes } }: ScriptJob): JobSpec['retry'] {
-  const has = (...reasons: readonly string[]): boolean => ['always', ...reasons].some((one) => when.includes(one));
+  const has = (reason: string): boolean => when.includes('always') || when.includes(reason);
   const on = [
     ...(has('script_failure') || exitCodes.length > 0 ? (['failed'] as const) : []),
-    ...(has('job_execution_timeout', 'stuck_or_timeout_failure') ? (['timedOut'] as const) : []),
+    ...(has('job_execution_timeout') ? (['timedOut'] as const) : []),
   ];
   if (max === 0 || on.length === 0) return undefined;
   return { max, on, ...(!has('script_failure') && { exitCodes: [...exitCodes] }), backoff: { initial: '0s' } };

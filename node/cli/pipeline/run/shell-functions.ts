@@ -41,7 +41,10 @@ _match_name() {
   case $4 in \${3%%/*}) _match "$1" "$2/$4" "\${3#*/}" ;; esac
 }`;
 
-/** `_keep PATH` copies a file or folder to the same path below `$_to`. `_drop PATH` removes a file or an empty folder. */
+/**
+ * `_keep PATH` copies a file or folder to the same path below `$_to`. `_drop PATH` removes a file or an empty folder.
+ * `_drop_special` removes pipes and sockets, which the cluster cannot store, if there is a find.
+ */
 const KEEP = `_keep() {
   if _exists "$_to/$1"; then
     if _is_folder "$1"; then _each "$1" _keep_entry "$1"; fi
@@ -56,7 +59,8 @@ _keep_untracked() {
 }
 _drop() {
   if _is_folder "$1"; then rmdir "$1" 2>/dev/null || :; else rm -f "$1"; fi
-}`;
+}
+_drop_special() { find . '(' -type p -o -type s ')' -exec rm -f {} + 2>/dev/null || :; }`;
 
 /** `_lines TEXT FIRST COUNT` sets `_value` to these lines. It writes no file, as a here-document might. */
 const LINES = `_newline='

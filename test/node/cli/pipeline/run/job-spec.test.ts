@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync, symlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { scanFolder } from '../../../../../node/blobs/trees/scan-folder.ts';
@@ -58,6 +58,13 @@ describe('the spec of a job', () => {
     expect(spec.services![0]!.env).not.toHaveProperty('KEY');
   });
 
+  it.each([
+    ['job_execution_timeout', expect.objectContaining({ max: 2, on: ['timedOut'] })],
+    ['stuck_or_timeout_failure', undefined],
+  ])('is repeated after a timeout or not with retry:when %s', async (when, retry) => {
+    expect((await specOf({ retry: { max: 2, when } })).retry).toEqual(retry);
+  });
+
   it('warns about variables of the job that its services lack', async () => {
     const job = { image: 'a', services: ['b'], variables: { KEY: '$KEY', URL: 'a:$KEY', DB: 'c' } };
     const { stdin } = await specOf(job, [{ key: 'KEY', value: 'KEY', private: true }]);
@@ -94,6 +101,13 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     expect(run(path, await specOf({ artifacts: { paths, ...(exclude.length > 0 && { exclude }) } })).status).toBe(0);
     const entries = await Array.fromAsync(scanFolder(join(path, 'artifacts')));
     expect(entries.filter(({ kind }) => kind === 'file').map((entry) => entry.path)).toEqual(kept);
+  });
+
+  it('leaves out pipes, which the cluster cannot store', async () => {
+    const { path } = await projectFolder({ 'build/tmp/log': '' });
+    const kept = { paths: ['tmp'] };
+    expect(run(path, await specOf({ script: 'mkfifo tmp/pipe', artifacts: kept, cache: kept })).status).toBe(0);
+    expect(['artifacts', 'caches/0'].map((to) => readdirSync(join(path, to, 'tmp')))).toEqual([['log'], ['log']]);
   });
 
   it('puts artifacts over caches over sources, and never through a link', async () => {
