@@ -14,8 +14,11 @@ import {
   type Tree,
 } from './tree.ts';
 
-/** GitLab limits the text in a block to 1 KB. Blocks with `matrix.` are resolved later, for each job. */
-export const BLOCK = /\$\[\[(?!\s*matrix\.)(.{1,1024}?)\]\](?!\])/g;
+/**
+ * A block ends at the first `]]` that does not close an index. GitLab limits its text to 1 KB. Blocks with `matrix.` are
+ * resolved later, for each job.
+ */
+export const BLOCK = /\$\[\[(?!\s*matrix\.)(.{1,1024}?)(?<!\[\d{1,9})\]\]/g;
 const VARIABLE = /\$([A-Za-z_]\w*)|\$\{([A-Za-z_]\w*)\}|%([A-Za-z_]\w*)%/g;
 /** GitLab's limit. */
 const FUNCTIONS_PER_BLOCK = 3;

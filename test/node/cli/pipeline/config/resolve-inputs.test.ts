@@ -18,6 +18,11 @@ job-$[[ inputs.count ]]:
   });
 });
 
+test('a block may be followed by a bracket', async () => {
+  const text = withInput('{default: x}', 'echo [$[[ inputs.a ]]] [[$[[inputs.a]]]]');
+  expect(await jobsOf(text)).toEqual({ j: { script: 'echo [x] [[x]]' } });
+});
+
 test('each include has its own inputs', async () => {
   const files = {
     'a.yml': 'spec: {include: [local: b.yml]}\n---\n$[[ inputs.a ]]: {}',
