@@ -91,7 +91,7 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     Set<String> classes = selected(group + " ");
     set(mojo, "skip", classes.isEmpty());
     if (classes.isEmpty()) return;
-    set(mojo, "test", patternOf(group, classes, (String) get(mojo, "test")));
+    narrow(mojo, group, classes);
     set(mojo, "reportsDirectory", out.toFile());
     set(mojo, "tempDir", "surefire-" + UUID.randomUUID());
     set(mojo, "skipAfterFailureCount", 0);
@@ -103,18 +103,24 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     append(out.resolve("events"), group + " started");
   }
 
-  /** A pattern of the user that selects methods is kept, and narrowed by excluding the other classes. */
-  String patternOf(String group, Set<String> classes, String own) throws IOException {
-    if (step.equals("resolve")) return classes.iterator().next() + "#quorateSelectsNoMethod";
-    StringJoiner pattern = new StringJoiner(",");
-    boolean hasMethods = own != null && own.contains("#");
-    if (hasMethods) pattern.add(own);
+  /**
+   * Surefire 2 also compares the parameter `test` with the class of each method, and so omits `@Nested` classes. It is
+   * therefore used only if the user has set it. A pattern that selects methods is narrowed by excluding other classes.
+   */
+  void narrow(Object mojo, String group, Set<String> classes) throws IOException, IllegalAccessException {
+    List<String> wanted = new ArrayList<>(), unwanted = new ArrayList<>();
     for (String name : linesAfter(build.resolve("list"), group + " ")) {
-      boolean isSelected = classes.contains(name) || classes.contains(name.replaceFirst("[$].*", ""));
-      if (isSelected && !hasMethods) pattern.add(exactly(name));
-      if (!isSelected && hasMethods) pattern.add("!" + exactly(name));
+      if (classes.contains(name) || classes.contains(name.replaceFirst("[$].*", ""))) wanted.add(exactly(name));
+      else unwanted.add("!" + exactly(name));
     }
-    return pattern.toString();
+    String own = Objects.toString(get(mojo, "test"), "").trim();
+    if (step.equals("resolve")) set(mojo, "test", classes.iterator().next() + "#quorateSelectsNoMethod");
+    else if (own.contains("#")) set(mojo, "test", own + "," + String.join(",", unwanted));
+    else if (!own.isEmpty()) set(mojo, "test", String.join(",", wanted));
+    else {
+      set(mojo, "includes", wanted);
+      set(mojo, "includesFile", null);
+    }
   }
 
   /** A plain name would also select classes in other packages. */

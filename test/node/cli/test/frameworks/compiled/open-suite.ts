@@ -9,9 +9,7 @@ import { projectFolder } from '../../../../../support/project-folder.ts';
 
 type Files = Readonly<Record<string, string>>;
 
-export function succeeds(script: string): boolean {
-  return spawnSync('sh', ['-c', script]).status === 0;
-}
+export { succeeds } from '../suite-of.ts';
 
 export function requestFor(command: string, folder = '/project') {
   return { command: command.split(' '), folder, name: null, list: null, split: null };
