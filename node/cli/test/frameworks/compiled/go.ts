@@ -12,16 +12,19 @@ const NAMES_BYTES = 16 * 1024;
 const UNSUPPORTED = /^--?(?:test\.)?(?:c|o|n|exec|list|bench|fuzz|trace|(?:cpu|mem|block|mutex)profile)(?:=|$)/;
 const TEST_NAME = /^(?:Test|Example|Fuzz)(?!\p{Ll})[\p{L}\p{N}_]*$/u;
 const PACKAGE_HEADING = 'quorate-package ';
+const DECLARED = 'quorate-declared ';
 
 /**
  * `go test -exec` calls this instead of each test binary. Unlike `-c`, that accepts packages with equal base names,
- * omits debug information, and reveals the flags that the binary would get.
+ * omits debug information, and reveals the flags that the binary would get. The main file that Go has generated lies
+ * next to the binary, and declares its tests.
  */
 const KEEP_BINARY = `set -e
 package=$(go list -e -find .)
 kept="$QUORATE_TEST_BUILD/$package@"
 mkdir -p "$kept"
 ln "$1" "$kept" 2>/dev/null || cp "$1" "$kept"
+sed -n 's/^[[:space:]]*{"\\([^"]*\\)", _.*/${DECLARED}\\1/p' "\${1%/*}/_testmain.go" >"$kept/declared" || :
 shift
 printf '%s\\n' "$@" >"$kept/flags"
 folder=$(pwd -P)/
@@ -45,6 +48,7 @@ const RUN_PACKAGE = `run_package() (
 const LIST = `${RUN_PACKAGE}
 for package in $(sort "$QUORATE_TEST_BUILD/packages"); do
   printf '\\n%s\\n' "${PACKAGE_HEADING}$package" >>"$QUORATE_TEST_OUT/list"
+  cat "$QUORATE_TEST_BUILD/$package@/declared" >>"$QUORATE_TEST_OUT/list"
   run_package "$package" unused -test.list=. >>"$QUORATE_TEST_OUT/list" || { tail "$QUORATE_TEST_OUT/list"; exit 1; }
 done
 [ -z "$package" ] || cp "$QUORATE_TEST_BUILD/$package@/flags" "$QUORATE_TEST_OUT"`;
@@ -102,13 +106,24 @@ QUORATE_GO_ROOT=$(pwd -P) ${words.join(' ')}`;
 
 function testsIn(lines: readonly string[], selection: GoSelection): readonly Test[] {
   const tests: Test[] = [];
-  let suite = '';
+  let [suite, declared] = ['', new Set<string>()];
   for (const line of lines) {
-    if (line.startsWith(PACKAGE_HEADING)) suite = line.slice(PACKAGE_HEADING.length);
-    else if (TEST_NAME.test(line) && selection.has(line))
-      tests.push({ id: `${suite}.${line}`, suite, name: line, group: suite });
+    if (line.startsWith(PACKAGE_HEADING)) [suite, declared] = [line.slice(PACKAGE_HEADING.length), new Set()];
+    else if (line.startsWith(DECLARED)) declared.add(line.slice(DECLARED.length));
+    else {
+      const name = nameIn(line, declared);
+      if (TEST_NAME.test(name) && selection.has(name))
+        tests.push({ id: `${suite}.${name}`, suite, name, group: suite });
+    }
   }
   return tests;
+}
+
+/** `TestMain` and `init` print into the listing too, also without a line break. Empty: the line names no test. */
+function nameIn(line: string, declared: ReadonlySet<string>): string {
+  if (declared.size === 0) return line;
+  const endings = line.matchAll(/Test|Example|Fuzz|Benchmark/g).map(({ index }) => line.slice(index));
+  return endings.find((ending) => declared.has(ending)) ?? '';
 }
 
 function processesOf(tests: readonly Test[]): readonly Process[] {

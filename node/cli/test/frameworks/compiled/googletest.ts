@@ -51,7 +51,8 @@ async function readList(result: StepResult): Promise<readonly Test[]> {
   const tests: Test[] = [];
   let suite = '';
   for (const line of await listedLines(result)) {
-    suite = /^(\S+)\.(?: {2}#|$)/.exec(line)?.[1] ?? suite;
+    // What the program prints at its start may precede the first suite in the same line.
+    suite = /^(?! )(?:.*? )??(\S+)\.(?: {2}#|$)/.exec(line)?.[1] ?? suite;
     const name = /^ {2}(\S+)(?: {2}#|$)/.exec(line)?.[1];
     if (name !== undefined && suite !== '') tests.push({ id: `${suite}.${name}`, suite, name, group: suite });
   }

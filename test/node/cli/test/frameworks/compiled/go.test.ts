@@ -30,7 +30,7 @@ func ExampleOne() {
 package util
 import ("fmt"; "os"; "testing")
 var ran bool
-func TestMain(m *testing.M) { fmt.Println("Testing"); m.Run(); if ran { fmt.Println("leak"); os.Exit(4) } }
+func TestMain(m *testing.M) { fmt.Print("TestMain\\nstarting Test"); m.Run(); if ran { fmt.Println("leak"); os.Exit(4) } }
 func TestLeak(t *testing.T) { ran = true }`,
 };
 
@@ -42,6 +42,8 @@ describe.skipIf(!succeeds('command -v go'))('if Go is installed', { timeout: 300
   test('runs exactly the tests of a batch, and reports how each has ended', async () => {
     const { ids, run } = await open('go test -vet=off -tags extra ./...');
     expect(ids).toHaveLength(8);
+    // Its TestMain prints a line like the name of a test, and then text without a line break.
+    expect(ids.at(-1)).toBe('m/b/util.TestLeak');
     const batch = await run(/Folder$|Über|One/);
     expect(batch.output).not.toContain('TestFolderLong');
     expect(casesOf(batch)).toEqual([
@@ -59,7 +61,7 @@ describe.skipIf(!succeeds('command -v go'))('if Go is installed', { timeout: 300
     const crashed = await run(/Über|Panic|Exit|Leak/);
     expect(casesOf(crashed)).toEqual(['m/a/util#TestPanic failed', 'm/b/util#TestLeak passed']);
     expect(crashed.results.get('m/a/util.TestPanic')?.cases[0]?.message).toContain('panic: boom');
-    expect(crashed.error).toBe('m/b/util: the test program ended with exit code 4\nTesting\nleak\n');
+    expect(crashed.error).toBe('m/b/util: the test program ended with exit code 4\nTestMain\nstarting Test\nleak\n');
     expect(casesOf(await run(/Exit/))).toEqual(['m/a/util#TestExit failed']);
   });
 

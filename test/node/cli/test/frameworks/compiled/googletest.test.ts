@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { detectGoogleTest } from '../../../../../../node/cli/test/frameworks/compiled/googletest.ts';
 import { projectFolder } from '../../../../../support/project-folder.ts';
-import { casesOf, openSuite, requestFor, succeeds } from './open-suite.ts';
+import { casesOf, frameworkFor, openSuite, recorded, requestFor, succeeds } from './open-suite.ts';
 
 const SOURCE = `#include <gtest/gtest.h>
 TEST(A, Ok) { printf("no newline"); }
@@ -33,4 +33,14 @@ test('ignores other programs', async () => {
   const { path } = await projectFolder({ other: 'echo' });
   for (const command of ['./other', './missing', 'make'])
     expect(await detectGoogleTest(requestFor(command, path))).toBeNull();
+});
+
+test('finds the first suite after output without a line break', async () => {
+  const gtest = await frameworkFor(detectGoogleTest, './t --gtest_filter=*');
+  const list = 'starting... A.\n  Ok\nT/0.  # TypeParam = a b.\n  One\n  Two  # GetParam() = the end.\n';
+  expect((await gtest.readList(await recorded(0, { list }))).map(({ id }) => id)).toEqual([
+    'A.Ok',
+    'T/0.One',
+    'T/0.Two',
+  ]);
 });
