@@ -1,4 +1,3 @@
-import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { z } from 'zod';
@@ -6,6 +5,7 @@ import { Rejection } from '../../../../src/errors.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../results/clip-output.ts';
 import type { FrameworkRequest, StepResult } from './framework.ts';
+import { linesIn } from './lines-in.ts';
 
 /** The exit code of all frameworks with a plugin if tests have failed. */
 const TESTS_FAILED = 1;
@@ -87,8 +87,7 @@ export function unexplainedExit({ exitCode, output }: StepResult): Pick<BatchRes
 }
 
 async function* eventsIn(folder: string): AsyncGenerator<Event, void> {
-  await using file = await open(join(folder, 'events.jsonl')).catch(() => null);
-  for await (const line of file?.readLines() ?? []) yield parseEvent(line);
+  for await (const line of linesIn(join(folder, 'events.jsonl'))) yield parseEvent(line);
 }
 
 function parseEvent(line: string): Event {

@@ -1,9 +1,9 @@
-import { open } from 'node:fs/promises';
 import { Parser, type Result } from 'tap-parser';
 import { stringify } from 'yaml';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../results/clip-output.ts';
 import { isFailed } from './events.ts';
+import { linesIn } from './lines-in.ts';
 
 /** A failure counts even without a plan, which a program that ends early may never print. */
 const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|not ok($| \d| -)|Bail out!)/;
@@ -20,8 +20,7 @@ export async function readTap(path: string): Promise<ReportedCases | null> {
   const cases: CaseResult[] = [];
   let isTap = false;
   parser.on('assert', (result: Result) => cases.push(caseOf(result)));
-  await using file = await open(path).catch(() => null);
-  for await (const line of file?.readLines() ?? []) {
+  for await (const line of linesIn(path)) {
     isTap ||= TAP_LINE.test(line);
     parser.write(`${line}\n`);
   }

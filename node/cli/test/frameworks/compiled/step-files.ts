@@ -1,13 +1,11 @@
-import { createReadStream, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { Rejection } from '../../../../../src/errors.ts';
 import type { StepResult } from '../framework.ts';
+import { linesIn } from '../lines-in.ts';
 
 /** The lines of a file that a step has left; none if it is missing. */
-export async function* linesOf({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
-  const path = join(folder, name);
-  if (existsSync(path)) yield* createInterface({ input: createReadStream(path), crlfDelay: Infinity });
+export function linesOf({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
+  return linesIn(join(folder, name));
 }
 
 /** The lines of the file `list`. @throws Rejection if the step has failed */

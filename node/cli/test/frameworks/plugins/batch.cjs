@@ -23,9 +23,7 @@ exports.groupOf = (name, file) => (name ? `[${name}] ` : '') + exports.pathOf(fi
 
 /** @type {(event: 'list' | 'start' | 'end' | 'error' | 'problem', fields: object) => void} */
 exports.emit = (event, fields) => {
-  // Readers of lines also break at these two separators.
-  const escape = (separator) => '\\u' + separator.charCodeAt(0).toString(16);
-  writeFileSync(events, JSON.stringify({ event, ...fields }).replace(/[\u2028\u2029]/g, escape) + '\n');
+  writeFileSync(events, JSON.stringify({ event, ...fields }) + '\n');
 };
 
 /**
