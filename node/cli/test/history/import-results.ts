@@ -11,7 +11,7 @@ import { type JunitFile, readJunit } from '../results/read-junit.ts';
 import { BranchHistory, caseKey } from './branch-history.ts';
 import { chooseHistory, type HistoryOptions } from './choose-history.ts';
 import { toSamples } from './open-history.ts';
-import { buildSegment, type Segment } from './segment.ts';
+import { buildSegment, samplesIn, type Segment } from './segment.ts';
 
 interface Import {
   /** One for each new file. */
@@ -31,8 +31,9 @@ export async function importResults(
   const files = segments.length;
   if (files + duplicates === 0)
     throw new UsageError(problems[0] ?? `there are no .xml files in ${paths.join(', ')}`, 'name files of JUnit XML');
-  await stored.append(new BranchHistory(segments).toSegment());
-  const cases = segments.reduce((sum, { series }) => sum + series.size, 0);
+  const kept = new BranchHistory(segments).toSegment();
+  await stored.append(kept);
+  const cases = countResults(kept);
   if (options.json) {
     await context.stdout.json({ suite, branch, files, cases, duplicates, problems });
     return EXIT.done;
@@ -41,6 +42,12 @@ export async function importResults(
   const added = `${formatCount(cases, 'result')} of ${formatCount(files, 'file')} added to ${plain(description)}`;
   await context.stdout.line(duplicates === 0 ? added : `${added}; ${formatCount(duplicates, 'file')} imported before`);
   return EXIT.done;
+}
+
+/** The attempts of a case in one file are one result. */
+function countResults(segment: Segment): number {
+  const runsOf = (key: string): number => new Set(samplesIn(segment, key).map(({ run }) => run.id)).size;
+  return segment.series.keys().reduce((sum, key) => sum + runsOf(key), 0);
 }
 
 /** Nothing of a damaged file is used, because its cases would count again when the complete file is imported. */

@@ -4,6 +4,7 @@ import { clipOutput } from './clip-output.ts';
 import { type Attributes, readXml, type XmlReader } from './read-xml.ts';
 
 const MESSAGE_MAX_LENGTH = 2000;
+const EARLIEST_TIMESTAMP = Date.UTC(1971, 0);
 const SUITES = new Set(['testsuites', 'testsuite']);
 const FAILURES = new Set(['failure', 'error']);
 const RERUNS = new Set(['flakyFailure', 'flakyError', 'rerunFailure', 'rerunError']);
@@ -21,7 +22,7 @@ export interface JunitFile {
   readonly cases: readonly JunitCase[];
   /** Why cases may be missing. */
   readonly problem: string | null;
-  /** The first `timestamp` of a suite, in milliseconds since 1970. Without a zone it is local time. */
+  /** The first usable `timestamp` of a suite, in milliseconds since 1970. Without a zone it is local time. */
   readonly at?: number;
 }
 
@@ -54,7 +55,7 @@ class JunitReader implements XmlReader {
 
   open(name: string, attributes: Attributes): void {
     if (this.#open.length === 0 && !SUITES.has(name)) throw new Error(`<${name}> is not the root of JUnit XML`);
-    if (SUITES.has(name) && Number.isNaN(this.at)) this.at = Date.parse(attributes['timestamp'] ?? '');
+    if (SUITES.has(name) && Number.isNaN(this.at)) this.at = instantOf(attributes['timestamp']);
     this.#open.push({ name, attributes, casesBefore: this.cases.length, children: [], text: '' });
   }
 
@@ -67,10 +68,26 @@ class JunitReader implements XmlReader {
     const element = this.#open.pop();
     const parent = this.#open.at(-1);
     if (element === undefined) return;
-    if (SUITES.has(element.name)) this.#addSuiteOutput(element);
+    if (SUITES.has(element.name)) this.#closeSuite(element);
     // Without a copy, each string could keep the whole piece of the file that it was cut from.
     else if (element.name === 'testcase') this.cases.push(structuredClone(caseOf(element, parent?.attributes ?? {})));
     else parent?.children.push(element);
+  }
+
+  /** A failure that belongs to no case, as of a class that cannot be loaded, becomes a case of its own. */
+  #closeSuite(suite: Element): void {
+    const [failure, ...others] = childrenOf(suite, FAILURES);
+    const { name = '', file } = suite.attributes;
+    if (failure !== undefined)
+      this.cases.push({
+        suite: name,
+        name,
+        ...(file && { file }),
+        ms: 0,
+        ...failureOf(failure, others),
+        outside: true,
+      });
+    this.#addSuiteOutput(suite);
   }
 
   /** Gradle and Ant record what was printed for the suite, and not for each case. */
@@ -123,6 +140,12 @@ function outputOf(elements: readonly Element[]): string {
 
 function joinOutput(texts: readonly string[]): string {
   return clipOutput(texts.filter((text) => text !== '').join('\n'));
+}
+
+/** NaN for the zero of a clock, which stands for an unknown time, and for `01/02/2026`, which is ambiguous. */
+function instantOf(timestamp = ''): number {
+  const at = /^\d{4}-|[a-z]{3}/i.test(timestamp) ? Date.parse(timestamp) : NaN;
+  return at >= EARLIEST_TIMESTAMP ? at : NaN;
 }
 
 /** Seconds in any locale: the last separator in `1,234.5`, `1.234,5` and `0,5` is the decimal one. */

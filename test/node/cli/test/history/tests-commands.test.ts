@@ -58,6 +58,12 @@ describe('quorate tests import', () => {
     expect(await json('history', 'K#a')).toEqual([{ name: 'K#a', at: day(1), pool: '', passed: true, ms: 1000 }]);
   });
 
+  it('does not count results that are too old to be kept', async () => {
+    const old = '<testsuite timestamp="2019-01-01T00:00:00Z"><testcase name="removed"/></testsuite>';
+    const { path, json } = await setUp({ '1.xml': junit(1), '2.xml': junit(2, '<flakyFailure/>'), 'old.xml': old });
+    expect(await json('import', path)).toMatchObject([{ files: 3, cases: 4 }]);
+  });
+
   it.each([
     ['cut.xml', 2],
     ['missing.xml', 1],

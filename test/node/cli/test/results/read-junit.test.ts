@@ -39,6 +39,20 @@ it.each(Object.entries({ '1,234.5': 1_234_500, '1.234,5': 1_234_500, '0,012': 12
   },
 );
 
+it('returns the error of a whole suite as a case', async () => {
+  expect((await read(suite('<error message="no class">trace</error><testcase name="a"/>'))).cases).toEqual([
+    { suite: 's', name: 'a', status: 'passed', ms: 0 },
+    { suite: 's', name: 's', status: 'failed', ms: 0, message: 'no class', output: 'trace', outside: true },
+  ]);
+});
+
+it.each(['0001-01-01T00:00:00Z', '1970-01-01T00:00:00', '0', '01.12.2026 10:00:00', '1/12/2026'])(
+  'ignores the timestamp %s',
+  async (timestamp) => {
+    expect(await read(`<testsuite timestamp="${timestamp}"/>`)).toEqual({ cases: [], problem: null });
+  },
+);
+
 it('returns the reruns of Surefire with their own output', async () => {
   const rerun = '<flakyError type="E"> <stackTrace>trace</stackTrace> <system-out>log</system-out> </flakyError>';
   const { cases } = await read(suite(`<testcase>${rerun}<system-out>fine</system-out></testcase>`));
