@@ -7,11 +7,13 @@ import inspect
 import json
 import os
 import time
+import traceback
 from argparse import Namespace
 from collections import Counter, defaultdict
 from typing import Any, Generator, Sequence
 
 import pytest
+from _pytest.fixtures import FixtureDef
 from _pytest.junitxml import bin_xml_escape, mangle_test_address
 
 HookWrapper = Generator[None, Any, None]
@@ -63,6 +65,18 @@ def case_of(node_id: str, reports: Sequence[pytest.TestReport | pytest.CollectRe
     elif not any(one.when == "call" for one in reports):
         case.update(status="skipped", message="pytest did not call it")
     return case
+
+
+def failed_teardowns(error: BaseException) -> list[str | None]:
+    """For each error of a group, the shared fixture whose teardown has raised it, or None."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    fixtures = [frame.f_locals["self"] for frame in frames if frame.f_code is FixtureDef.finish.__code__]
+    shared = [fixture.argname for fixture in fixtures if fixture.scope != "function"]
+    if shared:
+        return shared[-1:]
+    if type(error).__name__ in ("ExceptionGroup", "BaseExceptionGroup"):
+        return [name for one in error.exceptions for name in failed_teardowns(one)]
+    return [None]
 
 
 def override(options: Namespace) -> None:
@@ -194,6 +208,18 @@ class Batch:
                 self.end(test)
             else:
                 emit("problem", text="pytest did not find it again; the ids of parameters must be the same in each run")
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> HookWrapper:
+        # pytest blames the test that happens to run then. Alone it would pass, and the failure would count as flaky.
+        report = (yield).get_result()
+        fixtures = failed_teardowns(call.excinfo.value) if call.excinfo else []
+        if not any(fixtures):
+            return
+        name = next(filter(None, fixtures))
+        emit("error", text="the teardown of the fixture %s failed\n%s" % (name, report.longreprtext))
+        if call.when == "teardown" and all(fixtures):
+            report.outcome = "passed"
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         self.reports.append(report)

@@ -74,3 +74,22 @@ test('does not pass a test that was never called', async () => {
   const suite = await suiteOf({ 'test_a.py': 'def test_a(): assert False' }, [...PYTEST, '--setup-only']);
   expect((await suite.run()).summary).toEqual(['skipped test_a#test_a']);
 });
+
+test('does not blame the last test for the teardown of a shared fixture', async () => {
+  const source = `import pytest
+@pytest.fixture(scope="module")
+def shared():
+    yield
+    raise RuntimeError("rows are left")
+@pytest.fixture
+def own():
+    yield
+    raise RuntimeError("its own fault")
+def test_uses(shared): pass
+def test_own(own): pass
+def test_last(): pass`;
+  expect(await (await suiteOf({ 'test_a.py': source }, PYTEST)).run()).toMatchObject({
+    summary: ['passed test_a#test_uses', 'failed test_a#test_own', 'passed test_a#test_last'],
+    error: expect.stringMatching(/^the teardown of the fixture shared .*rows are left/s),
+  });
+});
