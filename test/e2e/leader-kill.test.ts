@@ -98,27 +98,38 @@ describe('killing the leader', () => {
     expect(await next.api.logs(id)).toBe(log);
   });
 
-  it('continues a job of a GitLab server, whose files and log arrive there complete', async () => {
+  it('continues the jobs of a GitLab server and repeats the one of the leader, with complete logs and files', async () => {
     const gitlab = await GitlabServer.start();
     const mark = join(cluster().folder, 'mark');
-    const job = { isolation: 'process', resources: { cpu: 0.1 } } as const;
     const client = await cluster().client(...cluster().nodes);
-    const params = { name: 'gitlab' };
+    // Each job takes a whole machine, so that one is at the leader wherever they are placed.
+    const cpu = Math.max(...(await client.runners.list()).map(({ total }) => total.cpu));
     await client.call('PUT /v1/gitlab-connections/:name', {
-      params,
-      body: { url: gitlab.url, token: 'glrt-token', job },
+      params: { name: 'gitlab' },
+      body: { url: gitlab.url, token: 'glrt-token', job: { isolation: 'process', resources: { cpu } } },
     });
-    const first = gitlab.add(
-      ['mkdir out && echo made >out/a', 'seq 100000', `until [ -e '${mark}' ]; do sleep 0.1; done`, 'seq 100000'],
-      { artifacts: [{ name: 'out', paths: ['out/'], artifact_type: 'archive', artifact_format: 'zip' }] },
-    );
-    await waitUntil('the first half of the log', () => (first.log.includes('\n100000\n') ? true : null));
+    const addJob = () =>
+      gitlab.add(
+        ['mkdir out && echo made >out/a', 'seq 100000', `until [ -e '${mark}' ]; do sleep 0.1; done`, 'seq 100000'],
+        { artifacts: [{ name: 'out', paths: ['out/'], artifact_type: 'archive', artifact_format: 'zip' }] },
+      );
+    const first = addJob();
+    const jobs = [first, addJob(), addJob()];
+    await waitUntil('the first half of the logs', () => jobs.every(({ log }) => log.includes('\n100000\n')) || null);
     const leader = await cluster().leader();
     await leader.killNode();
     await writeFile(mark, '');
-    expect(await waitUntil('the end', () => first.end)).toMatchObject({ state: 'success' });
-    expect(first.log.toString().split('\n100000\n')).toHaveLength(3);
-    expect(first.log.length).toBeGreaterThan(1024 * 1024);
+    const attempts: number[] = [];
+    for (const job of jobs) {
+      expect(await waitUntil('the end', () => job.end)).toMatchObject({ state: 'success' });
+      const { items } = await client.jobs.list({ labels: { 'gitlab.job': String(job.id) } });
+      const count = items[0]?.attempts.length ?? 0;
+      // A lost attempt leaves its first half in the log, and the last one both halves.
+      expect(job.log.toString().match(/^100000$/gm)).toHaveLength(count + 1);
+      expect(job.log.length).toBeGreaterThan(1024 * 1024);
+      attempts.push(count);
+    }
+    expect(attempts.toSorted((a, b) => a - b)).toEqual([1, 1, 2]);
     const artifacts = {
       id: first.id,
       name: 'first',
