@@ -11,6 +11,7 @@ import type { Random } from '../../../src/scheduling/rank.ts';
 import type { Use } from '../../../src/queue/use.ts';
 import { isLive, settingsOf } from '../../../src/state/state.ts';
 import { amounts, ended, I1, jobId, R1, R2, register, setProject, setQueue, submit, TestReplica } from '../builders.ts';
+import { randomRuns } from '../random-runs.ts';
 import { simpleOrder } from './simple-order.ts';
 
 const random: Random = () => 0.5;
@@ -244,10 +245,10 @@ describe('the fair-share order over time', () => {
         }
         let decided = 0;
         expect(turns.map(({ id }) => id)).toEqual(
-          simpleOrder(replica.state, ending, () => decide(++decided)).map(({ id }) => id),
+          simpleOrder(replica.state, ending, () => decide(++decided), turns).map(({ id }) => id),
         );
       }),
-      { numRuns: 50 },
+      { numRuns: randomRuns(50) },
     );
   });
 

@@ -9,9 +9,18 @@ type Decision = 'serve' | 'pass';
 /**
  * The fair-share order as it is documented, without any structure that is kept: for each decision it compares all
  * queued jobs.
+ * @param actual the turns to check. They decide only where the documentation leaves the order open: a job that a limit
+ * holds may cost its owner a tie between equal shares.
  * @returns the jobs whose turn came, until nothing is left
  */
-export function simpleOrder(state: ClusterState, ending: readonly JobPlan[], decide: () => Decision): QueuedJob[] {
+export function simpleOrder(
+  state: ClusterState,
+  ending: readonly JobPlan[],
+  decide: () => Decision,
+  actual: readonly QueuedJob[],
+): QueuedJob[] {
+  const turns: QueuedJob[] = [];
+  const held: QueuedJob[] = [];
   const running = [...state.jobs.values()].filter(isLive).map(({ plan }) => plan);
   // Equal jobs may have the same plan.
   for (const plan of ending) running.splice(running.indexOf(plan), 1);
@@ -60,10 +69,14 @@ export function simpleOrder(state: ClusterState, ending: readonly JobPlan[], dec
       const use = useOf((other) => path.every((name, i) => name === pathOf(other)[i]));
       return [-plan.priority, shareOf(use) / weightOf(path, plan), servedOf(path, plan), sequence];
     };
-    return firstBy(
+    const best = firstBy(
       rank,
       next.filter((job) => job !== undefined),
     );
+    const taken = next.find((job) => job === actual[turns.length]);
+    if (best === undefined || taken === undefined || taken === best) return best;
+    const isTie = compare(rank(best).slice(0, -1), rank(taken).slice(0, -1)) === 0;
+    return isTie && held.some((job) => key(job) === key(best)) ? taken : best;
   };
 
   const mayStart = ({ plan: { queue, project, demand } }: QueuedJob): boolean => {
@@ -82,9 +95,9 @@ export function simpleOrder(state: ClusterState, ending: readonly JobPlan[], dec
     );
   };
 
-  const turns: QueuedJob[] = [];
   let left = [...state.queue.all()];
   for (;;) {
+    held.push(...left.filter((job) => !mayStart(job)));
     left = left.filter(mayStart);
     const next = choose(left, 0);
     if (next === undefined) return turns;
