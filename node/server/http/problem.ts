@@ -123,6 +123,6 @@ export function problemHeaders(error: unknown, problem: Problem): Record<string,
 }
 
 /** Whether the error is a fault of this node, which is logged as an error. */
-export function isInternal(problem: Problem): boolean {
+export function isInternal(problem: Pick<Problem, 'status'>): boolean {
   return problem.status === 500;
 }

@@ -179,9 +179,11 @@ export class Serving {
   }
 
   #logError(error: unknown, route: RefusedRoute, requestId: string): void {
-    const answer = problemOf(error, requestId);
-    const fields = { requestId, method: route.method, route: route.path, code: answer.code, status: answer.status };
-    if (isInternal(answer)) this.#dependencies.logger.error({ ...fields, err: error }, 'request failed');
+    const problem = problemOf(error, requestId);
+    // A protocol has errors of its own, which are no faults although the job API does not know them.
+    const { status } = route.protocol?.errorAnswer(error, problem) ?? problem;
+    const fields = { requestId, method: route.method, route: route.path, code: problem.code, status };
+    if (isInternal({ status })) this.#dependencies.logger.error({ ...fields, err: error }, 'request failed');
     else this.#dependencies.logger.debug(fields, 'request refused');
   }
 }

@@ -53,7 +53,7 @@ describe('a runner', () => {
   });
 
   it('sends each part of a log once: others are refused with the place to continue at', async () => {
-    const { n, job, send, log } = await running();
+    const { n, job, send, log, logged } = await running();
     expect((await send(job, 0, 'one\ntwo\n')).status).toBe(202);
     for (const from of [0, 4, 20]) {
       const answer = await send(job, from, 'two\n');
@@ -62,6 +62,7 @@ describe('a runner', () => {
     const both = await Promise.all([send(job, 8, 'three\n'), send(job, 8, 'three\n')]);
     expect(both.map(({ status }) => status).toSorted((a, b) => a - b)).toEqual([202, 416]);
     expect(log(n)).toBe('one\ntwo\nthree\n');
+    expect(logged()).not.toContain('request failed');
   });
 
   it('sends the whole log again to a node at which it was before', async () => {

@@ -50,6 +50,7 @@ export async function serveRunners(limits?: { readonly archiveBytes: number }) {
     async restart(): Promise<void> {
       served = await serve(core, { layerRoutes: httpRoutes({ core }, limits) });
     },
+    logged: (): string => served.logged(),
     open: (...request: Parameters<typeof served.open>) => served.open(...request),
     ask: (...request: Parameters<typeof served.ask>): Promise<Told> => served.ask(...request),
     /** @returns its number in the ids of the tests */
