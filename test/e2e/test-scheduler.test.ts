@@ -44,13 +44,13 @@ describe('quorate test on three nodes', () => {
     });
   });
 
-  it('masks secrets, and uploads ignored files only on request', async () => {
+  it('masks secrets, passes on CI, and uploads ignored files only on request', async () => {
     await client.secrets.set({ name: 'KEY' }, 'a long s3cret');
-    const { run, project, report } = await shellSuite({ a: 'echo $KEY *.dat; exit 1' }, env);
+    const { run, project, report } = await shellSuite({ a: 'echo $KEY $CI *.dat; exit 1' }, { ...env, CI: 'yes' });
     project.write({ '.gitignore': '*.dat', 'a.dat': '', 'b.dat': '' });
     expect(await run('--secret', 'KEY', '--include', 'b.dat')).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('*** b.dat'),
+      stdout: expect.stringContaining('*** yes b.dat'),
     });
     expect(JSON.stringify(report())).not.toContain('s3cret');
   });

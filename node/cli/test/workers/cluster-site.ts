@@ -61,7 +61,10 @@ async function templateOf(
 ): Promise<JobTemplate> {
   const { command: _, ...flags } = checkJobSpec(await specFromFlags(context, client, ['sh'], options));
   const image = options.image === undefined ? {} : { image: { name: options.image, entrypoint: [] } };
-  return { queueTimeout: QUEUE_TIMEOUT, retention: RETENTION, infeasible: 'refuse', ...flags, ...image };
+  // Without it, frameworks accept `.only` and write missing snapshots, so that a build passes that should not.
+  const { CI } = context.env;
+  const env = { ...(CI !== undefined && { CI }), ...flags.env };
+  return { queueTimeout: QUEUE_TIMEOUT, retention: RETENTION, infeasible: 'refuse', ...flags, ...image, env };
 }
 
 function openerOf(client: QuorateClient, worker: JobTemplate, naming: Naming): Slot['open'] {
