@@ -1,4 +1,5 @@
 import { assert } from '../errors.ts';
+import { DividedFailures } from './divided-failures.ts';
 import { PoolQueue, type QueueOptions, type Task } from './pool-queue.ts';
 import type { BatchEnd, BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
@@ -37,6 +38,11 @@ export interface BatchOutcome extends BatchResults {
   readonly end: BatchEnd;
   /** What the command printed. It is shown for a test that has no result. */
   readonly output?: string;
+  /**
+   * The command failed or hung. Absent: only its report is lacking, or the batch as a whole took too long, and neither
+   * says anything about the tests without a result.
+   */
+  readonly hasFailed?: true;
 }
 
 /** Decides which tests a worker runs next, and what their results mean. It has no clock and does no I/O. */
@@ -47,11 +53,13 @@ export class Scheduler {
   readonly #running = new Map<Batch, readonly Task[]>();
   readonly #batches: BatchReport[] = [];
   readonly #errors: CaseReport[] = [];
+  readonly #divided: DividedFailures;
 
   constructor({ pools = [''], ...options }: SchedulerOptions) {
     const defaults = { history: () => [], startupMs: 0, batchTests: Infinity, isQuarantined: () => false };
     this.#options = { ...DEFAULT_STRATEGIES, ...defaults, ...options };
     this.#pools = new Map(pools.map((name) => [name, new PoolQueue(this.#options)]));
+    this.#divided = new DividedFailures(this.#options);
   }
 
   /** The number of tests whose verdict is open, in one pool or in all. */
@@ -107,8 +115,9 @@ export class Scheduler {
     const missing: Task[] = [];
     const results: TestResult[] = [];
     for (const task of tasks) {
-      const result =
-        outcome.results.get(task.test.id) ?? (tasks.length === 1 ? blame(task.test, outcome, now - startMs) : null);
+      const { test } = task;
+      const isCause = tasks.length === 1 || (outcome.hasFailed && outcome.unfinished?.test === test.id);
+      const result = outcome.results.get(test.id) ?? (isCause ? blame(test, outcome, now - startMs) : null);
       if (result === null) {
         missing.push(task);
         continue;
@@ -116,8 +125,8 @@ export class Scheduler {
       results.push(result);
       queue.complete(task, { ...result, batch: index }, worker.machine);
     }
-    if (missing.length > 0) runAgain(queue, missing, outcome);
-    else if (outcome.results.size > 0)
+    if (missing.length > 0) this.#runAgain(batch, missing, outcome);
+    else if (outcome.results.size === tasks.length)
       queue.estimates.noteStartup(results.reduce((rest, { ms }) => rest - ms, now - startMs));
     this.#batches[index] = reportOf(batch, { endMs: now, failed: results.filter(hasFailure).length, end: outcome.end });
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
@@ -127,7 +136,7 @@ export class Scheduler {
   /** The result of the run if it ends now. */
   conclusion(): Conclusion {
     const all = new Set(this.#pools.values().flatMap((queue) => queue.tasks.map((task) => queue.conclusionOf(task))));
-    if (this.#errors.length > 0 || all.has('failed')) return 'failed';
+    if (all.has('failed') || this.#outsideOfTests().some(({ verdict }) => verdict === 'failed')) return 'failed';
     return all.has('incomplete') ? 'incomplete' : 'passed';
   }
 
@@ -136,7 +145,7 @@ export class Scheduler {
     const pools = [...this.#pools];
     const cases = pools.flatMap(([pool, { tasks }]) => {
       const judged = tasks.flatMap(({ test, runs }) => judge(test, pool, runs, this.#options));
-      return numberRepeated([...judged, ...this.#errors.filter((error) => error.pool === pool)]);
+      return numberRepeated([...judged, ...this.#outsideOfTests().filter((error) => error.pool === pool)]);
     });
     const tests = pools.flatMap(([pool, { tasks }]) =>
       tasks.map(({ test, runs }) => ({
@@ -146,6 +155,27 @@ export class Scheduler {
       })),
     );
     return { cases, tests, batches: [...this.#batches] };
+  }
+
+  /** None of this counts as a failure of these tests. */
+  #runAgain(batch: Batch, missing: readonly Task[], outcome: BatchOutcome): void {
+    const { end, unfinished, results } = outcome;
+    const queue = this.#queueOf(batch.worker.pool);
+    if (end === 'lost') return missing.forEach((task) => queue.lose(task));
+    if (end === 'stopped') return missing.forEach((task) => queue.putBack(task));
+    if (batch.tests.some(({ id }) => id === unfinished?.test)) {
+      const suspects = missing.filter(({ test }) => test.id === unfinished?.test);
+      queue.split(suspects);
+      for (const task of missing) if (!suspects.includes(task)) queue.putBack(task);
+      return;
+    }
+    queue.split(missing);
+    const isExplained = end === 'exited' && (outcome.error !== undefined || results.values().some(hasFailure));
+    if (outcome.hasFailed && !isExplained) this.#divided.add(batch, missing, outcome);
+  }
+
+  #outsideOfTests(): readonly CaseReport[] {
+    return [...this.#errors, ...this.#divided.unexplained()];
   }
 
   #noteError({ index, worker: { pool } }: Batch, output: string): CaseResult {
@@ -162,22 +192,17 @@ export class Scheduler {
   }
 }
 
-/** A test that ran alone is the cause if there is no result, unless its worker was lost or stopped. */
-function blame(test: Test, { end, unfinished, problem, output = '' }: BatchOutcome, ms: number): TestResult | null {
+/** The result of a test that is the cause of the end of its batch. Null: its worker was lost or stopped. */
+function blame(test: Test, outcome: BatchOutcome, batchMs: number): TestResult | null {
+  const { end, unfinished, problem, results, output = '' } = outcome;
   if (end === 'lost' || end === 'stopped') return null;
+  const ms = Math.max(
+    results.values().reduce((rest, other) => rest - other.ms, batchMs),
+    0,
+  );
   const message = problem ?? (end === 'timedOut' ? 'it did not end in time' : 'the command reported no result for it');
   const name = unfinished?.name ?? test.name ?? test.id;
   return { ms, cases: [{ suite: test.suite, name, status: 'failed', ms, message, output, outside: true }] };
-}
-
-/** None of this counts as a failure. */
-function runAgain(queue: PoolQueue, missing: readonly Task[], { end, unfinished }: BatchOutcome): void {
-  if (end === 'lost') return missing.forEach((task) => queue.lose(task));
-  if (end === 'stopped') return missing.forEach((task) => queue.putBack(task));
-  const suspect = missing.find(({ test }) => test.id === unfinished?.test);
-  if (suspect === undefined) return queue.split(missing);
-  queue.split([suspect]);
-  for (const task of missing) if (task !== suspect) queue.putBack(task);
 }
 
 function reportOf({ worker, tests, startMs }: Batch, end: Pick<BatchReport, 'endMs' | 'failed' | 'end'>): BatchReport {

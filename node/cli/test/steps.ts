@@ -82,11 +82,13 @@ export class Steps {
       if (results.size === 0 && unfinished === undefined && NOT_STARTED.includes(exitCode))
         throw new CommandMissing(output);
       await this.#coverage.add(ran);
+      const failure = exitCode === null ? ran.isHung : exitCode !== 0;
+      const common = { output, ...(failure && { hasFailed: true as const }) };
       if (exitCode !== null)
-        return { problem: `it has no result; the exit code was ${exitCode}`, ...read, output, end: 'exited' };
+        return { problem: `it has no result; the exit code was ${exitCode}`, ...read, ...common, end: 'exited' };
       const error =
         results.size === tests.length ? { error: `the command ${timeout} after its last test\n${output}` } : {};
-      return { ...read, ...error, problem: `it ${timeout}`, output, end: 'timedOut' };
+      return { ...read, ...error, ...common, problem: `it ${timeout}`, end: 'timedOut' };
     });
   }
 

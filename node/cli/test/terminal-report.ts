@@ -89,7 +89,9 @@ function listOf(cases: readonly CaseReport[], verdict: Verdict): readonly string
   const all = cases.filter((one) => one.verdict === verdict);
   const lines = all.slice(0, SHOWN.names).map(({ attempts, ...one }) => {
     const failed = attempts.filter(({ status }) => status === 'failed').length;
-    return `  ${plain(titleOf(one))} (${failed} of ${formatCount(attempts.length, 'run')} failed)`;
+    const runs = `${failed} of ${formatCount(attempts.length, 'run')} failed`;
+    // The name of a failure outside of the tests says little.
+    return `  ${plain(titleOf(one))} (${plain((one.test === null && attempts[0]?.message) || runs)})`;
   });
   if (all.length > lines.length) lines.push(`  and ${all.length - lines.length} more`);
   return all.length === 0 ? [] : [`\n${VERDICT_WORDS[verdict]} tests:`, ...lines];

@@ -49,7 +49,8 @@ function play(
     expect(scheduler.finish(batch, outcome, 1)).toEqual([]);
   }
   const { cases } = scheduler.report();
-  return { log: log.join(' '), cases, verdicts: cases.map(({ verdict }) => verdict).join(' ') };
+  const verdicts = cases.map(({ verdict }) => verdict).join(' ');
+  return { log: log.join(' '), cases, verdicts, conclusion: scheduler.conclusion() };
 }
 
 describe('a test that fails', () => {
@@ -145,6 +146,35 @@ describe('a batch without results', () => {
     expect(play('abcde', { retries: 0 }, (ids) => (ids.includes('c') ? hang(ids) : exited(ids))).log).toBe(
       '0abcde 0c 0de',
     );
+  });
+
+  it.each([
+    [{ retries: 0 }, '0abcde 0cde', 'failed'],
+    [{ retries: 1 }, '0abcde 0cde 1b', 'flaky'],
+  ])('counts a crash against the test that the framework names, with %o', (options, log, verdict) => {
+    const crash = { ...exited('a'), hasFailed: true, unfinished: { test: 'b' } } as const;
+    expect(play('abcde', options, (ids, batch) => (batch === 0 ? crash : exited(ids)))).toMatchObject({
+      log,
+      verdicts: `passed ${verdict} passed passed passed`,
+    });
+  });
+
+  const failsWith = (together: string) => (ids: string) =>
+    ids.includes(together) ? ({ ...exited(''), hasFailed: true, output: 'oh' } as const) : exited(ids);
+
+  it.each([
+    [{}, 'flaky'],
+    [{ retries: 0 }, 'failed'],
+    [{ passes: 'all' }, 'failed'],
+    [{ retries: 0, isQuarantined: ({ id }) => id === 'b' }, 'flaky'],
+  ] satisfies [Partial<SchedulerOptions>, string][])('is reported if its parts pass, with %o', (options, verdict) => {
+    const { cases, conclusion } = play('abcd', options, failsWith('ab'));
+    expect(cases.slice(4)).toMatchObject([{ test: null, verdict, attempts: [{ output: 'a\nb\n\noh' }, {}] }]);
+    expect(conclusion).toBe(verdict === 'flaky' ? 'passed' : 'failed');
+  });
+
+  it('is not reported itself if one of its tests fails alone', () => {
+    expect(play('abcd', { retries: 0 }, failsWith('c')).verdicts).toBe('passed passed failed passed');
   });
 
   it('runs again without a retry if its worker was lost, but not for ever', () => {

@@ -7,6 +7,7 @@ import type { RanStep, StepLimits } from './workspace.ts';
 
 /** A longer timer would expire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const EXCEEDED = { duration: 'did not end within', silence: 'printed nothing for' } as const;
 
 /** Words of a shell for the folders that a step finds. */
 export interface StepFolders {
@@ -42,24 +43,25 @@ export interface Shell {
 export async function supervise(
   shell: Shell,
   { signal, batchTimeoutMs, outputTimeoutMs }: StepLimits,
-): Promise<Pick<RanStep, 'exitCode' | 'output' | 'timeout'>> {
-  let timeout: string | null = null;
-  const limit = (ms: number | undefined, what: string): NodeJS.Timeout | null => {
+): Promise<Pick<RanStep, 'exitCode' | 'output' | 'timeout' | 'isHung'>> {
+  let end: Pick<RanStep, 'timeout' | 'isHung'> = { timeout: null, isHung: false };
+  const limit = (ms: number | undefined, what: keyof typeof EXCEEDED): NodeJS.Timeout | null => {
     if (ms === undefined) return null;
     const expire = (): void => {
-      timeout ??= `${what} ${formatDuration(ms)}`;
+      if (end.timeout === null)
+        end = { timeout: `${EXCEEDED[what]} ${formatDuration(ms)}`, isHung: what === 'silence' };
       shell.stop();
     };
     return setTimeout(expire, Math.min(ms, LONGEST_TIMER_MS));
   };
-  using _whole = limit(batchTimeoutMs, 'did not end within');
-  using silence = limit(outputTimeoutMs, 'printed nothing for');
+  using _whole = limit(batchTimeoutMs, 'duration');
+  using silence = limit(outputTimeoutMs, 'silence');
   using _abort = addAbortListener(signal, () => shell.stop());
   const decoder = new TextDecoder();
   let output = '';
   for (;;) {
     const next = await shell.output.next();
-    if (next.done) return { exitCode: next.value, output: output.toWellFormed(), timeout };
+    if (next.done) return { exitCode: next.value, output: output.toWellFormed(), ...end };
     silence?.refresh();
     output = (output + decoder.decode(next.value, { stream: true })).slice(-LIMITS.testOutputLength);
   }

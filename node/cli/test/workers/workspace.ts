@@ -34,6 +34,8 @@ export interface StepLimits {
 export interface RanStep extends StepResult {
   /** Which limit has stopped it, as a part of a sentence. */
   readonly timeout: string | null;
+  /** Whether that limit was the one for silence. */
+  readonly isHung: boolean;
 }
 
 /** The machine or the connection has failed, which says nothing about the tests. */

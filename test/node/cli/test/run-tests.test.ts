@@ -40,6 +40,11 @@ describe('quorate test on this machine', () => {
     expect(report().cases).toMatchObject([{ name: 'a1', attempts: { length: 5 } }]);
   });
 
+  it('counts a crash of a batch although it does not happen again', async () => {
+    const { run, verdicts } = await shellSuite({ a: `${FLAKY} || kill -KILL 0`, b: ':' }, {});
+    expect([(await run('--batch-size', '2')).code, verdicts()]).toEqual([0, { a: 'flaky', b: 'passed' }]);
+  });
+
   it.each([
     ['--output-timeout', 'printed nothing for'],
     ['--batch-timeout', 'did not end within'],

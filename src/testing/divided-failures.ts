@@ -1,0 +1,76 @@
+import type { QueueOptions, Task } from './pool-queue.ts';
+import type { CaseReport } from './report.ts';
+import { hasFailure } from './verdicts.ts';
+
+interface FailedBatch {
+  readonly index: number;
+  readonly pool: string;
+  /** Its tests without a result, each with the number of runs that it had before. */
+  readonly suspects: ReadonlyMap<Task, number>;
+  readonly problem: string;
+  readonly output: string;
+}
+
+/** So many tests are named in the report of a batch. */
+const NAMED_TESTS = 20;
+
+/**
+ * Batches that failed without showing which test was the cause, and were divided. If all parts pass, the cause is a
+ * flaky test or a dependency between tests, and no test shows it.
+ */
+export class DividedFailures {
+  readonly #options: QueueOptions;
+  readonly #batches = new Set<FailedBatch>();
+  readonly #lastOf = new Map<Task, FailedBatch>();
+
+  constructor(options: QueueOptions) {
+    this.#options = options;
+  }
+
+  /** Replaces the batch that it is a part of. */
+  add(
+    { index, worker }: { readonly index: number; readonly worker: { readonly pool: string } },
+    tasks: readonly Task[],
+    { problem = 'it failed', output = '' }: { readonly problem?: string; readonly output?: string },
+  ): void {
+    const suspects = new Map(tasks.map((task) => [task, task.runs.length]));
+    const batch = { index, pool: worker.pool, suspects, problem, output };
+    this.#batches.add(batch);
+    for (const task of tasks) {
+      const whole = this.#lastOf.get(task);
+      if (whole !== undefined) this.#batches.delete(whole);
+      this.#lastOf.set(task, batch);
+    }
+  }
+
+  /** A case for each batch whose tests have all passed in their next run. */
+  unexplained(): readonly CaseReport[] {
+    return [...this.#batches].flatMap((batch) => {
+      const reruns = Array.from(batch.suspects, ([{ runs }, before]) => runs[before]);
+      const passed = reruns.flatMap((run) => (run === undefined || hasFailure(run) ? [] : run.batch));
+      return passed.length === reruns.length ? this.#caseOf(batch, passed.at(-1) ?? batch.index) : [];
+    });
+  }
+
+  #caseOf({ index, pool, suspects, problem, output }: FailedBatch, rerun: number): CaseReport {
+    const { passes, retries, isQuarantined } = this.#options;
+    const tests = Array.from(suspects.keys(), ({ test }) => test);
+    const mayBeFlaky =
+      (passes === 'any' && retries > 0) ||
+      tests.some((test) => isQuarantined(test, { suite: test.suite, name: test.name ?? test.id }));
+    const message = `${tests.length} tests had no result together (${problem}), but passed in smaller batches`;
+    const names = tests.slice(0, NAMED_TESTS).map(({ id }) => id);
+    if (tests.length > NAMED_TESTS) names.push(`and ${tests.length - NAMED_TESTS} more`);
+    return {
+      test: null,
+      suite: '',
+      name: 'failure of a batch',
+      pool,
+      verdict: mayBeFlaky ? 'flaky' : 'failed',
+      attempts: [
+        { status: 'failed', ms: 0, message, output: `${names.join('\n')}\n\n${output}`, batch: index },
+        { status: 'passed', ms: 0, batch: rerun },
+      ],
+    };
+  }
+}
