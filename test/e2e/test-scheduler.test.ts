@@ -1,9 +1,12 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { succeeds } from '../node/cli/test/frameworks/suite-of.ts';
+import { startHere } from '../support/command-here.ts';
 import { cleanEnvironment } from '../support/node-process.ts';
 import { QUORATE } from '../support/program.ts';
+import { projectFolder } from '../support/project-folder.ts';
 import { shellSuite, UNTIL_GO } from '../support/shell-suite.ts';
 import { useCluster } from '../support/use-cluster.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -42,6 +45,21 @@ describe('quorate test on three nodes', () => {
       code: 1,
       stderr: expect.stringContaining('broken'),
     });
+  });
+
+  it.skipIf(!succeeds('command -v go'))('gives its workers what was compiled, and the sources', async () => {
+    const project = await projectFolder({
+      'go.mod': 'module example.com/m\n',
+      'testdata/input': '',
+      'm_test.go': `package m
+        import ("os"; "testing")
+        func TestReads(t *testing.T) { if _, err := os.Stat("testdata/input"); err != nil { t.Fatal(err) } }`,
+    });
+    // With an empty cache, Go would compile its standard library.
+    const cache = execFileSync('go', ['env', 'GOCACHE'], { encoding: 'utf8' }).trim();
+    const flags = ['-C', project.path, '--env', 'PATH', '--env', `GOCACHE=${cache}`];
+    const { ended } = startHere(['test', ...flags, '--', 'go', 'test', '.'], { ...env, PATH: process.env['PATH']! });
+    expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('passed: 1 passed') });
   });
 
   it('masks secrets, passes on CI, and uploads ignored files only on request', async () => {

@@ -42,6 +42,8 @@ export interface Framework {
   readonly installed?: readonly string[];
   /** Compiles the tests, once for all workers of a pool. */
   readonly build?: Step;
+  /** `build` changes nothing in the project, so the sources need not be stored again after it. */
+  readonly buildsOutsideProject?: true;
   readonly list: Step;
   /** @returns none for an empty suite @throws Rejection if listing has failed; the caller shows the output */
   readList(result: StepResult): Promise<readonly Test[]>;

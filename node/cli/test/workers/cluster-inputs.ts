@@ -16,7 +16,7 @@ import { patiently } from '../../patiently.ts';
 import { sendMissing } from '../../upload-folder.ts';
 import { UsageError } from '../../usage-error.ts';
 import type { Step } from '../frameworks/framework.ts';
-import { CACHE, KEPT, PROJECT, RELOCATE, scriptInJob } from './job-layout.ts';
+import { CACHE, KEPT, OUTSIDE_PROJECT, PROJECT, RELOCATE, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { addedTo, overlay } from './tree-edits.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
@@ -58,14 +58,16 @@ export class ClusterInputs {
 
   /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
   async readyFor(template: JobTemplate): Promise<string> {
-    const { framework, suite, options } = this.#request;
+    const { framework, suite, options, signal } = this.#request;
     const prepared = options.prepare === undefined ? this.#sources : await this.#prepared(options.prepare, template);
     if (framework.build === undefined) return prepared;
     const place = hash('sha256', JSON.stringify([suite, template.constraints, template.image])).slice(0, 32);
-    return this.#run('compiling', framework.build, prepared, {
+    const built = await this.#run('compiling', framework.build, prepared, {
       ...template,
+      outputs: framework.buildsOutsideProject ? OUTSIDE_PROJECT : KEPT,
       caches: [{ key: `test-${framework.name}-${place}`, path: CACHE }],
     });
+    return framework.buildsOutsideProject ? patiently(() => overlay(this.#client, prepared, built), signal) : built;
   }
 
   /** Only the files that the command has added are cached, so that they can be combined with newer sources. */
@@ -81,7 +83,7 @@ export class ClusterInputs {
       ? null
       : await patiently(() => client.names.find(name).catch(nullIfMissing), signal);
     if (cached !== null) return patiently(() => overlay(client, cached.digest, this.#sources), signal);
-    const whole = await this.#run('preparing', { script }, this.#sources, template);
+    const whole = await this.#run('preparing', { script }, this.#sources, { ...template, outputs: KEPT });
     return patiently(async () => {
       const digest = await addedTo(client, this.#sources, whole);
       await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
@@ -99,7 +101,6 @@ export class ClusterInputs {
       command: ['sh', '-s'],
       stdin,
       inputs: { rootDigest, writable: true },
-      outputs: KEPT,
     };
     const idempotencyKey = randomUUID();
     const { id } = await patiently(() => jobs.submit(spec, { idempotencyKey, signal }), signal);

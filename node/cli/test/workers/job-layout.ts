@@ -8,8 +8,9 @@ export const PROJECT = 'project';
 export const CACHE = 'cache';
 /** The file with the path of the work folder in which the project was prepared. */
 const ORIGIN = 'origin';
+export const OUTSIDE_PROJECT = ['home', 'build'];
 /** What one job passes on to the next. */
-export const KEPT = [PROJECT, 'home', 'build', ORIGIN];
+export const KEPT = [PROJECT, ORIGIN, ...OUTSIDE_PROJECT];
 
 export function stepFolder(number: number): string {
   return `steps/${number}`;

@@ -44,7 +44,7 @@ function slotOf(machine: string, ...answers: readonly Answer[]): Slot {
       async run({ script }, folder, limits) {
         const answer: Answer = script === 'list' ? OK : (answers[at++] ?? answers.at(-1)!);
         const ran = typeof answer === 'function' ? await answer(limits) : answer;
-        return { exitCode: 0, output: '', timeout: null, folder, root: '/', ...ran };
+        return { exitCode: 0, output: '', timeout: null, isHung: false, folder, root: '/', ...ran };
       },
       [Symbol.asyncDispose]: async () => undefined,
     }),

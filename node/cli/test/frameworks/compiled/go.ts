@@ -71,6 +71,7 @@ export async function detectGo({ command, name }: FrameworkRequest): Promise<Fra
     name: 'go',
     startupMs: 50,
     build: buildStep(program, args),
+    buildsOutsideProject: true,
     list: { script: LIST },
     async readList(result) {
       selection = new GoSelection(await Array.fromAsync(linesOf(result, 'flags')));
