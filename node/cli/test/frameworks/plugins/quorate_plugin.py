@@ -30,6 +30,11 @@ COLLECTION_THRESHOLD = 500_000
 os.environ["PYTEST_PLUGINS"] = os.environ["PYTEST_PLUGINS"].rpartition(",")[0]
 
 
+def now() -> float:
+    # Fixtures that freeze the time replace perf_counter and monotonic, but not this clock.
+    return time.clock_gettime(time.CLOCK_MONOTONIC)
+
+
 def emit(event: str, **fields: object) -> None:
     EVENTS.write(json.dumps(dict(fields, event=event)) + "\n")
 
@@ -181,9 +186,9 @@ class Batch:
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_make_collect_report(self, collector: pytest.Collector) -> HookWrapper:
-        start = time.perf_counter()
+        start = now()
         report = (yield).get_result()
-        self.collect_seconds[group_of(collector)] += time.perf_counter() - start
+        self.collect_seconds[group_of(collector)] += now() - start
         if report.passed:
             return
         node_id, owner = id_of(collector), self.test_of(collector)
@@ -228,11 +233,13 @@ class Batch:
     def pytest_runtest_protocol(self, item: pytest.Item) -> HookWrapper:
         test, self.reports = self.test_of(item), []
         emit("start", test=test, name=names_of(id_of(item))["name"])
+        start = now()
         if (yield).excinfo:
             return
         case = case_of(id_of(item), self.reports)
         self.cases[test].append(case)
-        self.seconds[test] += case["ms"] / 1000
+        # For a quick test, the hooks and reports around its phases take longer than these.
+        self.seconds[test] += now() - start
         self.remaining[test] -= 1
         if self.remaining[test] == 0:
             self.end(test)
