@@ -5,6 +5,8 @@ import { readNames } from './read-lines.ts';
 
 /** It has spaces on both sides, because `Class#method` and `fixes #12` are names. */
 const COMMENT = /\s#(\s.*)?$/;
+/** As on pytest's command line, the id of a function stands for all its parameters. */
+const PYTEST_PARAMETERS = /(::\w+)\[.*\]$/s;
 const GO_SUBTEST = /^([^#]*#)((?:Test|Fuzz)[\p{L}\d_]*\/\S*)$/u;
 
 /** Reads a file with the id of a test, or the name of a case, a suite or a file in each line. `*` matches any text. */
@@ -15,7 +17,16 @@ export async function readQuarantine(file: string): Promise<VerdictRules['isQuar
   const isParentOfListed = matcherOf(entries.flatMap(parentsOf));
   return (test, one) => {
     const name = qualifiedName(one);
-    const names = [test.id, test.group, test.suite, qualifiedName(test), one.suite, name, ...parentsOf(name)];
+    const names = [
+      test.id,
+      test.id.replace(PYTEST_PARAMETERS, '$1'),
+      test.group,
+      test.suite,
+      qualifiedName(test),
+      one.suite,
+      name,
+      ...parentsOf(name),
+    ];
     return names.some(isListed) || isParentOfListed(name);
   };
 }

@@ -6,7 +6,7 @@ import { isFailed } from './events.ts';
 import { linesIn } from './lines-in.ts';
 
 /** A failure counts even without a plan, which a program that ends early may never print. */
-const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|not ok($| \d| -)|Bail out!)/;
+const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|not ok($| )|Bail out!)/;
 
 export interface ReportedCases {
   readonly cases: readonly CaseResult[];

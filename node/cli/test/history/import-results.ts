@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { numberRepeated } from '../../../../src/testing/verdicts.ts';
@@ -56,6 +57,10 @@ async function readFiles(paths: readonly string[], known: ReadonlySet<string>): 
   const problems: string[] = [];
   let duplicates = 0;
   for (const file of (await Promise.all(paths.map(filesAt))).flat()) {
+    if (!existsSync(file)) {
+      problems.push(`${file} is a link to a missing file`);
+      continue;
+    }
     const id = await hashOf(file);
     if (known.has(id) || segments.has(id)) {
       duplicates += 1;

@@ -28,6 +28,14 @@ it.each([
   );
 });
 
+it.each([
+  ['t/a.py::f', ['f[x::y[1]]']],
+  ['t/a.py::f[other]', []],
+])('%j excuses %j of the parameters of a pytest function', async (content, expected) => {
+  const test = { id: 't/a.py::f[x::y[1]]', suite: 't.a', name: 'f[x::y[1]]', group: 't/a.py' };
+  expect(await excused(content, test, [test.name])).toEqual(expected);
+});
+
 it('finds the class of a line of --list in a file that PowerShell wrote', async () => {
   const test = { id: 'a.K#m', suite: 'a.K', name: 'm', group: 'a.K#m' };
   expect(await excused(Buffer.from('\uFEFFa.K\r\n', 'utf16le'), test, ['m'])).toEqual(['m']);

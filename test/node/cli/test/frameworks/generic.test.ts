@@ -42,6 +42,7 @@ test.each([
   ['1..2\nok 1 - a\nnot ok 2 - x', 'a\nb', []],
   ['1..2\nok 1 - x', 'a', ['passed a#x', 'failed a#a']],
   ['not ok 1 - x', 'a', ['failed a#x', 'failed a#a']],
+  ['not ok x', 'a', ['failed a#x', 'failed a#a']],
   ['Bail out! no database', 'a', ['failed a#a']],
   ['1..0 # SKIP no database', 'a', ['skipped a#a']],
   ['1..0', 'a\nb', []],

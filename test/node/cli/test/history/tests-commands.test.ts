@@ -1,4 +1,5 @@
 import { globSync, readFileSync, utimesSync } from 'node:fs';
+import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
@@ -56,6 +57,12 @@ describe('quorate tests import', () => {
       '0 results of 0 files added to s (branch main) on this machine; 2 files imported before\n',
     );
     expect(await json('history', 'K#a')).toEqual([{ name: 'K#a', at: day(1), pool: '', passed: true, ms: 1000 }]);
+  });
+
+  it('skips a link to a missing file in a folder', async () => {
+    const { path, json } = await setUp({ '1.xml': junit(1) });
+    await symlink('gone', join(path, 'link.xml'));
+    expect(await json('import', path)).toMatchObject([{ files: 1, problems: [expect.stringContaining('link.xml')] }]);
   });
 
   it('does not count results that are too old to be kept', async () => {
