@@ -58,7 +58,7 @@ export class DividedFailures {
     const mayBeFlaky =
       (passes === 'any' && retries > 0) ||
       tests.some((test) => isQuarantined(test, { suite: test.suite, name: test.name ?? test.id }));
-    const message = `${tests.length} tests had no result together (${problem}), but passed in smaller batches`;
+    const message = `${tests.length} tests passed in smaller batches, but not together: ${problem}`;
     const names = tests.slice(0, NAMED_TESTS).map(({ id }) => id);
     if (tests.length > NAMED_TESTS) names.push(`and ${tests.length - NAMED_TESTS} more`);
     return {
