@@ -72,6 +72,26 @@ describe('any history', () => {
     },
   );
 
+  it('submits a buffered firing also after the time was set back to before it', () => {
+    const history = [
+      ['clocksAhead', 511_525, 0, 0],
+      ['cron', 132_112, 231_617, 0],
+      ['repeat', 0, 0, 142],
+      ['setClock', 0, 0, 0],
+      ['fire', 0, 580_141, 0],
+      ['register', 0, 790_408, 0],
+      ['fire', 0, 88_104, 0],
+      ['clocksAhead', 639_309, 0, 0],
+      ['raiseLevel', 0, 0, 0],
+      ['fire', 1, 0, 1105],
+      ['setClock', 0, 0, 0],
+      ['schedule', 0, 0, 0],
+      ['end', 0, 192_956, 0],
+    ] as const;
+    const seen = [...play(history.map(([kind, n, m, ms]) => ({ kind, n, m, ms })))];
+    expect(seen).toEqual(expect.arrayContaining(['firing buffered', 'the time is set back']));
+  });
+
   it("reaches every change of a job's state", { timeout: 300_000 }, () => {
     const missing = new Set([...FINAL_STATES.map((state) => `becomes ${state}`), ...TRANSITIONS]);
     for (const history of fc.sample(steps, { seed: 4, numRuns: 300 })) {

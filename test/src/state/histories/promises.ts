@@ -15,6 +15,8 @@ export class Promises {
   readonly #counted = new Map<string, string>();
   /** Each time of a schedule for which a job was made. */
   readonly #fired = new Set<string>();
+  /** The time of the log at which a firing was buffered, by the id of its job. */
+  readonly #bufferedAt = new Map<JobId, number>();
   readonly #endings = new Map<JobState, number>();
   readonly #attempts = new Map<JobId, number>();
   readonly #purged = new Set<JobId>();
@@ -26,6 +28,9 @@ export class Promises {
     this.#noteTime(replica);
     this.#checkTotals(replica);
     checkStoredBytes(replica);
+    for (const { buffered } of replica.state.schedules.values()) {
+      if (buffered !== null) this.#bufferedAt.getOrInsert(buffered.job, this.#clock);
+    }
     for (const event of replica.last.events) {
       if (event.kind === 'job') this.#checkJob(event.job);
       if (event.kind === 'job' && event.before === 'queued') checkRoom(event.job, replica);
@@ -69,11 +74,12 @@ export class Promises {
   }
 
   /** No time of a schedule has two jobs, and none comes before its time. */
-  #checkFiring({ schedule }: Job, { state }: TestReplica): void {
+  #checkFiring({ id, schedule }: Job, { state }: TestReplica): void {
     if (schedule === undefined || schedule.due === null) return;
     const time = `${schedule.name} ${schedule.due}`;
     assert(!this.#fired.has(time), 'a schedule fires once for each time');
-    assert(schedule.due <= this.#clock, 'a schedule does not fire early');
+    // The time may have been set back while it was buffered.
+    assert(schedule.due <= Math.max(this.#clock, this.#bufferedAt.get(id) ?? 0), 'a schedule does not fire early');
     this.#fired.add(time);
     const firings = state.schedules.get(schedule.name)?.firings ?? [];
     const same = firings.filter(({ due, outcome }) => due === schedule.due && outcome === 'fired');
