@@ -53,10 +53,10 @@ export class DividedFailures {
   }
 
   #caseOf({ index, pool, suspects, problem, output }: FailedBatch, rerun: number): CaseReport {
-    const { passes, retries, isQuarantined } = this.#options;
+    const { passes, retries, totalRetries, isQuarantined } = this.#options;
     const tests = Array.from(suspects.keys(), ({ test }) => test);
     const mayBeFlaky =
-      (passes === 'any' && retries > 0) ||
+      (passes === 'any' && retries > 0 && totalRetries !== 0) ||
       tests.some((test) => isQuarantined(test, { suite: test.suite, name: test.name ?? test.id }));
     const message = `${tests.length} tests passed in smaller batches, but not together: ${problem}`;
     const names = tests.slice(0, NAMED_TESTS).map(({ id }) => id);

@@ -165,6 +165,7 @@ describe('a batch without results', () => {
   it.each([
     [{}, 'flaky'],
     [{ retries: 0 }, 'failed'],
+    [{ totalRetries: 0 }, 'failed'],
     [{ passes: 'all' }, 'failed'],
     [{ retries: 0, isQuarantined: ({ id }) => id === 'b' }, 'flaky'],
   ] satisfies [Partial<SchedulerOptions>, string][])('is reported if its parts pass, with %o', (options, verdict) => {
