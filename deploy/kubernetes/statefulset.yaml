@@ -1,5 +1,5 @@
 # Nodes in Kubernetes. An example: set the image, the storage class, the resources and the sizes.
-# How to start, add, replace and remove nodes: docs/running-a-cluster.md, "Kubernetes".
+# How to start, add, replace and remove nodes: docs/operations/running-a-cluster.md, "Kubernetes".
 apiVersion: v1
 kind: Service
 metadata:

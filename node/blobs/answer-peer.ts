@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/cas/digest.ts';
-import { Fault, unreachable } from '../../src/errors.ts';
-import type { NodeId } from '../../src/ids.ts';
-import { type ByteRange, concat } from './blob-bytes.ts';
+import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
+import { Fault, unreachable } from '../../src/base/errors.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import { type ByteRange, concat } from './bytes/blob-bytes.ts';
 import {
   type BulkRequest,
   decodeBulk,
@@ -10,15 +10,15 @@ import {
   encodeHoldings,
   encodeProgress,
   type Holding,
-} from './bulk-messages.ts';
-import { singleChunk } from './single-chunk.ts';
-import type { BlobLimits } from './limits.ts';
-import type { LocalStore } from './local-store.ts';
+} from './peers/bulk-messages.ts';
+import { singleChunk } from '../platform/streams/single-chunk.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import type { LocalStore } from './local/local-store.ts';
 import type { Mirror } from './mirror/mirror.ts';
-import type { Peers } from './peers.ts';
+import type { Peers } from './peers/peers.ts';
 import type { Distributions } from './pieces/distributions.ts';
 import type { PieceFetches } from './pieces/piece-fetches.ts';
-import type { ResultTable } from './result-table.ts';
+import type { ResultTable } from './results/result-table.ts';
 import {
   decodeShort,
   encodeAssignment,
@@ -26,7 +26,7 @@ import {
   encodeShortBlob,
   type ShortBlob,
   type ShortRequest,
-} from './short-messages.ts';
+} from './peers/short-messages.ts';
 
 const NOTHING = new Uint8Array(0);
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };

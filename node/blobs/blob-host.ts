@@ -1,26 +1,26 @@
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import type { NodeId } from '../../src/ids.ts';
-import { type BlobName, formatName } from '../../src/cas/digest.ts';
-import { Fault, Rejection } from '../../src/errors.ts';
-import type { LogCall } from './logs/port.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import { type BlobName, formatName } from '../../src/content/cas/digest.ts';
+import { Fault, Rejection } from '../../src/base/errors.ts';
+import type { LogCall } from './port/logs-port.ts';
 import type { BulkHandlers } from './network/bulk-network.ts';
 import { type BlobNetwork, type StartNetwork, startNetwork } from './network/start-network.ts';
-import type { TreeCall } from './trees/port.ts';
+import type { TreeCall } from './port/trees-port.ts';
 import { FolderCache } from './trees/folder-cache.ts';
 import { readDirectory } from './trees/read-directory.ts';
 import { PeerAnswers } from './answer-peer.ts';
-import type { ByteRange } from './blob-bytes.ts';
-import { checkDisk } from './check-disk.ts';
-import { ClusterStore } from './cluster-store.ts';
-import { FolderCheck } from './folder-check.ts';
-import { type BlobMember, Holders } from './holders.ts';
-import { BLOB_LIMITS, type BlobLimits } from './limits.ts';
-import type { LocalStore, OpenBlob, PutOptions } from './local-store.ts';
-import { openLocalStore } from './open-local-store.ts';
+import type { ByteRange } from './bytes/blob-bytes.ts';
+import { checkDisk } from './local/check-disk.ts';
+import { ClusterStore } from './cluster/cluster-store.ts';
+import { FolderCheck } from './local/folder-check.ts';
+import { type BlobMember, Holders } from './peers/holders.ts';
+import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
+import type { LocalStore, OpenBlob, PutOptions } from './local/local-store.ts';
+import { openLocalStore } from './local/open-local-store.ts';
 import { Mirror } from './mirror/mirror.ts';
-import { NeededBlobs } from './needed-blobs.ts';
-import { Peers } from './peers.ts';
+import { NeededBlobs } from './local/needed-blobs.ts';
+import { Peers } from './peers/peers.ts';
 import { Assigners } from './pieces/assigners.ts';
 import { Distributions } from './pieces/distributions.ts';
 import { OtherReaders } from './pieces/other-readers.ts';
@@ -34,11 +34,11 @@ import type {
   PutResult,
   BulkAddresses,
   UploadCall,
-} from './port.ts';
-import { Repair } from './repair.ts';
-import { ResultTable } from './result-table.ts';
-import { Results, type ResultsDependencies } from './results.ts';
-import { Scrubber } from './scrubber.ts';
+} from './port/port.ts';
+import { Repair } from './cluster/repair.ts';
+import { ResultTable } from './results/result-table.ts';
+import { Results, type ResultsDependencies } from './results/results.ts';
+import { Scrubber } from './local/scrubber.ts';
 import { Uploads } from './uploads.ts';
 
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };

@@ -1,16 +1,16 @@
 import { isMainThread, parentPort, type MessagePort, workerData } from 'node:worker_threads';
 import { pino } from 'pino';
-import { assert } from '../../src/errors.ts';
-import { LIMITS } from '../../src/limits.ts';
+import { assert } from '../../src/base/errors.ts';
+import { LIMITS } from '../../src/base/limits.ts';
 import { BlobHost } from './blob-host.ts';
-import { singleChunk } from './single-chunk.ts';
+import { singleChunk } from '../platform/streams/single-chunk.ts';
 import type { GrpcServer } from '../layers/grpc/server.ts';
 import { toPlain } from '../platform/threads/plain-error.ts';
-import { putAll } from './put-all.ts';
-import type { BlobCall, BlobResults, BlobThreadData, FromThread, ToThread } from './port.ts';
+import { putAll } from './port/put-all.ts';
+import type { BlobCall, BlobResults, BlobThreadData, FromThread, ToThread } from './port/port.ts';
 import { packLogs } from './logs/pack-logs.ts';
 import { DiskJobTrees } from './trees/job-trees.ts';
-import type { TreeBlobs } from './trees/port.ts';
+import type { TreeBlobs } from './port/trees-port.ts';
 import { TreeCalls } from './trees/tree-calls.ts';
 import { ThreadStreams } from '../platform/threads/thread-streams.ts';
 

@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto';
-import type { BlobName } from '../../src/cas/digest.ts';
-import { Rejection } from '../../src/errors.ts';
-import { consume, readFile, tooLarge, wrongHash } from './blob-bytes.ts';
-import { type BlobHash, blobHash } from './blob-hash.ts';
-import type { ClusterStore } from './cluster-store.ts';
-import type { BlobLimits } from './limits.ts';
-import type { LocalStore, PutOptions } from './local-store.ts';
-import type { PutResult } from './port.ts';
-import type { Reservation } from './space.ts';
-import { SyncedFile } from './synced-file.ts';
-import { waitAtMost } from './wait-at-most.ts';
+import type { BlobName } from '../../src/content/cas/digest.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import { consume, readFile, tooLarge, wrongHash } from './bytes/blob-bytes.ts';
+import { type BlobHash, blobHash } from './bytes/blob-hash.ts';
+import type { ClusterStore } from './cluster/cluster-store.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import type { LocalStore, PutOptions } from './local/local-store.ts';
+import type { PutResult } from './port/port.ts';
+import type { Reservation } from './bytes/space.ts';
+import { SyncedFile } from './bytes/synced-file.ts';
+import { waitAtMost } from '../platform/async/wait-at-most.ts';
 
 export interface UploadsDependencies {
   readonly local: Pick<LocalStore, 'disk' | 'layout' | 'space' | 'addVerified'>;

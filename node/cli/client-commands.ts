@@ -1,18 +1,18 @@
-import { declareCaches } from './cache-commands.ts';
-import type { Declare } from './declare.ts';
-import { declareGitlab } from './gitlab-commands.ts';
-import { declareGroups } from './group-commands.ts';
-import { declareJobs } from './job-commands.ts';
-import { declareMachines } from './machine-commands.ts';
+import { declareCaches } from './commands/caches/cache-commands.ts';
+import type { Declare } from './flags/declare.ts';
+import { declareGitlab } from './commands/gitlab/gitlab-commands.ts';
+import { declareGroups } from './commands/groups/group-commands.ts';
+import { declareJobs } from './commands/jobs/job-commands.ts';
+import { declareMachines } from './commands/cluster/machine-commands.ts';
 import { declareMore } from './more-commands.ts';
-import { declarePipelines } from './pipeline-commands.ts';
-import { declareProjects } from './project-commands.ts';
-import { declareQueues } from './queue-commands.ts';
-import { declareSchedules } from './schedule-commands.ts';
-import { declareSecrets } from './secret-commands.ts';
-import { declareSubmitting } from './submitting-commands.ts';
-import { declareTests } from './tests-commands.ts';
-import { declareTest } from './test-command.ts';
+import { declarePipelines } from './commands/pipelines/pipeline-commands.ts';
+import { declareProjects } from './commands/projects/project-commands.ts';
+import { declareQueues } from './commands/queues/queue-commands.ts';
+import { declareSchedules } from './commands/schedules/schedule-commands.ts';
+import { declareSecrets } from './commands/secrets/secret-commands.ts';
+import { declareSubmitting } from './commands/jobs/submitting-commands.ts';
+import { declareTests } from './commands/tests/tests-commands.ts';
+import { declareTest } from './commands/tests/test-command.ts';
 
 /** What asks a running cluster, in the order of the help. */
 export function declareClientCommands(declare: Declare): void {

@@ -1,7 +1,7 @@
 import { Argument, Option } from 'commander';
-import { clientCommand, type Declare, setAction } from './declare.ts';
-import { declareIdentities } from './identity-commands.ts';
-import { atLeastOne, connectionOptions, repeated, wholeNumber } from './options.ts';
+import { clientCommand, type Declare, setAction } from './flags/declare.ts';
+import { declareIdentities } from './commands/identities/identity-commands.ts';
+import { atLeastOne, connectionOptions, repeated, wholeNumber } from './flags/options.ts';
 
 export function declareMore(declare: Declare): void {
   declare.program.commandsGroup('More:');
@@ -22,14 +22,14 @@ export function declareMore(declare: Declare): void {
   fish   quorate completion fish > ~/.config/fish/completions/quorate.fish`,
   );
   setAction(declare, completion, async () => {
-    const { completion: print } = await import('./completion.ts');
+    const { completion: print } = await import('./commands/program/completion.ts');
     return (context, operands: readonly [string]) => print(context, operands, declare.program);
   });
   const version = declare.program
     .command('version')
     .description('print the version')
     .option('--json', 'answer in JSON, for programs');
-  setAction(declare, version, async () => (await import('./version.ts')).version);
+  setAction(declare, version, async () => (await import('./commands/program/version.ts')).version);
 }
 
 function declareBackup(declare: Declare): void {
@@ -38,7 +38,7 @@ function declareBackup(declare: Declare): void {
     'the file that is made; it must not be there',
   );
   backup.addHelpText('after', BACKUP_HELP);
-  setAction(declare, backup, async () => (await import('./backup.ts')).backup);
+  setAction(declare, backup, async () => (await import('./commands/cluster/backup.ts')).backup);
 }
 
 const BACKUP_HELP = `
@@ -97,26 +97,26 @@ function declareTokens(declare: Declare): void {
     )
     .option('--max-jobs <N>', 'with --gitlab-runner: jobs that each runner gets at the same time', atLeastOne)
     .option('--wait <DURATION>', 'with --gitlab-runner: how long a request waits for a job, at most 5s (2s)');
-  setAction(declare, create, async () => (await import('./token.ts')).tokenCreate);
+  setAction(declare, create, async () => (await import('./commands/tokens/token.ts')).tokenCreate);
   const list = connectionOptions(token.command('list').description('list the tokens; their secrets are not kept'));
-  setAction(declare, list, async () => (await import('./token.ts')).tokenList);
+  setAction(declare, list, async () => (await import('./commands/tokens/token.ts')).tokenList);
   const revoke = connectionOptions(token.command('revoke').description('make a token worthless'))
     .argument('<ID>')
     .option('--with-created', 'also the tokens that were created with it');
-  setAction(declare, revoke, async () => (await import('./token.ts')).tokenRevoke);
+  setAction(declare, revoke, async () => (await import('./commands/tokens/token.ts')).tokenRevoke);
   const recover = token
     .command('recover')
     .description('make one with all rights on the machine of a running node, after all others were lost')
     .option('--data <DIR>', 'the data folder of the node')
     .option('--json', 'answer in JSON, for programs');
-  setAction(declare, recover, async () => (await import('./token-recover.ts')).tokenRecover);
+  setAction(declare, recover, async () => (await import('./commands/tokens/token-recover.ts')).tokenRecover);
   const auth = declare.program.command('auth').description('ask what your token may do');
   const can = connectionOptions(
     auth.command('can-i').description('say whether it has a scope; the exit code is 1 if not'),
   )
     .argument('<ACTION>', 'submit, read, or a scope such as secrets:write')
     .option('--project <NAME>', 'in this project (the whole cluster)');
-  setAction(declare, can, async () => (await import('./token.ts')).canI);
+  setAction(declare, can, async () => (await import('./commands/tokens/token.ts')).canI);
 }
 
 function declareAudit(declare: Declare): void {
@@ -134,11 +134,11 @@ function declareAudit(declare: Declare): void {
     .option('--until <TIME>', 'before this time, or as long ago')
     .option('--limit <N>', 'how many (50)', atLeastOne)
     .option('-f, --follow', 'show new entries as they are written, until you leave');
-  setAction(declare, list, async () => (await import('./audit.ts')).audit);
+  setAction(declare, list, async () => (await import('./commands/audit/audit.ts')).audit);
   const verify = connectionOptions(
     command.command('verify').description('check that no entry was altered or removed; the exit code is 1 if one was'),
   );
-  setAction(declare, verify, async () => (await import('./audit.ts')).auditVerify);
+  setAction(declare, verify, async () => (await import('./commands/audit/audit.ts')).auditVerify);
 }
 
 function declareBlobs(declare: Declare): void {
@@ -147,14 +147,14 @@ function declareBlobs(declare: Declare): void {
     '<FILE>',
     'the file; - for what comes in here',
   );
-  setAction(declare, put, async () => (await import('./blob.ts')).blobPut);
+  setAction(declare, put, async () => (await import('./commands/blobs/blob.ts')).blobPut);
   const get = connectionOptions(blob.command('get').description('read bytes'))
     .argument('<HASH>', 'the SHA-256 in hex')
     .option('-o, --output <FILE>', 'where to write them (standard output)');
-  setAction(declare, get, async () => (await import('./blob.ts')).blobGet);
+  setAction(declare, get, async () => (await import('./commands/blobs/blob.ts')).blobGet);
   const stat = connectionOptions(blob.command('stat').description('show the size of a blob')).argument(
     '<HASH>',
     'the SHA-256 in hex',
   );
-  setAction(declare, stat, async () => (await import('./blob.ts')).blobStat);
+  setAction(declare, stat, async () => (await import('./commands/blobs/blob.ts')).blobStat);
 }

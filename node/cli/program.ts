@@ -1,10 +1,10 @@
 import { Command, CommanderError, Option } from 'commander';
 import { declareClientCommands } from './client-commands.ts';
-import type { CommandContext } from './command-context.ts';
-import { declareRecoveryCommands } from './recovery-commands.ts';
-import { declareNodeCommands } from './node-commands.ts';
-import { connectionOptions } from './options.ts';
-import type { Output } from './output.ts';
+import type { CommandContext } from './terminal/command-context.ts';
+import { declareRecoveryCommands } from './commands/node/recovery-commands.ts';
+import { declareNodeCommands } from './commands/node/node-commands.ts';
+import { connectionOptions } from './flags/options.ts';
+import type { Output } from './terminal/output.ts';
 
 /** The code of the CommanderError that `--version` ends the parsing with. */
 export const VERSION_REQUESTED = 'quorate.version';

@@ -1,7 +1,7 @@
 import { type Command, CommanderError } from 'commander';
-import { type CommandContext, processContext } from './command-context.ts';
-import { EXIT } from './exit-codes.ts';
-import { expectUtf8Arguments } from './raw-arguments.ts';
+import { type CommandContext, processContext } from './terminal/command-context.ts';
+import { EXIT } from '../client/exit-codes.ts';
+import { expectUtf8Arguments } from './flags/raw-arguments.ts';
 import { buildProgram, VERSION_REQUESTED } from './program.ts';
 
 /** Runs the command that the arguments name, and ends the process with its exit code. */
@@ -27,11 +27,11 @@ export async function runCommand(context: CommandContext, args: readonly string[
     return code;
   } catch (error) {
     if (error instanceof CommanderError && error.code === VERSION_REQUESTED) {
-      const { version } = await import('./version.ts');
+      const { version } = await import('./commands/program/version.ts');
       return version(context, [], format === 'json' ? { json: true } : {});
     }
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.done;
-    const { reportError } = await import('./report-error.ts');
+    const { reportError } = await import('./terminal/report-error.ts');
     if (!(error instanceof CommanderError)) return reportError(context.stderr, error, { format });
     if (format === 'json')
       await reportError(context.stderr, await usageErrorOf(error, `${pathOf(program, args)} --help`), { format });
@@ -66,7 +66,7 @@ function pathOf(program: Command, args: readonly string[]): string {
 }
 
 async function usageErrorOf({ code, message }: CommanderError, next: string): Promise<Error> {
-  const { UsageError } = await import('./usage-error.ts');
+  const { UsageError } = await import('../client/usage-error.ts');
   const what = message.replace(/^error: /, '').replace(/\n\(Did you mean (.*)\?\)$/, '; did you mean $1?');
   return new UsageError(code === 'commander.help' ? 'no command was named' : what, next);
 }

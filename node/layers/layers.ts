@@ -1,10 +1,10 @@
 import type { Logger } from 'pino';
-import type { BlobStore, LayerSettings } from '../blobs/port.ts';
+import type { BlobStore, LayerSettings } from '../blobs/port/port.ts';
 import type { BlobHost } from '../blobs/blob-host.ts';
 import type { MirroredImages } from '../server/blobs/mirrored-images.ts';
-import type { NodeId } from '../../src/ids.ts';
-import type { Core } from '../server/core.ts';
-import type { Route } from '../server/http/route.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import type { Core } from '../server/service/core.ts';
+import type { Route } from '../server/http/requests/route.ts';
 import type { Replica } from '../server/replica/replica.ts';
 import type { SecretSealer } from '../server/secrets/sealer.ts';
 import type { CoreCalls } from './grpc/core-calls.ts';
@@ -49,8 +49,8 @@ export interface Layer {
 /** All layers by folder name. */
 export const LAYERS: Readonly<Record<string, Layer>> = {
   bazel: { grpc: () => import('./bazel/grpc-services.ts') },
-  'gitlab-runners': { http: () => import('./gitlab-runners/http-routes.ts') },
-  'gitlab-server': { work: () => import('./gitlab-server/gitlab-runner.ts') },
+  'gitlab-runners': { http: () => import('./gitlab/runner-api/http-routes.ts') },
+  'gitlab-server': { work: () => import('./gitlab/connector/gitlab-runner.ts') },
   registry: { http: () => import('./registry/http-routes.ts') },
 };
 

@@ -1,9 +1,9 @@
-import type { Incarnation } from '../../src/ids.ts';
-import { LIMITS } from '../../src/limits.ts';
-import { NEARLY_FULL } from '../platform/disk-room.ts';
-import type { DiskWatchOptions } from './disk-watch.ts';
-import type { Launcher } from './launcher.ts';
-import type { RetentionLimits } from './retention.ts';
+import type { Incarnation } from '../../src/base/ids.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import { NEARLY_FULL } from '../platform/fs/disk-room.ts';
+import type { DiskWatchOptions } from './attempts/disk-watch.ts';
+import type { Launcher } from './launch/launcher.ts';
+import type { RetentionLimits } from './folders/retention.ts';
 
 const MIB = 1024 * 1024;
 

@@ -2,24 +2,24 @@ import type { Logger } from 'pino';
 import type { Configuration } from '../../raft/types.ts';
 import type { RoleChange } from '../../raft/effects.ts';
 import type { ChangeEvent } from '../../src/state/apply.ts';
-import { levelOf } from '../../src/state/cluster-level.ts';
+import { levelOf } from '../../src/state/tables/cluster-level.ts';
 import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { MemberFeed } from './blobs/member-feed.ts';
 import type { NeedFeed } from './blobs/need-feed.ts';
 import type { Membership } from './cluster/membership.ts';
 import type { RemovalWatch } from './cluster/removal-watch.ts';
-import type { RunnerHost } from './execution/runner-host.ts';
+import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { HostedLogs } from './hosted/hosted-logs.ts';
 import type { HostedRunners } from './hosted/hosted-runners.ts';
 import type { LeaderDuties } from './leader/duties.ts';
 import type { LogArchiver } from './logs/log-archiver.ts';
 import type { Replica, ReplicaListener } from './replica/replica.ts';
-import type { AuditLog } from './service/audit-log.ts';
-import type { CapacityView } from './service/capacity.ts';
-import type { EventFeed } from './service/event-feed.ts';
-import type { JobWatch } from './service/job-watch.ts';
+import type { AuditLog } from './service/access/audit-log.ts';
+import type { CapacityView } from './service/cluster/capacity.ts';
+import type { EventFeed } from './service/jobs/event-feed.ts';
+import type { JobWatch } from './service/jobs/job-watch.ts';
 import type { DataFolder } from './storage/data-folder.ts';
-import type { JobMetrics } from './service/metrics.ts';
+import type { JobMetrics } from './service/jobs/job-metrics.ts';
 
 /** The parts of a node that react to the log. */
 export interface ReactingParts {

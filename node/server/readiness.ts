@@ -1,5 +1,5 @@
-import type { Readiness } from '../../src/api/views.ts';
-import type { RunnerHost } from './execution/runner-host.ts';
+import type { Readiness } from '../../src/api/views/views.ts';
+import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { Replica } from './replica/replica.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { PeerNetwork } from './p2p/network.ts';

@@ -20,7 +20,7 @@ export async function buildClient(name: string, bundled: string, work: string, d
   for (const file of ['client.js', 'client.d.ts']) await copyFile(join(bundled, file), join(work, file));
   await writeManifest(name, work);
   await copyFile(join(ROOT, 'LICENSE'), join(work, 'LICENSE'));
-  await copyFile(join(ROOT, 'docs/client.md'), join(work, 'README.md'));
+  await copyFile(join(ROOT, 'docs/reference/client.md'), join(work, 'README.md'));
   return npmPack(work, destination);
 }
 

@@ -1,5 +1,5 @@
-import { constants } from 'node:fs';
-import { chmod, copyFile, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { constants, globSync } from 'node:fs';
+import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { copyProgram, type Parts } from './parts.ts';
 
@@ -59,7 +59,7 @@ export async function writeFiles(parts: Parts, root: string): Promise<void> {
   await add(root, `${PROGRAM}/images.conf`, join(ROOT, 'deploy/systemd/images.conf'), 0o644);
   await add(root, SETTINGS, join(SOURCES, 'environment'), 0o640);
   await add(root, `${MANUAL}/copyright`, join(ROOT, 'LICENSE'), 0o644);
-  const pages = (await readdir(join(ROOT, 'docs'))).filter((name) => name.endsWith('.md'));
+  const pages = globSync('**/*.md', { cwd: join(ROOT, 'docs'), exclude: ['adr/**'] });
   for (const page of pages) await add(root, `${MANUAL}/${page}`, join(ROOT, 'docs', page), 0o644);
 }
 

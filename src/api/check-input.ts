@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { Rejection } from '../errors.ts';
+import { Rejection } from '../base/errors.ts';
 
 /**
  * Checks input from outside against a schema.

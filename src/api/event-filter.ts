@@ -1,8 +1,8 @@
-import type { GroupId, JobId } from '../ids.ts';
+import type { GroupId, JobId } from '../base/ids.ts';
 import type { Group } from '../jobs/group.ts';
 import type { JobState } from '../jobs/job.ts';
-import type { EventKind, JobEventView } from './event-view.ts';
-import { kindOf, type KeptChange } from './to-event-view.ts';
+import type { EventKind, JobEventView } from './views/event-view.ts';
+import { kindOf, type KeptChange } from './views/to-event-view.ts';
 
 /** Which events a reader gets: all that is given must match. */
 export interface EventFilter {

@@ -1,21 +1,21 @@
-import { AuditClient } from './audit-client.ts';
-import { BlobsClient } from './blobs-client.ts';
-import { type AnswerOf, Calls, type JsonEndpoint, type RequestOf } from './calls.ts';
-import { ClusterClient } from './cluster-client.ts';
-import { EventsClient } from './events-client.ts';
-import { findCluster } from './find-cluster.ts';
-import { GroupsClient } from './groups-client.ts';
-import { InvocationsClient } from './invocations-client.ts';
-import { JobsClient } from './jobs-client.ts';
-import { NamesClient } from './names-client.ts';
-import { ProjectsClient } from './projects-client.ts';
-import { QueuesClient } from './queues-client.ts';
-import { RunnersClient } from './runners-client.ts';
-import { SchedulesClient } from './schedules-client.ts';
-import { SecretsClient } from './secrets-client.ts';
-import { TokensClient } from './tokens-client.ts';
-import { Transport, type TransportOptions } from './transport.ts';
-import { printWarning, unencryptedToken } from './unencrypted-token.ts';
+import { AuditClient } from './resources/audit-client.ts';
+import { BlobsClient } from './resources/blobs-client.ts';
+import { type AnswerOf, Calls, type JsonEndpoint, type RequestOf } from './http/calls.ts';
+import { ClusterClient } from './resources/cluster-client.ts';
+import { EventsClient } from './resources/events-client.ts';
+import { findCluster } from './http/find-cluster.ts';
+import { GroupsClient } from './resources/groups-client.ts';
+import { InvocationsClient } from './resources/invocations-client.ts';
+import { JobsClient } from './resources/jobs-client.ts';
+import { NamesClient } from './resources/names-client.ts';
+import { ProjectsClient } from './resources/projects-client.ts';
+import { QueuesClient } from './resources/queues-client.ts';
+import { RunnersClient } from './resources/runners-client.ts';
+import { SchedulesClient } from './resources/schedules-client.ts';
+import { SecretsClient } from './resources/secrets-client.ts';
+import { TokensClient } from './resources/tokens-client.ts';
+import { Transport, type TransportOptions } from './http/transport.ts';
+import { printWarning, unencryptedToken } from './http/unencrypted-token.ts';
 
 export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
   /**

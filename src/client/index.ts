@@ -8,7 +8,7 @@ export {
   OutcomeUnknownError,
   ProtocolError,
   UnreachableError,
-} from './client-error.ts';
+} from './http/client-error.ts';
 
 export type {
   BatchJobSpec,
@@ -18,7 +18,7 @@ export type {
   JobRetry,
   JobSpec,
   NamedJob,
-} from '../api/job-spec.ts';
+} from '../api/fields/job-spec.ts';
 export type {
   AttemptView,
   BatchLine,
@@ -35,26 +35,26 @@ export type {
   RunnerView,
   StatsView,
   TokenView,
-} from '../api/views.ts';
-export type { AuditEntryView, AuditPageView } from '../api/audit-view.ts';
-export type { EventGap, EventKind, EventView, JobEventView } from '../api/event-view.ts';
-export type { FiringView, ScheduleView } from '../api/schedule-view.ts';
-export type { InvocationView } from '../api/invocation-view.ts';
-export type { ContentNameView } from '../api/content-name-view.ts';
-export type { SecretView } from '../api/secret-view.ts';
+} from '../api/views/views.ts';
+export type { AuditEntryView, AuditPageView } from '../api/views/audit-view.ts';
+export type { EventGap, EventKind, EventView, JobEventView } from '../api/views/event-view.ts';
+export type { FiringView, ScheduleView } from '../api/views/schedule-view.ts';
+export type { InvocationView } from '../api/views/invocation-view.ts';
+export type { ContentNameView } from '../api/views/content-name-view.ts';
+export type { SecretView } from '../api/views/secret-view.ts';
 export type { JobState } from '../jobs/job.ts';
-export type { CallOptions, PageQuery, ReadOptions, WaitOptions } from './calls.ts';
-export type { AuditFilter, AuditQuery } from './audit-client.ts';
-export type { EventOptions } from './follow-events.ts';
-export type { ExecEnd, ExecOptions, ExecSession, TerminalSize } from './exec-in-job.ts';
-export type { LogChunk, LogOptions } from './follow-logs.ts';
-export type { GroupRequest } from './groups-client.ts';
-export type { JobQuery, JobSubmitOptions, OutputQuery, SubmitOptions } from './jobs-client.ts';
-export type { NameQuery, NameRequest, NameSearch } from './names-client.ts';
-export type { ProjectRequest } from './projects-client.ts';
-export type { QueueRequest } from './queues-client.ts';
-export type { ScheduleChange, ScheduleRequest } from './schedules-client.ts';
-export type { SecretReference } from './secrets-client.ts';
-export type { EndedJob, MapOptions, MappedJob } from './map-jobs.ts';
-export type { RanJob, RunOptions } from './run-job.ts';
-export type { BatchOptions } from './submit-batch.ts';
+export type { CallOptions, PageQuery, ReadOptions, WaitOptions } from './http/calls.ts';
+export type { AuditFilter, AuditQuery } from './resources/audit-client.ts';
+export type { EventOptions } from './streams/follow-events.ts';
+export type { ExecEnd, ExecOptions, ExecSession, TerminalSize } from './streams/exec-in-job.ts';
+export type { LogChunk, LogOptions } from './streams/follow-logs.ts';
+export type { GroupRequest } from './resources/groups-client.ts';
+export type { JobQuery, JobSubmitOptions, OutputQuery, SubmitOptions } from './resources/jobs-client.ts';
+export type { NameQuery, NameRequest, NameSearch } from './resources/names-client.ts';
+export type { ProjectRequest } from './resources/projects-client.ts';
+export type { QueueRequest } from './resources/queues-client.ts';
+export type { ScheduleChange, ScheduleRequest } from './resources/schedules-client.ts';
+export type { SecretReference } from './resources/secrets-client.ts';
+export type { EndedJob, MapOptions, MappedJob } from './resources/map-jobs.ts';
+export type { RanJob, RunOptions } from './resources/run-job.ts';
+export type { BatchOptions } from './resources/submit-batch.ts';

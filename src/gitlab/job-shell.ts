@@ -1,4 +1,4 @@
-import { quote } from '../quote.ts';
+import { quote } from '../base/quote.ts';
 
 /** How GitLab's runner uses a shell. */
 

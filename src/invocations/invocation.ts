@@ -1,4 +1,4 @@
-import type { Timestamp } from '../time.ts';
+import type { Timestamp } from '../base/time.ts';
 
 /** A build or another run of a build tool, as reported by the events of the tool. */
 export interface Invocation extends InvocationFacts {

@@ -1,6 +1,6 @@
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 import { toMilli } from '../resources/resources.ts';
-import { parseSize } from '../units.ts';
+import { parseSize } from '../base/units.ts';
 import type { Job } from './job.ts';
 import type { QueueSettings } from './queue-settings.ts';
 

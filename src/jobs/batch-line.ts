@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { Rejection } from '../errors.ts';
-import type { JobId } from '../ids.ts';
-import { LIMITS } from '../limits.ts';
-import { jobReference, text } from '../fields.ts';
+import { Rejection } from '../base/errors.ts';
+import type { JobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import { jobReference, text } from '../base/fields.ts';
 import { expectWaitsForInputs, inputsSchema, relativePath } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';
 import { dependencyOn, type JobSpec, jobSpecSchema } from './spec.ts';

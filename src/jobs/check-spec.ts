@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { Rejection } from '../errors.ts';
+import { Rejection } from '../base/errors.ts';
 import { type BatchLineSpec, batchLineSchema } from './batch-line.ts';
 import { expectWaitsForInputs } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';

@@ -1,5 +1,5 @@
-import type { JobLimits } from '../grants.ts';
-import { Memo } from '../memo.ts';
+import type { JobLimits } from '../access/grants.ts';
+import { Memo } from '../base/memo.ts';
 import { type Job, NO_PAST } from './job.ts';
 import { planOf, sharePlan } from './plan.ts';
 import type { JobSpec } from './spec.ts';

@@ -1,5 +1,5 @@
 import { mapAmounts, NO_CUSTOM, type Resources, toMilli, ZERO } from '../resources/resources.ts';
-import { parseSize } from '../units.ts';
+import { parseSize } from '../base/units.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The demand of a job whose spec does not name any resources. */

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { parseFileName } from '../cas/digest.ts';
-import { Rejection } from '../errors.ts';
-import { LIMITS } from '../limits.ts';
-import { jobReference, readBy, text } from '../fields.ts';
+import { parseFileName } from '../content/cas/digest.ts';
+import { Rejection } from '../base/errors.ts';
+import { LIMITS } from '../base/limits.ts';
+import { jobReference, readBy, text } from '../base/fields.ts';
 import { pathPattern } from './path-pattern.ts';
 
 /** The files of a job: what its work folder contains when it starts, and what is kept of it when it has ended. */

@@ -1,6 +1,6 @@
-import type { Timestamp, Moment } from '../time.ts';
-import type { GroupId } from '../ids.ts';
-import { LIMITS } from '../limits.ts';
+import type { Timestamp, Moment } from '../base/time.ts';
+import type { GroupId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
 import { type Job, JOB_STATES, type JobState } from './job.ts';
 
 /** The number of jobs of a group in each state. */

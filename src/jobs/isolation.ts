@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { Rejection } from '../errors.ts';
-import { environment, text } from '../fields.ts';
-import { LIMITS } from '../limits.ts';
+import { Rejection } from '../base/errors.ts';
+import { environment, text } from '../base/fields.ts';
+import { LIMITS } from '../base/limits.ts';
 import type { Constraint } from '../resources/constraint.ts';
-import { secretName } from '../secrets/secret.ts';
+import { secretName } from '../access/secrets/secret.ts';
 
 /**
  * How a job is separated from its machine and from other jobs, from the weakest to the strongest. `process`: it sees

@@ -1,6 +1,6 @@
-import type { JobLimits } from '../grants.ts';
-import type { Incarnation, JobId, NodeId } from '../ids.ts';
-import type { Timestamp } from '../time.ts';
+import type { JobLimits } from '../access/grants.ts';
+import type { Incarnation, JobId, NodeId } from '../base/ids.ts';
+import type { Timestamp } from '../base/time.ts';
 import type { JobPlan } from './plan.ts';
 import type { JobSpec } from './spec.ts';
 

@@ -1,10 +1,10 @@
-import type { JobLimits } from '../grants.ts';
+import type { JobLimits } from '../access/grants.ts';
 import { CLAIM_MS } from './claim.ts';
-import type { Timestamp, Moment } from '../time.ts';
-import { unreachable } from '../errors.ts';
-import type { Incarnation, JobId, NodeId } from '../ids.ts';
-import { LIMITS } from '../limits.ts';
-import { type Refusal, refuse } from '../refusal.ts';
+import type { Timestamp, Moment } from '../base/time.ts';
+import { unreachable } from '../base/errors.ts';
+import type { Incarnation, JobId, NodeId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import { type Refusal, refuse } from '../base/refusal.ts';
 import {
   type AttemptEnd,
   type Claim,

@@ -1,4 +1,4 @@
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 
 /**
  * Glob patterns for paths, used for outputs: `*`, `**`, `?`, `[…]`, `{a,b}`. Names that begin with a dot match only if

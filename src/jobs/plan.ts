@@ -1,11 +1,11 @@
 import { demandFromSpec } from './demand.ts';
-import type { Timestamp } from '../time.ts';
-import type { GroupId, JobId } from '../ids.ts';
-import { LIMITS } from '../limits.ts';
-import { Memo } from '../memo.ts';
+import type { Timestamp } from '../base/time.ts';
+import type { GroupId, JobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import { Memo } from '../base/memo.ts';
 import { type Constraint, parseConstraint } from '../resources/constraint.ts';
 import type { Resources } from '../resources/resources.ts';
-import { parseDuration } from '../units.ts';
+import { parseDuration } from '../base/units.ts';
 import { isolationConstraint, isolationOf } from './isolation.ts';
 import type { Outcome } from './job.ts';
 import type { JobSpec } from './spec.ts';

@@ -1,4 +1,4 @@
-import type { Moment } from '../time.ts';
+import type { Moment } from '../base/time.ts';
 import { CLAIM_MS, claimReviewAt } from './claim.ts';
 import type { UnfinishedJob, WaitingJob } from './job.ts';
 import { extendClaim } from './lifecycle.ts';

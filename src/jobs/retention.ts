@@ -1,4 +1,4 @@
-import type { Timestamp } from '../time.ts';
+import type { Timestamp } from '../base/time.ts';
 import type { FinalJob } from './job.ts';
 
 /** When the retention of a final job ends. From then on it may be purged. */

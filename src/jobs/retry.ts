@@ -1,7 +1,7 @@
-import { unreachable } from '../errors.ts';
-import type { JobId } from '../ids.ts';
-import { LIMITS } from '../limits.ts';
-import { hash32, mix32 } from '../hash.ts';
+import { unreachable } from '../base/errors.ts';
+import type { JobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import { hash32, mix32 } from '../base/hash.ts';
 import type { EndedAttempt } from './job.ts';
 import type { RetryPlan } from './plan.ts';
 import { exitCodeOfSignal } from './signal-codes.ts';

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 import { parseConstraint } from '../resources/constraint.ts';
-import { secretNames } from '../secrets/secret.ts';
-import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../units.ts';
-import { environment, groupReference, identifier, jobReference, readBy, text, wellFormed } from '../fields.ts';
+import { secretNames } from '../access/secrets/secret.ts';
+import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
+import { environment, groupReference, identifier, jobReference, readBy, text, wellFormed } from '../base/fields.ts';
 import { cachesSchema } from './caches.ts';
 import { inputsSchema, outputsSchema, relativePath } from './files.ts';
 import { isolationFields } from './isolation.ts';

@@ -1,5 +1,5 @@
 import type { JobPlan } from '../jobs/plan.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 import { matches } from '../resources/constraint.ts';
 import { fits, PLENTY, type Resources } from '../resources/resources.ts';
 import { EXECUTOR_LABEL, type HostedRunner } from './hosted-runner.ts';

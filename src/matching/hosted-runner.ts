@@ -1,5 +1,5 @@
-import type { TokenId } from '../ids.ts';
-import type { Timestamp } from '../time.ts';
+import type { TokenId } from '../base/ids.ts';
+import type { Timestamp } from '../base/time.ts';
 
 /** What the cluster knows of a runner that is no member: it has no replica, and asks any node for its jobs. */
 export interface HostedRunner {

@@ -1,5 +1,5 @@
 import type { QueueLimits } from '../jobs/queue-settings.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 
 /** The most that the jobs of a project may use at the same time, over all queues; null: no limit. */
 export interface ProjectLimits extends QueueLimits {

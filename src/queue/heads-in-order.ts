@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import { type JobClass, orderKey } from './lane.ts';
 import { MergedQueue } from './merged-queue.ts';

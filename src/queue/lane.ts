@@ -1,7 +1,7 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 import { formatConstraint } from '../resources/constraint.ts';
 import { SortedRun } from './sorted-run.ts';
 

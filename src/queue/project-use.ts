@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { projectAbove } from '../projects/project-settings.ts';
 import { NO_USE, type Use, withOneLess, withOneMore } from './use.ts';

@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { firstKeyOf, type JobClass, Lane, orderKey, type SharedClasses } from './lane.ts';

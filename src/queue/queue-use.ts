@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { add, type Resources, subtract, ZERO } from '../resources/resources.ts';
 import {

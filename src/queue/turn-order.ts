@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { DEFAULT_QUEUE, type QueueSettings } from '../jobs/queue-settings.ts';
 import { type FrontClass, FrontClasses } from './front-classes.ts';

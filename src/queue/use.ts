@@ -1,5 +1,5 @@
 import type { QueueLimits } from '../jobs/queue-settings.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 import { add, amountOf, type Resources, subtract, ZERO } from '../resources/resources.ts';
 
 /** The number of live attempts, and the resources that they use. */

@@ -1,4 +1,4 @@
-import { Rejection } from '../errors.ts';
+import { Rejection } from '../base/errors.ts';
 
 /** One line of `constraints` in a spec, parsed: `os == linux`, `pool != spot`, `arch in (amd64, arm64)`, `zone not in (a)`. */
 export interface Constraint {

@@ -1,7 +1,7 @@
-import type { Timestamp, Moment } from '../time.ts';
-import type { Principal } from '../auth.ts';
-import type { RejectionCode } from '../errors.ts';
-import type { JobId } from '../ids.ts';
+import type { Timestamp, Moment } from '../base/time.ts';
+import type { Principal } from '../access/auth.ts';
+import type { RejectionCode } from '../base/errors.ts';
+import type { JobId } from '../base/ids.ts';
 import type { JobSpec } from '../jobs/spec.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
-import { type ClusterState, settingsOf } from '../state/state.ts';
+import { type ClusterState, settingsOf } from '../state/tables/state.ts';
 import { HeadsInOrder } from '../queue/heads-in-order.ts';
 import type { JobClass } from '../queue/lane.ts';
 import type { Owner } from '../queue/turn-order.ts';

@@ -1,9 +1,9 @@
-import type { JobId, NodeId } from '../ids.ts';
+import type { JobId, NodeId } from '../base/ids.ts';
 import type { LiveJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { add, fits, type Resources, subtract } from '../resources/resources.ts';
-import type { Command } from '../state/commands.ts';
-import { type Allocation, type ClusterState, isLive } from '../state/state.ts';
+import type { Command } from '../state/proposal.ts';
+import { type Allocation, type ClusterState, isLive } from '../state/tables/state.ts';
 import { schedule } from './place.ts';
 import type { Random } from './rank.ts';
 

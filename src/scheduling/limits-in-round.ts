@@ -2,7 +2,7 @@ import type { JobPlan } from '../jobs/plan.ts';
 import type { QueueLimits } from '../jobs/queue-settings.ts';
 import type { Owner, ShareTurn } from '../queue/turn-order.ts';
 import { isFull, limitInTheWay, NO_USE, type Use } from '../queue/use.ts';
-import type { ClusterState } from '../state/state.ts';
+import type { ClusterState } from '../state/tables/state.ts';
 
 type Limited = Pick<ClusterState, 'queues' | 'projects' | 'use' | 'projectUse'>;
 type Change = (use: Use, demand: JobPlan['demand']) => Use;

@@ -1,5 +1,5 @@
-import { type ClusterState, isLive } from '../state/state.ts';
-import { type Spared, sparedBecause } from '../state/victims.ts';
+import { type ClusterState, isLive } from '../state/tables/state.ts';
+import { type Spared, sparedBecause } from '../state/placement/victims.ts';
 
 /** Live attempts with a lower priority than a job, by whether they may be preempted for it. */
 export interface LowerPriority {

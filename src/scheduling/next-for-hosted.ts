@@ -1,7 +1,7 @@
-import type { NodeId } from '../ids.ts';
+import type { NodeId } from '../base/ids.ts';
 import { accepts, boundsOf, maxAttemptsOf } from '../matching/feasibility.ts';
-import type { Command } from '../state/commands.ts';
-import type { ClusterState } from '../state/state.ts';
+import type { Command } from '../state/proposal.ts';
+import type { ClusterState } from '../state/tables/state.ts';
 import { schedule } from './place.ts';
 import type { Random } from './rank.ts';
 

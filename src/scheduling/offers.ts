@@ -1,11 +1,11 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { Placement, QueuedJob } from '../jobs/job.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 import { formatConstraint } from '../resources/constraint.ts';
 import { add, amountOf, fits, PLENTY, type Resources, subtract, ZERO } from '../resources/resources.ts';
-import type { Allocation } from '../state/state.ts';
-import { compareClaims, roomBehindClaims, unclaimed } from '../state/claims.ts';
+import type { Allocation } from '../state/tables/state.ts';
+import { compareClaims, roomBehindClaims, unclaimed } from '../state/placement/claims.ts';
 import { accepts, hasRoom, takesJobs, type Wanted } from '../matching/feasibility.ts';
 import type { LoadOf } from './measured-load.ts';
 import { COMPARE_ALL_UP_TO, costAt, pickBest, PROBES, type Random, type Offer } from './rank.ts';

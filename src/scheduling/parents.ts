@@ -1,5 +1,5 @@
 import { ZERO, fits } from '../resources/resources.ts';
-import { type Allocation, type ClusterState, settingsOf } from '../state/state.ts';
+import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
 import { accepts, hasRoom, takesJobs } from '../matching/feasibility.ts';
 
 /** Whether every job that uses resources of this runner has unfinished children, and so may be waiting for them. */

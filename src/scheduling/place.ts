@@ -1,11 +1,11 @@
-import type { JobId } from '../ids.ts';
+import type { JobId } from '../base/ids.ts';
 import type { Placement, QueuedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import type { Command } from '../state/commands.ts';
-import { nothingWaitsAhead } from '../state/placement.ts';
-import { type Allocation, type ClusterState, settingsOf } from '../state/state.ts';
-import { roomFor } from '../state/claims.ts';
+import type { Command } from '../state/proposal.ts';
+import { nothingWaitsAhead } from '../state/placement/placement.ts';
+import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
+import { roomFor } from '../state/placement/claims.ts';
 import { accepts, hasRoom } from '../matching/feasibility.ts';
 import type { JobClass } from '../queue/lane.ts';
 import type { LoadOf } from './measured-load.ts';

@@ -1,13 +1,13 @@
 import type { LiveJob, QueuedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { add, fits, type Resources, ZERO } from '../resources/resources.ts';
-import type { Command } from '../state/commands.ts';
-import { type Allocation, type ClusterState, isLive } from '../state/state.ts';
+import type { Command } from '../state/proposal.ts';
+import { type Allocation, type ClusterState, isLive } from '../state/tables/state.ts';
 import { accepts } from '../matching/feasibility.ts';
 import type { Random } from './rank.ts';
 import type { Offers } from './offers.ts';
 import type { QueueState, Turn, FairShareOrder } from './fair-share-order.ts';
-import { ancestorsOf, chooseVictims, comingFree, compareVictims, sparedBecause } from '../state/victims.ts';
+import { ancestorsOf, chooseVictims, comingFree, compareVictims, sparedBecause } from '../state/placement/victims.ts';
 
 type Preempt = Extract<Command, { kind: 'preempt' }>;
 

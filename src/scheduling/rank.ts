@@ -1,4 +1,4 @@
-import { unreachable } from '../errors.ts';
+import { unreachable } from '../base/errors.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
 import { amountOf, type Resources } from '../resources/resources.ts';
 

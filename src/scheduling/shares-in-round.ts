@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import type { Head, HeadsInOrder } from '../queue/heads-in-order.ts';
 import { MergedQueue } from '../queue/merged-queue.ts';

@@ -1,7 +1,7 @@
 import TinyQueue from 'tinyqueue';
 import { amountOf, fits, type Resources } from '../resources/resources.ts';
-import type { Allocation } from '../state/state.ts';
-import { unclaimed } from '../state/claims.ts';
+import type { Allocation } from '../state/tables/state.ts';
+import { unclaimed } from '../state/placement/claims.ts';
 import { accepts, type Wanted } from '../matching/feasibility.ts';
 
 /** CPU, memory, GPU and disk of each runner, in one array: first the free amounts, then the totals. */

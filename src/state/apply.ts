@@ -1,20 +1,20 @@
-import { Rejection } from '../errors.ts';
-import { type Refusal, refuse } from '../refusal.ts';
-import type { ChangeEvent } from './change-event.ts';
-import { ChangeSet } from './change-set.ts';
-import { isTime } from './checks.ts';
+import { Rejection } from '../base/errors.ts';
+import { type Refusal, refuse } from '../base/refusal.ts';
+import type { ChangeEvent } from './tables/change-event.ts';
+import { ChangeSet } from './tables/change-set.ts';
+import { isTime } from './checks/checks.ts';
 import { auditedPrincipal, describeCommand, noteCommand } from './audit-command.ts';
-import { levelOf, refuseBelow } from './cluster-level.ts';
-import type { CommandResult } from './command-result.ts';
-import type { EntryPayload, Proposal } from './commands.ts';
+import { levelOf, refuseBelow } from './tables/cluster-level.ts';
+import type { CommandResult } from './checks/command-result.ts';
+import type { EntryPayload, Proposal } from './proposal.ts';
 import { type Command, definitionOf, neededLevel } from './commands/command.ts';
 import type { CommandDefinition } from './commands/definition.ts';
-import { carryOutFollowUps } from './follow-ups.ts';
-import { type Asker, identify, NOT_OWN, permit } from './permissions.ts';
+import { carryOutFollowUps } from './jobs/follow-ups.ts';
+import { type Asker, identify, NOT_OWN, permit } from './access/permissions.ts';
 import { judgeRepeat, noteApplied, repeatedResults } from './repeats.ts';
-import { startBuffered } from './schedule-firings.ts';
-import type { ClusterState } from './state.ts';
-import type { StateRecord } from './tables.ts';
+import { startBuffered } from './commands/schedule-firings.ts';
+import type { ClusterState } from './tables/state.ts';
+import type { StateRecord } from './tables/tables.ts';
 
 export type { ChangeEvent };
 

@@ -1,14 +1,14 @@
-import type { AuditChain } from '../audit/entry.ts';
-import type { Principal, Scope } from '../auth.ts';
-import { PROJECT_SCOPES } from '../grants.ts';
-import { AUDIT_LEVEL, type AuditedPrincipal } from './audit-trail.ts';
-import type { ChangeSet } from './change-set.ts';
-import { levelOf } from './cluster-level.ts';
-import type { CommandResult } from './command-result.ts';
+import type { AuditChain } from '../access/audit/entry.ts';
+import type { Principal, Scope } from '../access/auth.ts';
+import { PROJECT_SCOPES } from '../access/grants.ts';
+import { AUDIT_LEVEL, type AuditedPrincipal } from './tables/audit-trail.ts';
+import type { ChangeSet } from './tables/change-set.ts';
+import { levelOf } from './tables/cluster-level.ts';
+import type { CommandResult } from './checks/command-result.ts';
 import type { Command } from './commands/command.ts';
 import type { AuditedCommand, CommandDefinition } from './commands/definition.ts';
-import type { Asker } from './permissions.ts';
-import type { ClusterState } from './state.ts';
+import type { Asker } from './access/permissions.ts';
+import type { ClusterState } from './tables/state.ts';
 
 /** Longer than any address. */
 const ADDRESS_LENGTH = 128;

@@ -1,12 +1,12 @@
 import { Packr } from 'msgpackr';
-import type { Timestamp } from '../time.ts';
-import { Fault, Rejection } from '../errors.ts';
+import type { Timestamp } from '../base/time.ts';
+import { Fault, Rejection } from '../base/errors.ts';
 import type { Job } from '../jobs/job.ts';
 import { compactJob } from '../jobs/compact-job.ts';
-import { isObject } from './checks.ts';
-import { type Command, type EntryPayload, isProposal, type Proposal } from './commands.ts';
+import { isObject } from './checks/checks.ts';
+import { type Command, type EntryPayload, isProposal, type Proposal } from './proposal.ts';
 import { fromStoredCommand, fromStoredRecord, toStoredCommand, toStoredRecord } from './stored-names.ts';
-import type { StateTable, StateTables } from './tables.ts';
+import type { StateTable, StateTables } from './tables/tables.ts';
 
 /**
  * The bytes of log entries and of records of the state. Each begins with its version; an unknown version is refused.

@@ -1,15 +1,15 @@
 import { claimReviewAt } from '../jobs/claim.ts';
-import { assert } from '../errors.ts';
-import type { GroupId } from '../ids.ts';
+import { assert } from '../base/errors.ts';
+import type { GroupId } from '../base/ids.ts';
 import { cancellationFor, unfinishedOf } from '../jobs/group.ts';
 import type { Job, LiveJob, UnfinishedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { fits } from '../resources/resources.ts';
 import { dueOf as dueOfSchedule } from '../schedules/schedule.ts';
-import { followUpKey } from './follow-up-key.ts';
-import type { JobsInOrder } from './relations.ts';
+import { followUpKey } from './tables/follow-up-key.ts';
+import type { JobsInOrder } from './tables/relations.ts';
 import { checkResources } from './resource-invariants.ts';
-import { type ClusterState, isLive } from './state.ts';
+import { type ClusterState, isLive } from './tables/state.ts';
 
 /** Checks the whole state. Tests do it after each step; it is too slow for a running cluster. @throws AssertionError */
 export function checkInvariants(state: ClusterState): void {

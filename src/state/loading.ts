@@ -1,11 +1,11 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import { isFinal } from '../jobs/job.ts';
-import { expectKnownLevel, levelOf } from './cluster-level.ts';
-import { allocate, enterJob, holdsRunner, setExpiry, setScheduleDue } from './derived.ts';
-import { dropMetDependencies } from './met-dependencies.ts';
-import type { ClusterState } from './state.ts';
-import type { Table } from './table.ts';
-import type { StateRecord, StateTable } from './tables.ts';
+import { expectKnownLevel, levelOf } from './tables/cluster-level.ts';
+import { allocate, enterJob, holdsRunner, setExpiry, setScheduleDue } from './tables/derived.ts';
+import { dropMetDependencies } from './jobs/met-dependencies.ts';
+import type { ClusterState } from './tables/state.ts';
+import type { Table } from './tables/table.ts';
+import type { StateRecord, StateTable } from './tables/tables.ts';
 
 /**
  * Loads one record of the state database. Groups must come before jobs, because a group limits how many of its jobs may

@@ -1,6 +1,6 @@
 import { Unpackr } from 'msgpackr';
-import type { Principal } from '../auth.ts';
-import { isPrincipal } from './commands.ts';
+import type { Principal } from '../access/auth.ts';
+import { isPrincipal } from './proposal.ts';
 import { PROPOSAL_START } from './codec.ts';
 
 /** No principal goes further: the longest part of it is the name of a token. */

@@ -1,9 +1,9 @@
-import { type CommandResult, DONE } from './command-result.ts';
+import { type CommandResult, DONE } from './checks/command-result.ts';
 import { type Command, definitionOf } from './commands/command.ts';
-import { hasNumber, withNumber } from './number-ranges.ts';
-import type { Asker } from './permissions.ts';
-import type { ProposerRecord } from './records.ts';
-import type { ClusterState } from './state.ts';
+import { hasNumber, withNumber } from './jobs/number-ranges.ts';
+import type { Asker } from './access/permissions.ts';
+import type { ProposerRecord } from './tables/records.ts';
+import type { ClusterState } from './tables/state.ts';
 
 /**
  * Proposals are applied at most once (the sessions of Ongaro's dissertation §6.3). A proposer that did not receive a

@@ -1,13 +1,13 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { Job, LiveJob, UnfinishedJob } from '../jobs/job.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../base/limits.ts';
 import { takesJobs } from '../matching/feasibility.ts';
 import { add, amountOf, type Resources, ZERO } from '../resources/resources.ts';
 import { projectAbove } from '../projects/project-settings.ts';
 import { pathOfShare, type ShareAccount } from '../queue/share-account.ts';
 import { compareTurns, type LaneTurn, type ShareTurn, TurnOrder } from '../queue/turn-order.ts';
 import type { Use } from '../queue/use.ts';
-import { type Allocation, type ClusterState, isLive } from './state.ts';
+import { type Allocation, type ClusterState, isLive } from './tables/state.ts';
 
 /** Checks that the queue, the accounts of queues and projects, and the room of runners agree with the jobs. */
 export function checkResources(state: ClusterState): void {

@@ -1,8 +1,8 @@
 import type { Job } from '../jobs/job.ts';
-import { isObject } from './checks.ts';
+import { isObject } from './checks/checks.ts';
 import type { Command } from './commands/command.ts';
-import type { NodeRecord } from './records.ts';
-import type { StateTable, StateTables } from './tables.ts';
+import type { NodeRecord } from './tables/records.ts';
+import type { StateTable, StateTables } from './tables/tables.ts';
 
 /**
  * Some commands and fields have older names in the log, in the database and between members. Those names must not

@@ -1,4 +1,4 @@
-/** `quorate/test`: the parts of `quorate test` for building other schedulers. docs/test-library.md */
+/** `quorate/test`: the parts of `quorate test` for building other schedulers. docs/reference/test-library.md */
 
 export { adaptive, bySuite, fixedSize, isolate } from './batching.ts';
 export type { Batching, Candidate, FixedSizeOptions, Outlook } from './batching.ts';

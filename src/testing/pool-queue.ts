@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
 import type { Conclusion } from './report.ts';

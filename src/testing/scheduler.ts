@@ -1,4 +1,4 @@
-import { assert } from '../errors.ts';
+import { assert } from '../base/errors.ts';
 import { DividedFailures } from './divided-failures.ts';
 import { PoolQueue, type QueueOptions, type Task } from './pool-queue.ts';
 import type { BatchEnd, BatchReport, CaseReport, Conclusion, Report } from './report.ts';

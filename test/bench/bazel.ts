@@ -1,9 +1,9 @@
-import { BazelWorkspace, processesOf, remoteFlags, whyNoBazel } from '../support/bazel-workspace.ts';
-import type { NodeProcess } from '../support/node-process.ts';
-import { withCluster } from './measured-cluster.ts';
-import { processorTimeOf } from './processor-time.ts';
-import type { BenchRun, Table } from './table.ts';
-import { WatchedFigures } from './watched-figures.ts';
+import { BazelWorkspace, processesOf, remoteFlags, whyNoBazel } from '../support/workloads/bazel-workspace.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { processorTimeOf } from './support/processor-time.ts';
+import type { BenchRun, Table } from './support/table.ts';
+import { WatchedFigures } from './support/watched-figures.ts';
 
 const ACTIONS = 1000;
 /** What all actions of a build ended as. */

@@ -1,6 +1,6 @@
-import { Figures } from './figures.ts';
-import { type ReplicaPeer, startReplicas } from './replica-peer.ts';
-import type { BenchRun, Table } from './table.ts';
+import { Figures } from './support/figures.ts';
+import { type ReplicaPeer, startReplicas } from './support/replica-peer.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 const SIZES = [1, 16, 128, 1024] as const;
 const CLIENTS_OF_BATCHES = 16;

@@ -1,9 +1,9 @@
-import type { NodeApi } from '../support/node-api.ts';
-import { Figures } from './figures.ts';
-import { withCluster } from './measured-cluster.ts';
-import { type ProcessorTime, processorTimeOf } from './processor-time.ts';
-import { jobsPerSecond, rateOfJobs, runJobs, xargsPerSecond } from './processes-per-second.ts';
-import type { BenchRun, Table } from './table.ts';
+import type { NodeApi } from '../support/nodes/node-api.ts';
+import { Figures } from './support/figures.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { type ProcessorTime, processorTimeOf } from './support/processor-time.ts';
+import { jobsPerSecond, rateOfJobs, runJobs, xargsPerSecond } from './support/processes-per-second.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 const COUNTS = { processes: 2_000, warmUp: 1_000 };
 const SIZES = { quarter: { resources: { cpu: 0.25 } }, whole: {} };

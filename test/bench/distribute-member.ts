@@ -2,8 +2,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../node/platform/libp2p/identity.ts';
-import type { BlobName } from '../../src/cas/digest.ts';
-import type { NodeId } from '../../src/ids.ts';
+import type { BlobName } from '../../src/content/cas/digest.ts';
+import type { NodeId } from '../../src/base/ids.ts';
 
 /** Plain data, since it crosses a process boundary. */
 export interface DistributePlan {

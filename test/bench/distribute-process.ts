@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { BlobHost } from '../../node/blobs/blob-host.ts';
 import { startNetwork } from '../../node/blobs/network/start-network.ts';
-import { RateLimiter } from '../../node/blobs/rate-limiter.ts';
-import type { BlobName } from '../../src/cas/digest.ts';
-import type { BlobFigures } from '../../node/blobs/port.ts';
+import { RateLimiter } from '../../node/blobs/cluster/rate-limiter.ts';
+import type { BlobName } from '../../src/content/cas/digest.ts';
+import type { BlobFigures } from '../../node/blobs/port/port.ts';
 import type { DistributeAnswer, DistributeOrder, DistributePlan } from './distribute-member.ts';
 import { blocksOf } from './distribute-member.ts';
 

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { createClusterKey } from '../../node/platform/libp2p/cluster-key.ts';
-import { blobName, type BlobName } from '../../src/cas/digest.ts';
-import { wantedHolders } from '../../src/cas/placement.ts';
+import { blobName, type BlobName } from '../../src/content/cas/digest.ts';
+import { wantedHolders } from '../../src/content/cas/placement.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { blocksOf, DistributeMember, type DistributePlan } from './distribute-member.ts';
-import { Figures } from './figures.ts';
-import type { BenchRun, Table } from './table.ts';
+import { Figures } from './support/figures.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 const MIB = 1024 * 1024;
 const SIZE_MIB = 32;

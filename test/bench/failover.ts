@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TestCluster } from '../support/cluster.ts';
-import type { NodeApi } from '../support/node-api.ts';
+import type { TestCluster } from '../support/nodes/cluster.ts';
+import type { NodeApi } from '../support/nodes/node-api.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { formatNumber } from './figures.ts';
-import { withCluster } from './measured-cluster.ts';
-import { quantileOf } from './statistics.ts';
-import type { BenchRun, Table } from './table.ts';
+import { formatNumber } from './support/figures.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { quantileOf } from './support/statistics.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 const KILLS = 50;
 const CLIENTS_PER_NODE = 2;

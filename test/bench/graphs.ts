@@ -1,13 +1,13 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import type { Incarnation, JobId, NodeId } from '../../src/ids.ts';
-import { type Principal, SYSTEM } from '../../src/auth.ts';
+import type { Incarnation, JobId, NodeId } from '../../src/base/ids.ts';
+import { type Principal, SYSTEM } from '../../src/access/auth.ts';
 import { apply } from '../../src/state/apply.ts';
 import { encodeRecord } from '../../src/state/codec.ts';
-import type { Command } from '../../src/state/commands.ts';
-import { ClusterState } from '../../src/state/state.ts';
-import { Figures, formatNumber } from './figures.ts';
-import type { Table } from './table.ts';
+import type { Command } from '../../src/state/proposal.ts';
+import { ClusterState } from '../../src/state/tables/state.ts';
+import { Figures, formatNumber } from './support/figures.ts';
+import type { Table } from './support/table.ts';
 
 const JOBS = 100_000;
 const LAYER = 1_000;

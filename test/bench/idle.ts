@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeProcess } from '../support/node-process.ts';
-import { Figures } from './figures.ts';
-import { withCluster } from './measured-cluster.ts';
-import { processorTimeOf } from './processor-time.ts';
-import { residentMiB } from './resident.ts';
-import type { Table } from './table.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
+import { Figures } from './support/figures.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { processorTimeOf } from './support/processor-time.ts';
+import { residentMiB } from './support/resident.ts';
+import type { Table } from './support/table.ts';
 
 const SIZES = [1, 3];
 /** After the start, until what happens only once is over. */

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { copyPrograms } from '../support/host-system.ts';
-import { Figures } from './figures.ts';
-import { GeneratorProcess } from './generator-process.ts';
+import { Figures } from './support/figures.ts';
+import { GeneratorProcess } from './support/generator-process.ts';
 import { targetOf } from './jobs.ts';
-import { withCluster } from './measured-cluster.ts';
-import { jobsPerSecond } from './processes-per-second.ts';
-import type { BenchRun, Table } from './table.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { jobsPerSecond } from './support/processes-per-second.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 const IMAGE = 'localhost/quorate-bench';
 const WAYS = {

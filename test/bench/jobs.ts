@@ -1,12 +1,12 @@
-import type { NodeProcess } from '../support/node-process.ts';
-import { longestDelayMs } from './event-loop-delay.ts';
-import { Figures } from './figures.ts';
-import { GeneratorProcess } from './generator-process.ts';
-import type { LoadOrder } from './load.ts';
-import { withCluster } from './measured-cluster.ts';
-import { jobsPerSecond, xargsPerSecond } from './processes-per-second.ts';
-import type { Target } from './raw-connection.ts';
-import type { BenchRun, Table } from './table.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
+import { longestDelayMs } from './support/event-loop-delay.ts';
+import { Figures } from './support/figures.ts';
+import { GeneratorProcess } from './support/generator-process.ts';
+import type { LoadOrder } from './support/load.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { jobsPerSecond, xargsPerSecond } from './support/processes-per-second.ts';
+import type { Target } from './support/raw-connection.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 /** Submissions alone: the jobs wait for a date that does not come, so that no process takes part. */
 const WAITING = JSON.stringify({ command: ['true'], notBefore: '2099-01-01T00:00:00Z' });

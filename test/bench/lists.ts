@@ -1,17 +1,17 @@
 import { join } from 'node:path';
 import { v7 as uuidv7 } from 'uuid';
 import type { Replica } from '../../node/server/replica/replica.ts';
-import { JobStore } from '../../node/server/service/job-store.ts';
+import { JobStore } from '../../node/server/service/jobs/job-store.ts';
 import type { StateStore } from '../../node/server/storage/ports.ts';
 import { openStateStore } from '../../node/server/storage/state-store.ts';
 import type { JobFilter } from '../../src/api/endpoints/jobs.ts';
-import type { GroupId, JobId } from '../../src/ids.ts';
+import type { GroupId, JobId } from '../../src/base/ids.ts';
 import type { FinalState, Job } from '../../src/jobs/job.ts';
 import { planOf } from '../../src/jobs/plan.ts';
 import type { JobSpec } from '../../src/jobs/spec.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { Figures, formatNumber } from './figures.ts';
-import type { Table } from './table.ts';
+import { Figures, formatNumber } from './support/figures.ts';
+import type { Table } from './support/table.ts';
 
 const JOBS = 200_000;
 /** The oldest jobs, and all that the filters below let through. */

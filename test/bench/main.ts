@@ -18,7 +18,7 @@ import { remoteExecution } from './remote-execution.ts';
 import { restart } from './restart.ts';
 import { scheduling } from './scheduling.ts';
 import { snapshot } from './snapshot.ts';
-import { type BenchRun, formatTable, type Table } from './table.ts';
+import { type BenchRun, formatTable, type Table } from './support/table.ts';
 import { flakyTests, testStrategies } from './test-strategies.ts';
 import { trees } from './trees.ts';
 

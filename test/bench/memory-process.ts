@@ -1,7 +1,7 @@
 import type { MemoryPlan, MemorySample } from './memory.ts';
-import { DelayWatch } from './event-loop-delay.ts';
-import { openReplica } from './open-replica.ts';
-import { PlayedLeader } from './played-leader.ts';
+import { DelayWatch } from './support/event-loop-delay.ts';
+import { openReplica } from './support/open-replica.ts';
+import { PlayedLeader } from './support/played-leader.ts';
 
 /** A follower that applies as many entries as it is told to, and tells of its memory on the way. */
 const plan = JSON.parse(process.argv[2] ?? '') as MemoryPlan;

@@ -2,8 +2,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { formatNumber } from './figures.ts';
-import type { BenchRun, Table } from './table.ts';
+import { formatNumber } from './support/figures.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 const ENTRIES = 10_000_000;
 const SAMPLES = 10;

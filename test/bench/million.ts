@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { GroupView, JobView } from '../../src/api/views.ts';
-import type { TestCluster } from '../support/cluster.ts';
-import { expectStatus } from '../support/node-api.ts';
-import type { NodeProcess } from '../support/node-process.ts';
+import type { GroupView, JobView } from '../../src/api/views/views.ts';
+import type { TestCluster } from '../support/nodes/cluster.ts';
+import { expectStatus } from '../support/nodes/node-api.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { longestDelayMs } from './event-loop-delay.ts';
-import { formatNumber } from './figures.ts';
-import { GeneratorProcess } from './generator-process.ts';
+import { longestDelayMs } from './support/event-loop-delay.ts';
+import { formatNumber } from './support/figures.ts';
+import { GeneratorProcess } from './support/generator-process.ts';
 import { targetOf } from './jobs.ts';
-import { withCluster } from './measured-cluster.ts';
-import { processorTimeOf } from './processor-time.ts';
-import { residentMiB } from './resident.ts';
-import type { BenchRun, Table } from './table.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { processorTimeOf } from './support/processor-time.ts';
+import { residentMiB } from './support/resident.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 const JOBS = 1_000_000;
 const CHILDREN = 100_000;

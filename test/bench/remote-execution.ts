@@ -4,12 +4,12 @@ import {
   ContentAddressableStorage,
 } from '../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { ByteStream } from '../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
-import type { NodeProcess } from '../support/node-process.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
 import { GrpcClient } from '../support/grpc-client.ts';
-import { withCluster } from './measured-cluster.ts';
-import { quantileOf } from './statistics.ts';
-import type { Table } from './table.ts';
-import { WatchedFigures } from './watched-figures.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { quantileOf } from './support/statistics.ts';
+import type { Table } from './support/table.ts';
+import { WatchedFigures } from './support/watched-figures.ts';
 
 const MIB = 1024 * 1024;
 const SIZE_MIB = 1024;

@@ -1,11 +1,11 @@
 import { cp, rm } from 'node:fs/promises';
-import type { TestCluster } from '../support/cluster.ts';
-import type { NodeProcess } from '../support/node-process.ts';
-import { residentMiB } from './resident.ts';
-import { Figures, formatNumber } from './figures.ts';
-import { withCluster } from './measured-cluster.ts';
-import { plantEntries, plantJobs } from './planted-data.ts';
-import type { BenchRun, Table } from './table.ts';
+import type { TestCluster } from '../support/nodes/cluster.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
+import { residentMiB } from './support/resident.ts';
+import { Figures, formatNumber } from './support/figures.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { plantEntries, plantJobs } from './support/planted-data.ts';
+import type { BenchRun, Table } from './support/table.ts';
 
 interface Case {
   readonly name: string;

@@ -1,20 +1,20 @@
 import { LEADER_LIMITS } from '../../node/server/leader/limits.ts';
-import type { Incarnation, JobId, NodeId } from '../../src/ids.ts';
+import type { Incarnation, JobId, NodeId } from '../../src/base/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { assignJob, endJob, submitJob } from '../../src/jobs/lifecycle.ts';
 import { planOf } from '../../src/jobs/plan.ts';
 import type { JobSpec } from '../../src/jobs/spec.ts';
-import type { Refusal } from '../../src/refusal.ts';
+import type { Refusal } from '../../src/base/refusal.ts';
 import { followOn } from '../../src/scheduling/follow-on.ts';
 import { loadBeyondJobs, type LoadOf } from '../../src/scheduling/measured-load.ts';
 import { schedule } from '../../src/scheduling/place.ts';
 import { RESERVE_AFTER_MS } from '../../src/scheduling/reservation.ts';
-import { ChangeSet } from '../../src/state/change-set.ts';
-import type { Command } from '../../src/state/commands.ts';
+import { ChangeSet } from '../../src/state/tables/change-set.ts';
+import type { Command } from '../../src/state/proposal.ts';
 import { finishLoading, loadRecord } from '../../src/state/loading.ts';
-import { ClusterState } from '../../src/state/state.ts';
-import { Figures, formatNumber } from './figures.ts';
-import type { Table } from './table.ts';
+import { ClusterState } from '../../src/state/tables/state.ts';
+import { Figures, formatNumber } from './support/figures.ts';
+import type { Table } from './support/table.ts';
 
 const RUNNERS = 10_000;
 const JOBS = 1_000_000;

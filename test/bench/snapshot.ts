@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
-import type { TestCluster } from '../support/cluster.ts';
-import type { NodeProcess } from '../support/node-process.ts';
+import type { TestCluster } from '../support/nodes/cluster.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { longestDelayMs } from './event-loop-delay.ts';
-import { Figures, formatNumber } from './figures.ts';
-import { withCluster } from './measured-cluster.ts';
-import { cutLog, plantJobs } from './planted-data.ts';
-import type { Table } from './table.ts';
+import { longestDelayMs } from './support/event-loop-delay.ts';
+import { Figures, formatNumber } from './support/figures.ts';
+import { withCluster } from './support/measured-cluster.ts';
+import { cutLog, plantJobs } from './support/planted-data.ts';
+import type { Table } from './support/table.ts';
 
 const JOBS = 1_000_000;
 const BYTES_OF_MIB = 2 ** 20;

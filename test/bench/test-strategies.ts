@@ -8,8 +8,8 @@ import {
   simulate,
   type Strategies,
 } from '../../src/testing/index.ts';
-import { simulatedSuite } from '../support/simulated-suite.ts';
-import type { Table } from './table.ts';
+import { simulatedSuite } from '../support/workloads/simulated-suite.ts';
+import type { Table } from './support/table.ts';
 
 const SUITES = [
   { name: '5,000 unit tests, 8 workers, start-up 1 s', tests: 5000, medianMs: 50, workers: 8, startupMs: 1000 },

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BazelWorkspace, processesOf, remoteFlags, whyNoBazel } from '../support/bazel-workspace.ts';
-import { TestCluster } from '../support/cluster.ts';
-import { fetchDebianSource } from '../support/debian-source.ts';
+import { BazelWorkspace, processesOf, remoteFlags, whyNoBazel } from '../support/workloads/bazel-workspace.ts';
+import { TestCluster } from '../support/nodes/cluster.ts';
+import { fetchDebianSource } from '../support/workloads/debian-source.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /**

@@ -3,12 +3,12 @@ import { cp, glob, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { QuorateClient } from '../../src/client/client.ts';
-import { processorTimeOf } from '../bench/processor-time.ts';
-import { type CProgram, jobsOf, objectOf } from '../support/c-program.ts';
-import { TestCluster } from '../support/cluster.ts';
-import { runQuorate } from '../support/command-line.ts';
-import { fetchDebianSource } from '../support/debian-source.ts';
-import type { NodeProcess } from '../support/node-process.ts';
+import { processorTimeOf } from '../bench/support/processor-time.ts';
+import { type CProgram, jobsOf, objectOf } from '../support/workloads/c-program.ts';
+import { TestCluster } from '../support/nodes/cluster.ts';
+import { runQuorate } from '../support/command-line/command-line.ts';
+import { fetchDebianSource } from '../support/workloads/debian-source.ts';
+import type { NodeProcess } from '../support/nodes/node-process.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { TestCluster } from '../support/cluster.ts';
-import { cleanEnvironment } from '../support/node-process.ts';
-import { QUORATE } from '../support/program.ts';
+import { TestCluster } from '../support/nodes/cluster.ts';
+import { cleanEnvironment } from '../support/nodes/node-process.ts';
+import { QUORATE } from '../support/nodes/program.ts';
 
 /** Runs the unit tests of this project with `quorate test` on three nodes: without a history, and then with one. */
 

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../..');
-const page = readFileSync(join(ROOT, 'docs/consensus.md'), 'utf8');
+const page = readFileSync(join(ROOT, 'docs/internals/consensus.md'), 'utf8');
 const scripts = readdirSync(join(ROOT, 'test/raft/scripts'))
   .filter((file) => file.endsWith('.txt'))
   .map((file) => file.replace('.txt', ''));
 
-test.each(scripts)('docs/consensus.md names the script %s', (script) => {
+test.each(scripts)('docs/internals/consensus.md names the script %s', (script) => {
   expect(page).toContain(`\`${script}\``);
 });
 
-test('docs/consensus.md refers only to existing scripts, tests and sources', () => {
+test('docs/internals/consensus.md refers only to existing scripts, tests and sources', () => {
   const names = [...page.matchAll(/`([a-z/-]+(?:\.ts|\/|(?=`)))`/g)].map(([, name = '']) => name);
   const missing = names.filter((name) => {
     if (name.includes('-') && !name.includes('.') && !name.includes('/')) return !scripts.includes(name);

@@ -1,6 +1,6 @@
 import type { Replica } from '../../node/server/replica/replica.ts';
-import type { Chance } from './chance.ts';
-import type { EventLoop } from './event-loop.ts';
+import type { Chance } from './support/chance.ts';
+import type { EventLoop } from './support/event-loop.ts';
 import type { Machine } from './machine.ts';
 
 export type Outcome<Value> =

@@ -1,16 +1,16 @@
-import type { Principal } from '../../src/auth.ts';
+import type { Principal } from '../../src/access/auth.ts';
 import { isFinal } from '../../src/jobs/job.ts';
-import { Fault, Rejection } from '../../src/errors.ts';
-import type { JobId } from '../../src/ids.ts';
-import type { CommandResult } from '../../src/state/commands.ts';
-import { idempotencyKey } from '../../src/state/idempotency.ts';
+import { Fault, Rejection } from '../../src/base/errors.ts';
+import type { JobId } from '../../src/base/ids.ts';
+import type { CommandResult } from '../../src/state/proposal.ts';
+import { idempotencyKey } from '../../src/state/jobs/idempotency.ts';
 import type { Replica } from '../../node/server/replica/replica.ts';
 import { call, type Outcome } from './caller.ts';
-import type { Chance } from './chance.ts';
+import type { Chance } from './support/chance.ts';
 import type { Machine } from './machine.ts';
-import type { Answer, Operation, Question } from './history.ts';
+import type { Answer, Operation, Question } from './support/history.ts';
 import type { Simulation } from './simulation.ts';
-import { ensure } from './violation.ts';
+import { ensure } from './support/violation.ts';
 
 export const LOCAL: Principal = { id: 'local', token: null, kind: 'local' };
 

@@ -8,7 +8,7 @@ import { checkHistory } from './job-model.ts';
 import type { Machine } from './machine.ts';
 import { newestConfiguration } from './operator.ts';
 import type { Simulation } from './simulation.ts';
-import { ensure } from './violation.ts';
+import { ensure } from './support/violation.ts';
 
 /** After the faults: the cluster serves through every member, all are equal, and nothing acknowledged is lost. */
 export async function checkHealed(simulation: Simulation): Promise<void> {

@@ -1,10 +1,10 @@
 import type { PersistRequest } from '../../raft/effects.ts';
 import type { Configuration, Entry, Index, NodeId, Role, Term } from '../../raft/types.ts';
-import { fingerprint } from './fingerprint.ts';
-import type { LogImage } from './log-image.ts';
+import { fingerprint } from './support/fingerprint.ts';
+import type { LogImage } from './support/log-image.ts';
 import type { Machine } from './machine.ts';
 import { Reference } from './reference.ts';
-import { ensure } from './violation.ts';
+import { ensure } from './support/violation.ts';
 
 interface Seen {
   readonly term: Term;

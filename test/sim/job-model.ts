@@ -1,8 +1,8 @@
-import type { JobId } from '../../src/ids.ts';
+import type { JobId } from '../../src/base/ids.ts';
 import { checkLinearizable } from '../support/linearizability/check.ts';
 import { IMPOSSIBLE, type Model, type Operation as Observed } from '../support/linearizability/history.ts';
-import type { Answer, History, Question } from './history.ts';
-import { Violation } from './violation.ts';
+import type { Answer, History, Question } from './support/history.ts';
+import { Violation } from './support/violation.ts';
 
 /** Of one idempotency key: the job that it stands for, and whether that is known to be final. */
 interface KeyState {

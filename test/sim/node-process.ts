@@ -1,6 +1,6 @@
 import type { Runtime, Timer } from '../../node/server/replica/runtime.ts';
-import type { Chance } from './chance.ts';
-import type { Event, EventLoop, Owner } from './event-loop.ts';
+import type { Chance } from './support/chance.ts';
+import type { Event, EventLoop, Owner } from './support/event-loop.ts';
 
 /** How one machine's clocks differ from true time. */
 export interface MachineClock {

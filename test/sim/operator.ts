@@ -1,7 +1,7 @@
 import type { Configuration, NodeId } from '../../raft/types.ts';
 import { call } from './caller.ts';
-import type { Chance } from './chance.ts';
-import type { LogImage } from './log-image.ts';
+import type { Chance } from './support/chance.ts';
+import type { LogImage } from './support/log-image.ts';
 import type { Machine } from './machine.ts';
 import type { Simulation } from './simulation.ts';
 

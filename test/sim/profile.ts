@@ -6,10 +6,10 @@ import {
   type ReplicaLimits,
   type ReplicaTimes,
 } from '../../node/server/replica/limits.ts';
-import type { Chance } from './chance.ts';
-import type { DiskTimes } from './sim-disk.ts';
-import type { NetworkFaults, NetworkTimes } from './sim-network.ts';
-import { FAULTS, type FaultName } from './fault-names.ts';
+import type { Chance } from './support/chance.ts';
+import type { DiskTimes } from './support/sim-disk.ts';
+import type { NetworkFaults, NetworkTimes } from './support/sim-network.ts';
+import { FAULTS, type FaultName } from './support/fault-names.ts';
 
 /** What one seed's run is made of. Each seed has some of the faults, so that none hides behind the others. */
 export interface Profile {

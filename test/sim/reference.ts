@@ -1,13 +1,13 @@
 import type { Entry, Index, Term } from '../../raft/types.ts';
-import type { JobId } from '../../src/ids.ts';
+import type { JobId } from '../../src/base/ids.ts';
 import { type AppliedEntry, apply } from '../../src/state/apply.ts';
 import { decodeEntry } from '../../src/state/codec.ts';
 import { checkInvariants } from '../../src/state/invariants.ts';
-import { ClusterState } from '../../src/state/state.ts';
-import type { StateRecord } from '../../src/state/tables.ts';
-import { fingerprint } from './fingerprint.ts';
-import { StateImage } from './state-image.ts';
-import { ensure, Violation } from './violation.ts';
+import { ClusterState } from '../../src/state/tables/state.ts';
+import type { StateRecord } from '../../src/state/tables/tables.ts';
+import { fingerprint } from './support/fingerprint.ts';
+import { StateImage } from './support/state-image.ts';
+import { ensure, Violation } from './support/violation.ts';
 
 interface Committed {
   readonly term: Term;

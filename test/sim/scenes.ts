@@ -1,7 +1,7 @@
-import type { Command } from '../../src/state/commands.ts';
-import type { NodeId } from '../../src/ids.ts';
+import type { Command } from '../../src/state/proposal.ts';
+import type { NodeId } from '../../src/base/ids.ts';
 import { call } from './caller.ts';
-import type { Chance } from './chance.ts';
+import type { Chance } from './support/chance.ts';
 import { LOCAL, readAt } from './client.ts';
 import type { Machine } from './machine.ts';
 import type { Simulation } from './simulation.ts';

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../src/ids.ts';
-import type { Chance } from './chance.ts';
-import type { FaultName } from './fault-names.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import type { Chance } from './support/chance.ts';
+import type { FaultName } from './support/fault-names.ts';
 import type { Machine } from './machine.ts';
 import { Scenes } from './scenes.ts';
-import { NO_FAULTS } from './sim-network.ts';
+import { NO_FAULTS } from './support/sim-network.ts';
 import type { Simulation } from './simulation.ts';
 import { WrongReturn } from './wrong-return.ts';
 

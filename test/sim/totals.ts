@@ -1,5 +1,5 @@
 import type { RunReport } from './simulation.ts';
-import { Tally } from './tally.ts';
+import { Tally } from './support/tally.ts';
 
 /** One run in which something went wrong. */
 export interface Finding {

@@ -1,10 +1,10 @@
-import { SYSTEM } from '../../src/auth.ts';
-import type { Incarnation } from '../../src/ids.ts';
-import type { Command } from '../../src/state/commands.ts';
-import type { ClusterState } from '../../src/state/state.ts';
+import { SYSTEM } from '../../src/access/auth.ts';
+import type { Incarnation } from '../../src/base/ids.ts';
+import type { Command } from '../../src/state/proposal.ts';
+import type { ClusterState } from '../../src/state/tables/state.ts';
 import { ZERO } from '../../src/resources/resources.ts';
 import { call } from './caller.ts';
-import type { Chance } from './chance.ts';
+import type { Chance } from './support/chance.ts';
 import type { Simulation } from './simulation.ts';
 import { LOCAL } from './client.ts';
 import { EPOCH } from './node-process.ts';

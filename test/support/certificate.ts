@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import type { TlsConfig } from '../../node/platform/tls-config.ts';
+import type { TlsConfig } from '../../node/platform/net/tls-config.ts';
 
 export interface CertificateOptions {
   /** Names and addresses that it is valid for. */

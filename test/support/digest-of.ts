@@ -1,4 +1,4 @@
-import { digester } from '../../node/blobs/blob-hash.ts';
+import { digester } from '../../node/blobs/bytes/blob-hash.ts';
 
 /** By SHA-256. */
 export const digestOf = await digester('sha256');

@@ -1,6 +1,6 @@
-import { allows, type Identity, JOB_SCOPES, type Scope } from '../../src/auth.ts';
-import { CLUSTER_ROLES, type Grant, ROLES } from '../../src/grants.ts';
-import type { TokenId } from '../../src/ids.ts';
+import { allows, type Identity, JOB_SCOPES, type Scope } from '../../src/access/auth.ts';
+import { CLUSTER_ROLES, type Grant, ROLES } from '../../src/access/grants.ts';
+import type { TokenId } from '../../src/base/ids.ts';
 
 /** The project of the limited tokens, and one of others. */
 export const PROJECTS = ['own', 'another'] as const;

@@ -30,7 +30,7 @@ export function fencedBlocks(page: string): readonly FencedBlock[] {
   }));
 }
 
-/** The commands of a page that `test/e2e/docs.test.ts` runs, each at its line of the page. Empty: there are none. */
+/** The commands of a page that `test/e2e/manual/docs.test.ts` runs, each at its line of the page. Empty: there are none. */
 export function commandsOf(page: string): string {
   let script = '';
   for (const { info, line, text } of fencedBlocks(page)) {

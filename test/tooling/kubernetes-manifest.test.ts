@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, it } from 'vitest';
-import { readManifest, readStatefulSet } from '../support/kubernetes-manifest.ts';
+import { readManifest, readStatefulSet } from '../support/packages/kubernetes-manifest.ts';
 
-const SCHEMA = join(import.meta.dirname, '../support/kubernetes-schema.json');
+const SCHEMA = join(import.meta.dirname, '../support/packages/kubernetes-schema.json');
 const NAMES: Readonly<Record<string, string>> = {
   Service: 'io.k8s.api.core.v1.Service',
   PodDisruptionBudget: 'io.k8s.api.policy.v1.PodDisruptionBudget',

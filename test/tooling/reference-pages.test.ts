@@ -11,10 +11,10 @@ const ROOT = join(import.meta.dirname, '../..');
 /** `scripts/reference-pages` runs this file with `--update`, which writes the pages. */
 it.each([
   ['errors.md', errorsPage],
-  ['limits.md', async () => limitsPage(await readFile(join(ROOT, 'src/limits.ts'), 'utf8'))],
+  ['limits.md', async () => limitsPage(await readFile(join(ROOT, 'src/base/limits.ts'), 'utf8'))],
   ['metrics.md', metricsPage],
 ])('docs/%s is up to date; otherwise run scripts/reference-pages', async (name, makePage) => {
-  const path = join(ROOT, 'docs', name);
+  const path = join(ROOT, 'docs/reference', name);
   const page = await format(await makePage(), { ...(await resolveConfig(path)), filepath: path });
   await expect(page).toMatchFileSnapshot(path);
 });

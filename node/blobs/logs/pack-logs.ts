@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { blobName, type Digest, formatName } from '../../../src/cas/digest.ts';
-import { Rejection } from '../../../src/errors.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import type { ArchivedLog } from '../../../src/state/commands.ts';
+import { blobName, type Digest, formatName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { ArchivedLog } from '../../../src/state/proposal.ts';
 import { type AttemptLayout, attemptLayout, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { formatMark, type OutputMark, parseMarks } from '../../platform/attempts/output-times.ts';
 import { type OutputExtent, partsInOrder } from '../../platform/attempts/parts-in-order.ts';
 import { LOG_PACK_LIMITS } from './limits.ts';
-import type { LogPack } from './port.ts';
+import type { LogPack } from '../port/logs-port.ts';
 
 export type PutPack = (digest: Digest, bytes: AsyncIterable<Uint8Array>) => Promise<unknown>;
 

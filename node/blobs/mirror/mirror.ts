@@ -1,18 +1,18 @@
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
-import { type BlobName, formatName, parseName } from '../../../src/cas/digest.ts';
-import { rankHolders } from '../../../src/cas/placement.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { MirroredRepository } from '../../../src/images/image-name.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import { concat } from '../blob-bytes.ts';
-import type { ClusterStore } from '../cluster-store.ts';
-import type { Holders } from '../holders.ts';
-import type { BlobLimits } from '../limits.ts';
-import type { Peers } from '../peers.ts';
-import { singleChunk } from '../single-chunk.ts';
-import type { MirroredContent, MirroredRegistry, RegistryMirror } from './port.ts';
+import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { rankHolders } from '../../../src/content/cas/placement.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { concat } from '../bytes/blob-bytes.ts';
+import type { ClusterStore } from '../cluster/cluster-store.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { Peers } from '../peers/peers.ts';
+import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { MirroredContent, MirroredRegistry, RegistryMirror } from '../peers/mirror-port.ts';
 import { RegistryClient } from './registry-client.ts';
 
 export interface MirrorDependencies {

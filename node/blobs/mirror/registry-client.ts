@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { MirroredRepository } from '../../../src/images/image-name.ts';
-import { parseJson } from '../../../src/parse-json.ts';
-import { concat } from '../blob-bytes.ts';
-import { singleChunk } from '../single-chunk.ts';
-import type { MirroredRegistry } from './port.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
+import { parseJson } from '../../../src/base/parse-json.ts';
+import { concat } from '../bytes/blob-bytes.ts';
+import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { MirroredRegistry } from '../peers/mirror-port.ts';
 import { bodyOf, discard, sendRequest, type WebRequest } from './web-request.ts';
 
 export interface RegistryClientOptions {

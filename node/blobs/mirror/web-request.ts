@@ -2,7 +2,7 @@ import { lookup } from 'node:dns';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { Agent, request as requestHttps } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { isPublicAddress } from './public-address.ts';
 
 export interface WebRequest {

@@ -1,5 +1,5 @@
 import type { Connection, PeerId } from '@libp2p/interface';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';

@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface';
 import type { Logger } from 'pino';
-import { Fault } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { RpcCaller, RpcMetrics, RpcResponder } from '../../platform/libp2p/rpc-channel.ts';

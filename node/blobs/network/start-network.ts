@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { BulkSettings } from '../port.ts';
+import type { BulkSettings } from '../port/port.ts';
 import type { BulkHandlers, BulkNetwork } from './bulk-network.ts';
 
 /** What the blob store needs of `BulkNetwork`. */

@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
-import { rankHolders } from '../../../src/cas/placement.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { Holders } from '../holders.ts';
-import type { BlobLimits } from '../limits.ts';
-import type { Peers } from '../peers.ts';
+import { rankHolders } from '../../../src/content/cas/placement.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { Peers } from '../peers/peers.ts';
 import type { Assignment, Distributions, PiecesRequest } from './distributions.ts';
 
 export interface AssignersDependencies {

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../src/ids.ts';
-import type { BlobLimits } from '../limits.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
 import { type SlowTransferLimits, SlowTransfers } from './slow-transfers.ts';
 
 /** A piece that a member receives, and the member that sends it. */

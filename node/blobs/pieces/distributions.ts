@@ -1,9 +1,9 @@
-import { type BlobName, formatName } from '../../../src/cas/digest.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { Holders } from '../holders.ts';
-import type { BlobLimits } from '../limits.ts';
-import type { LocalStore } from '../local-store.ts';
-import type { Peers } from '../peers.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { LocalStore } from '../local/local-store.ts';
+import type { Peers } from '../peers/peers.ts';
 import { Distribution, type Receiver, type Transfer } from './distribution.ts';
 
 export interface PiecesRequest extends Receiver {

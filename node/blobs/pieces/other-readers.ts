@@ -1,5 +1,5 @@
-import { type BlobName, formatName } from '../../../src/cas/digest.ts';
-import type { BlobLimits } from '../limits.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
 import type { Assigners } from './assigners.ts';
 import { pieceBytesOf } from './partial-blob.ts';
 import { within } from './within.ts';

@@ -1,9 +1,9 @@
-import { Fault } from '../../../src/errors.ts';
-import type { ByteRange } from '../blob-bytes.ts';
-import type { Disk, OpenFile } from '../disk.ts';
-import type { BlobLimits } from '../limits.ts';
-import type { Reservation } from '../space.ts';
-import { SyncedFile } from '../synced-file.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { Disk, OpenFile } from '../bytes/disk.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { Reservation } from '../bytes/space.ts';
+import { SyncedFile } from '../bytes/synced-file.ts';
 
 export interface PartialBlobOptions {
   readonly size: number;

@@ -1,11 +1,11 @@
-import { type BlobName, type Digest, formatName } from '../../../src/cas/digest.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { ByteRange } from '../blob-bytes.ts';
-import type { BlobLimits } from '../limits.ts';
-import type { LocalStore, OpenBlob } from '../local-store.ts';
-import { MissCache } from '../miss-cache.ts';
-import type { Peers } from '../peers.ts';
+import { type BlobName, type Digest, formatName } from '../../../src/content/cas/digest.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { LocalStore, OpenBlob } from '../local/local-store.ts';
+import { MissCache } from '../peers/miss-cache.ts';
+import type { Peers } from '../peers/peers.ts';
 import { PartialBlob } from './partial-blob.ts';
 import { PieceReceiver, type PieceReceiverDependencies } from './piece-receiver.ts';
 

@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
-import { type BlobName, formatName } from '../../../src/cas/digest.ts';
-import { Fault } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { BlobLimits } from '../limits.ts';
-import type { Peers } from '../peers.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { Peers } from '../peers/peers.ts';
 import type { Assigners } from './assigners.ts';
 import type { Transfer } from './distribution.ts';
 import type { PartialBlob } from './partial-blob.ts';

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../src/ids.ts';
-import type { BlobLimits } from '../limits.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
 import type { Receiver, Transfer } from './distribution.ts';
 
 export type SlowTransferLimits = Pick<BlobLimits, 'pieceOverdue' | 'pieceOverdueMs' | 'piecesReceived'>;

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { BlobName } from '../../../src/cas/digest.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
 
 export interface FolderCacheOptions {
   /** Maximum total size; the least recently used folders are dropped first. */

@@ -12,10 +12,10 @@ import {
 } from 'node:fs';
 import { copyFile, lstat, mkdir, readdir, rm, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Digest } from '../../../src/cas/digest.ts';
-import { Fault } from '../../../src/errors.ts';
-import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/disk-room.ts';
-import type { InputSharing } from './port.ts';
+import type { Digest } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
+import type { InputSharing } from '../port/trees-port.ts';
 import { SMALL_BYTES } from './tree-of-folder.ts';
 
 export interface InputFilesOptions {

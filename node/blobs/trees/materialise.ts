@@ -3,11 +3,11 @@ import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { BlobName, Digest } from '../../../src/cas/digest.ts';
-import { invalid } from '../../../src/cas/directory.ts';
-import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from '../../../src/cas/tree.ts';
+import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
+import { invalid } from '../../../src/content/cas/directory.ts';
+import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from '../../../src/content/cas/tree.ts';
 import type { FileKind, InputFile } from './input-files.ts';
-import type { TreePart } from './port.ts';
+import type { TreePart } from '../port/trees-port.ts';
 
 type FileEntry = Extract<TreeEntry, { readonly kind: 'file' }>;
 

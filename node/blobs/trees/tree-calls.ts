@@ -1,5 +1,5 @@
-import { unreachable } from '../../../src/errors.ts';
-import type { JobTrees, TreeCall, TreeResults } from './port.ts';
+import { unreachable } from '../../../src/base/errors.ts';
+import type { JobTrees, TreeCall, TreeResults } from '../port/trees-port.ts';
 
 /** Answers `JobTrees` calls from another thread. */
 export class TreeCalls {

@@ -2,12 +2,12 @@ import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Digest, DigestFunction } from '../../../src/cas/digest.ts';
-import { invalid } from '../../../src/cas/directory.ts';
-import { type BuiltTree, buildTree, type TreeEntry } from '../../../src/cas/tree.ts';
-import { Rejection } from '../../../src/errors.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import { blobHash, digester } from '../blob-hash.ts';
+import type { Digest, DigestFunction } from '../../../src/content/cas/digest.ts';
+import { invalid } from '../../../src/content/cas/directory.ts';
+import { type BuiltTree, buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { blobHash, digester } from '../bytes/blob-hash.ts';
 import type { ScannedEntry } from './scan-folder.ts';
 
 export interface FolderFile {

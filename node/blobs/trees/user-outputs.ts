@@ -1,10 +1,10 @@
 import { closeSync, constants, openSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { invalid } from '../../../src/cas/directory.ts';
-import { assert } from '../../../src/errors.ts';
+import { invalid } from '../../../src/content/cas/directory.ts';
+import { assert } from '../../../src/base/errors.ts';
 import { foldersOf } from './find-outputs.ts';
-import type { OutputPlaces } from './port.ts';
+import type { OutputPlaces } from '../port/trees-port.ts';
 import { describeAt, type ScannedEntry } from './scan-folder.ts';
 
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;

@@ -1,8 +1,8 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import { type Metadata, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
-import type { Identity } from '../../../src/auth.ts';
-import { assert } from '../../../src/errors.ts';
-import { plainAddress } from '../../platform/plain-address.ts';
+import type { Identity } from '../../../src/access/auth.ts';
+import { assert } from '../../../src/base/errors.ts';
+import { plainAddress } from '../../platform/net/plain-address.ts';
 import type { Call, CallGuard } from './call.ts';
 import { type CancellableCall, ServedCall } from './served-call.ts';
 import { statusOf } from './status.ts';

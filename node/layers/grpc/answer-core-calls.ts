@@ -1,12 +1,12 @@
 import { findInvocation } from '../../../src/api/endpoints/invocations.ts';
-import { toInvocationView } from '../../../src/api/invocation-view.ts';
-import type { LogEvent } from '../../../src/api/views.ts';
-import { allows } from '../../../src/auth.ts';
-import { Rejection } from '../../../src/errors.ts';
-import type { JobId } from '../../../src/ids.ts';
-import { toRejection } from '../../../src/refusal.ts';
+import { toInvocationView } from '../../../src/api/views/invocation-view.ts';
+import type { LogEvent } from '../../../src/api/views/views.ts';
+import { allows } from '../../../src/access/auth.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import { toRejection } from '../../../src/base/refusal.ts';
 import type { JobState } from '../../../src/jobs/job.ts';
-import type { Core, FollowedJob } from '../../server/core.ts';
+import type { Core, FollowedJob } from '../../server/service/core.ts';
 import type { CoreCalls, JobOutput } from './core-calls.ts';
 import { GRPC_LIMITS } from './limits.ts';
 

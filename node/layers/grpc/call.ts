@@ -1,6 +1,6 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Metadata } from '@grpc/grpc-js';
-import type { Identity } from '../../../src/auth.ts';
+import type { Identity } from '../../../src/access/auth.ts';
 
 /** The context of a call for its handler, in services that need no token. */
 export interface PublicCall {

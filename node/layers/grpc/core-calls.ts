@@ -1,10 +1,10 @@
-import type { InvocationView } from '../../../src/api/invocation-view.ts';
-import type { JobView } from '../../../src/api/views.ts';
-import type { Identity, Scope } from '../../../src/auth.ts';
-import type { JobId } from '../../../src/ids.ts';
+import type { InvocationView } from '../../../src/api/views/invocation-view.ts';
+import type { JobView } from '../../../src/api/views/views.ts';
+import type { Identity, Scope } from '../../../src/access/auth.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import type { JobState } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import type { FollowedJob, InvocationNote, RefusedRequest } from '../../server/core.ts';
+import type { FollowedJob, InvocationNote, RefusedRequest } from '../../server/service/core.ts';
 
 /** The calls from the gRPC server, which runs in the blob thread, to the node. Errors are those of `Core`. */
 export interface CoreCalls {

@@ -1,7 +1,7 @@
 import { experimental, ServerCredentials } from '@grpc/grpc-js';
 import type { Logger } from 'pino';
-import { CertificateWatch } from '../../platform/certificate-watch.ts';
-import type { TlsConfig } from '../../platform/tls-config.ts';
+import { CertificateWatch } from '../../platform/net/certificate-watch.ts';
+import type { TlsConfig } from '../../platform/net/tls-config.ts';
 
 /** Credentials that follow the files of the certificate while the server listens. */
 export function credentialsOf(tls: TlsConfig | null, logger: Pick<Logger, 'info' | 'warn'>): ServerCredentials {

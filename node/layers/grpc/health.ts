@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import { status } from '@grpc/grpc-js';
 import type { PublicCall } from './call.ts';
 import { type Health, HealthCheckResponse_ServingStatus as Serving } from './protocol/gen/grpc/health/v1/health_pb.js';

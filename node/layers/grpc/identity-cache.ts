@@ -1,4 +1,4 @@
-import type { Identity } from '../../../src/auth.ts';
+import type { Identity } from '../../../src/access/auth.ts';
 
 type Authenticate = (bearer: string | null) => Promise<Identity>;
 

@@ -1,4 +1,4 @@
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,12 +1,12 @@
 import { MessageChannel } from 'node:worker_threads';
-import type { GrpcEdgeOptions } from '../../blobs/port.ts';
-import { Rejection } from '../../../src/errors.ts';
+import type { GrpcEdgeOptions } from '../../blobs/port/port.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import type { Logger } from 'pino';
 import type { BlobClient } from '../../server/blobs/blob-client.ts';
-import { formatAddress, type Address } from '../../platform/address.ts';
-import type { Core } from '../../server/core.ts';
-import { listenError } from '../../platform/listen-error.ts';
-import { isOnLoopback } from '../../platform/loopback.ts';
+import { formatAddress, type Address } from '../../platform/net/address.ts';
+import type { Core } from '../../server/service/core.ts';
+import { listenError } from '../../platform/net/listen-error.ts';
+import { isOnLoopback } from '../../platform/net/loopback.ts';
 import { answerThread } from '../../platform/threads/thread-calls.ts';
 import { answerCoreCalls } from './answer-core-calls.ts';
 import type { CoreCalls } from './core-calls.ts';

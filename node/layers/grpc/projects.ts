@@ -1,7 +1,7 @@
-import { allows, type Identity, type Scope } from '../../../src/auth.ts';
-import { Rejection } from '../../../src/errors.ts';
-import { allowsIn, defaultProject } from '../../../src/grants.ts';
-import type { JobId } from '../../../src/ids.ts';
+import { allows, type Identity, type Scope } from '../../../src/access/auth.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { allowsIn, defaultProject } from '../../../src/access/grants.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { Call } from './call.ts';
 import type { CoreCalls } from './core-calls.ts';

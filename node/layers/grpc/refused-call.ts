@@ -1,7 +1,7 @@
 import type { DescMethod } from '@bufbuild/protobuf';
-import { isDenial } from '../../../src/audit/denial.ts';
-import type { Principal } from '../../../src/auth.ts';
-import type { RefusedRequest } from '../../server/core.ts';
+import { isDenial } from '../../../src/access/audit/denial.ts';
+import type { Principal } from '../../../src/access/auth.ts';
+import type { RefusedRequest } from '../../server/service/core.ts';
 
 /** What the audit log says of a call that failed; null: it was not refused for lack of permission. */
 export function refusedCall(

@@ -1,8 +1,8 @@
 import { Server } from '@grpc/grpc-js';
 import type { Logger } from 'pino';
-import type { TlsConfig } from '../../platform/tls-config.ts';
-import { formatAddress, type Address } from '../../platform/address.ts';
-import { listenError } from '../../platform/listen-error.ts';
+import type { TlsConfig } from '../../platform/net/tls-config.ts';
+import { formatAddress, type Address } from '../../platform/net/address.ts';
+import { listenError } from '../../platform/net/listen-error.ts';
 import { Admission, type AdmittedCall } from './admission.ts';
 import type { CallGuard } from './call.ts';
 import { credentialsOf } from './credentials.ts';

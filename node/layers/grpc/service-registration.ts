@@ -1,6 +1,6 @@
 import type { MessageShape } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
-import type { Scope } from '../../../src/auth.ts';
+import type { Scope } from '../../../src/access/auth.ts';
 import type { ProjectRule } from './projects.ts';
 import type { Handlers } from './service.ts';
 

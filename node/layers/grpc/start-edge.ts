@@ -1,9 +1,9 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import type { BlobHost } from '../../blobs/blob-host.ts';
-import type { GrpcEdgeOptions } from '../../blobs/port.ts';
+import type { GrpcEdgeOptions } from '../../blobs/port/port.ts';
 import { threadCaller } from '../../platform/threads/thread-calls.ts';
-import type { RefusedRequest } from '../../server/core.ts';
+import type { RefusedRequest } from '../../server/service/core.ts';
 import type { CoreCalls } from './core-calls.ts';
 import { createCallGuard } from './guard.ts';
 import { rememberIdentities } from './identity-cache.ts';

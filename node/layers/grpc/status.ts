@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
-import { Fault, type FaultCode, Rejection, type RejectionCode } from '../../../src/errors.ts';
-import { publicDetail } from '../../platform/public-detail.ts';
+import { Fault, type FaultCode, Rejection, type RejectionCode } from '../../../src/base/errors.ts';
+import { publicDetail } from '../../platform/messages/public-detail.ts';
 import { GRPC_LIMITS } from './limits.ts';
 
 /**

@@ -1,6 +1,6 @@
-import type { Repository } from '../../../src/images/repository.ts';
-import { type ContentName, IMAGE_SPACE, nameKey } from '../../../src/names/content-name.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
+import type { Repository } from '../../../src/content/images/repository.ts';
+import { type ContentName, IMAGE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { findManifest, manifestsOf, uploadName } from './repository.ts';
 
 /** Entries, of about 300 bytes. */

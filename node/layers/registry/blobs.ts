@@ -1,8 +1,8 @@
-import { Fault } from '../../../src/errors.ts';
-import type { Repository } from '../../../src/images/repository.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { Repository } from '../../../src/content/images/repository.ts';
 import type { NewName } from '../../../src/state/commands/change-names.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
-import type { Answer } from '../../server/http/route.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { Answer } from '../../server/http/requests/route.ts';
 import { contentAnswer, findByDigest } from './content.ts';
 import { RegistryError } from './registry-error.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';

@@ -1,8 +1,8 @@
-import { parseName } from '../../../src/cas/digest.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
-import { bytesOf } from '../../server/http/blobs.ts';
-import { HttpError } from '../../server/http/problem.ts';
-import type { Answer, Headers } from '../../server/http/route.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import { bytesOf } from '../../server/http/routes/blobs.ts';
+import { HttpError } from '../../server/http/requests/problem.ts';
+import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';
 
 /**

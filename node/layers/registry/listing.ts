@@ -1,5 +1,5 @@
-import type { Repository } from '../../../src/images/repository.ts';
-import type { Answer, Headers } from '../../server/http/route.ts';
+import type { Repository } from '../../../src/content/images/repository.ts';
+import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { RegistryError } from './registry-error.ts';
 import { type RegistryContext, type RegistryQuery, type RegistryRequest, valueOf } from './registry-request.ts';
 import { manifestsOf, repositoriesOf, tagsOf } from './repository.ts';

@@ -1,4 +1,4 @@
-import { Rejection } from '../../../src/errors.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import {
   type Descriptor,
   isForeign,
@@ -6,7 +6,7 @@ import {
   MEDIA_TYPE,
   mediaTypeOf,
   parseManifest,
-} from '../../../src/images/manifest.ts';
+} from '../../../src/content/images/manifest.ts';
 import { parseDigest, parseOwnDigest } from './registry-path.ts';
 import { RegistryError } from './registry-error.ts';
 

@@ -1,7 +1,7 @@
-import { formatName, parseName } from '../../../src/cas/digest.ts';
-import { Rejection } from '../../../src/errors.ts';
-import { repositoryAt } from '../../../src/images/image-name.ts';
-import type { Answer } from '../../server/http/route.ts';
+import { formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { repositoryAt } from '../../../src/content/images/image-name.ts';
+import type { Answer } from '../../server/http/requests/route.ts';
 import { contentAnswer } from './content.ts';
 import { RegistryError } from './registry-error.ts';
 import type { RegistryPath } from './registry-path.ts';

@@ -1,10 +1,10 @@
-import { parseName } from '../../../src/cas/digest.ts';
-import { INDEX_TYPE, parseManifest } from '../../../src/images/manifest.ts';
-import type { Repository } from '../../../src/images/repository.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import type { ContentName } from '../../../src/names/content-name.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
-import type { Answer } from '../../server/http/route.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import { INDEX_TYPE, parseManifest } from '../../../src/content/images/manifest.ts';
+import type { Repository } from '../../../src/content/images/repository.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { ContentName } from '../../../src/content/names/content-name.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { Answer } from '../../server/http/requests/route.ts';
 import { nextPage } from './listing.ts';
 import { type RegistryContext, type RegistryRequest, valueOf } from './registry-request.ts';
 import { manifestsOf } from './repository.ts';

@@ -1,5 +1,5 @@
-import { type DigestFunction, isHash } from '../../../src/cas/digest.ts';
-import { isDigest, type Repository, repositoryOf } from '../../../src/images/repository.ts';
+import { type DigestFunction, isHash } from '../../../src/content/cas/digest.ts';
+import { isDigest, type Repository, repositoryOf } from '../../../src/content/images/repository.ts';
 import { RegistryError } from './registry-error.ts';
 
 /** What a path below `/v2/` names. */

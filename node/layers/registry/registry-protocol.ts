@@ -1,6 +1,6 @@
-import { Rejection } from '../../../src/errors.ts';
-import { bearerOf } from '../../server/http/bearer.ts';
-import type { RouteProtocol } from '../../server/http/route.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { bearerOf } from '../../server/http/requests/bearer.ts';
+import type { RouteProtocol } from '../../server/http/requests/route.ts';
 import { answerTo, RegistryError } from './registry-error.ts';
 
 /** Older clients look for it before they log in. */

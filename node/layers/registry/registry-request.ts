@@ -1,7 +1,7 @@
-import type { BlobStore } from '../../blobs/port.ts';
+import type { BlobStore } from '../../blobs/port/port.ts';
 import type { MirroredImages } from '../../server/blobs/mirrored-images.ts';
-import type { Core } from '../../server/core.ts';
-import type { RouteInput } from '../../server/http/route.ts';
+import type { Core } from '../../server/service/core.ts';
+import type { RouteInput } from '../../server/http/requests/route.ts';
 import type { BlobFinder } from './blob-finder.ts';
 
 /** What the registry needs of the node. */

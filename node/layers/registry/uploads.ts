@@ -1,8 +1,8 @@
-import { parseName } from '../../../src/cas/digest.ts';
-import { Rejection } from '../../../src/errors.ts';
-import type { Repository } from '../../../src/images/repository.ts';
-import { hasBody, readChunks } from '../../server/http/body.ts';
-import type { Answer, Headers } from '../../server/http/route.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { Repository } from '../../../src/content/images/repository.ts';
+import { hasBody, readChunks } from '../../server/http/requests/body.ts';
+import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { nameBlob } from './blobs.ts';
 import { RegistryError } from './registry-error.ts';
 import { parseFunction, parseOwnDigest } from './registry-path.ts';

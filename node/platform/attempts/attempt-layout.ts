@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { assert } from '../../../src/errors.ts';
-import { isJobId, type JobId } from '../../../src/ids.ts';
+import { assert } from '../../../src/base/errors.ts';
+import { isJobId, type JobId } from '../../../src/base/ids.ts';
 
 export interface AttemptKey {
   readonly job: JobId;

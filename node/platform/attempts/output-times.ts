@@ -1,6 +1,6 @@
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import type { Timestamp } from '../../../src/time.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import { FILE_MODE } from './attempt-layout.ts';
 
 export type OutputStream = 'stdout' | 'stderr';

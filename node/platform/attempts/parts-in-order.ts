@@ -1,4 +1,4 @@
-import type { Timestamp } from '../../../src/time.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { OutputMark, OutputStream } from './output-times.ts';
 
 /** The range of one output to read. */

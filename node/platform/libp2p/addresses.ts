@@ -1,7 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
-import type { Address } from '../address.ts';
-import { Rejection } from '../../../src/errors.ts';
+import type { Address } from '../net/address.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 
 const HOST_PORT = /^(?:\[(?<v6>[0-9a-fA-F:.]+)\]|(?<host>[^/:[\]\s]+)):(?<port>\d{1,5})$/;
 const DNS_NAME = /^[a-zA-Z0-9_](?:[a-zA-Z0-9_.-]{0,251}[a-zA-Z0-9_])?$/;

@@ -1,7 +1,7 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import type { Logger } from 'pino';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { CHUNK_TYPES, encodeChunk } from './chunk-frames.ts';
 import { encodeError } from './error-codec.ts';

@@ -1,5 +1,5 @@
 import type { Stream } from '@libp2p/interface';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import { CHUNK_TYPES } from './chunk-frames.ts';
 import { decodeError } from './error-codec.ts';
 import { BadFrame, FrameDecoder } from './framing.ts';

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { Rejection } from '../../../src/errors.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 
 /** Size of the key that all nodes of a cluster share. */
 export const CLUSTER_KEY_BYTES = 32;

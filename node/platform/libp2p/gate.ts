@@ -1,7 +1,7 @@
 import type { Connection, ConnectionGater, Stream, StreamHandler, Topology } from '@libp2p/interface';
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { NetworkLimits } from './limits.ts';
 
 /** The part of libp2p's registrar with which services register their protocols. */

@@ -1,8 +1,8 @@
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import type { PrivateKey } from '@libp2p/interface';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
-import { Fault } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 
 const NODE_KEY = 'node.key';
 

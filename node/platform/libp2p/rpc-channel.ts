@@ -1,6 +1,6 @@
 import { Histogram, type Registry } from 'prom-client';
 import type { Channel } from './protocols.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { decodeError, encodeError } from './error-codec.ts';
 import type { FrameStream } from './frame-stream.ts';
 import type { NetworkLimits } from './limits.ts';

@@ -1,4 +1,10 @@
-import { Fault, type FaultCode, Rejection, type RejectionCode, type RejectionDetails } from '../../../src/errors.ts';
+import {
+  Fault,
+  type FaultCode,
+  Rejection,
+  type RejectionCode,
+  type RejectionDetails,
+} from '../../../src/base/errors.ts';
 
 /** An error as plain data, for messages between threads. */
 export type PlainError =

@@ -1,5 +1,5 @@
 import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
-import { signalProcess } from '../process-group.ts';
+import { signalProcess } from '../processes/process-group.ts';
 import type { GroupFiles } from './group-files.ts';
 import type { Controller, Counters, GroupVersion, Setting } from './group-version.ts';
 

@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
-import type { EnteringRequest } from '../isolation/enclosure.ts';
-import type { JobProcesses, OutOfMemory, ProcessesReport, UsedTogether } from '../job-processes.ts';
+import type { EnteringRequest } from '../launch/enclosure.ts';
+import type { JobProcesses, OutOfMemory, ProcessesReport, UsedTogether } from '../launch/job-processes.ts';
 import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
-import { signalProcess } from '../process-group.ts';
-import type { Launcher } from '../launcher.ts';
+import { signalProcess } from '../processes/process-group.ts';
+import type { Launcher } from '../launch/launcher.ts';
 import type { ControlGroup } from './control-group.ts';
 import type { Counters } from './group-version.ts';
 import { joinGroups } from './join-groups.ts';

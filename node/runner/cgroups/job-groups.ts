@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import type { JobProcesses, JobProcessesFactory } from '../job-processes.ts';
-import type { Launcher } from '../launcher.ts';
-import type { Assignment } from '../ports.ts';
+import type { JobProcesses, JobProcessesFactory } from '../launch/job-processes.ts';
+import type { Launcher } from '../launch/launcher.ts';
+import type { Assignment } from '../protocol/ports.ts';
 import { type AttemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { ControlGroup, type GroupPlace } from './control-group.ts';
 import type { GroupFiles } from './group-files.ts';

@@ -1,5 +1,5 @@
-import type { EnteringRequest } from '../isolation/enclosure.ts';
-import { withVariables } from '../isolation/switch-user.ts';
+import type { EnteringRequest } from '../launch/enclosure.ts';
+import { withVariables } from '../isolation/users/switch-user.ts';
 
 const SHELL = '/bin/sh';
 /** The files, `--`, then the program and its arguments. 126 is the exit code of shells for what cannot be started. */

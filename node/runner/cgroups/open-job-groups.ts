@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import type { Launcher } from '../launcher.ts';
+import type { Launcher } from '../launch/launcher.ts';
 import { ControlGroup, type GroupPlace, type Hierarchy } from './control-group.ts';
 import { GROUP_FILES, type GroupFiles } from './group-files.ts';
 import { type Controller, CONTROLLERS, VERSION_1, VERSION_2 } from './group-version.ts';

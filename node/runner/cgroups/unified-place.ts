@@ -1,5 +1,5 @@
 import { basename, dirname, join } from 'node:path';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { GroupFiles } from './group-files.ts';
 import type { Controller } from './group-version.ts';
 

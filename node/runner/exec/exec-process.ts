@@ -1,13 +1,13 @@
 import type { Duplex } from 'node:stream';
-import { unreachable } from '../../../src/errors.ts';
-import { encodeFrame } from '../frames.ts';
-import type { EnteringRequest } from '../isolation/enclosure.ts';
-import type { JoinedOutput } from '../job-output.ts';
-import type { JobProcesses } from '../job-processes.ts';
-import { systemCode } from '../launch-failure.ts';
-import type { Launcher, ProcessExit } from '../launcher.ts';
+import { unreachable } from '../../../src/base/errors.ts';
+import { encodeFrame } from '../protocol/frames.ts';
+import type { EnteringRequest } from '../launch/enclosure.ts';
+import type { JoinedOutput } from '../output/job-output.ts';
+import type { JobProcesses } from '../launch/job-processes.ts';
+import { systemCode } from '../launch/launch-failure.ts';
+import type { Launcher, ProcessExit } from '../launch/launcher.ts';
 import { EXEC_LIMITS } from './limits.ts';
-import type { FromProcess, ToProcess } from './messages.ts';
+import type { FromProcess, ToProcess } from '../protocol/exec-messages.ts';
 import { signalSession } from './process-session.ts';
 import type { ProcessStreams } from './process-streams.ts';
 

@@ -1,7 +1,7 @@
 import { constants, openSync } from 'node:fs';
-import { Fault } from '../../../src/errors.ts';
-import { createAllocator, loadLibc } from '../libc.ts';
-import type { TerminalSize } from './messages.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { createAllocator, loadLibc } from '../system/libc.ts';
+import type { TerminalSize } from '../protocol/exec-messages.ts';
 
 const { O_NOCTTY, O_NONBLOCK, O_RDWR } = constants;
 

@@ -1,6 +1,6 @@
-import { allPidsIfReadable } from '../all-pids.ts';
-import { signalGroup } from '../process-group.ts';
-import { readProcessStat } from '../process-identity.ts';
+import { allPidsIfReadable } from '../processes/all-pids.ts';
+import { signalGroup } from '../processes/process-group.ts';
+import { readProcessStat } from '../processes/process-identity.ts';
 
 /**
  * Sends a signal to the processes of a session. A shell with a terminal starts each of its commands in a group of its

@@ -1,10 +1,10 @@
 import { chownSync, closeSync, fchownSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { ReadStream } from 'node:tty';
-import type { LaunchRequest } from '../launcher.ts';
-import type { MakeInputPipe, MakePipe, Pipe } from '../make-pipe.ts';
+import type { LaunchRequest } from '../launch/launcher.ts';
+import type { MakeInputPipe, MakePipe, Pipe } from '../system/make-pipe.ts';
 import { EXEC_LIMITS } from './limits.ts';
-import type { TerminalSize } from './messages.ts';
+import type { TerminalSize } from '../protocol/exec-messages.ts';
 import type { OpenTerminal } from './open-terminal.ts';
 
 /** The standard streams of a process as its client sees them. */

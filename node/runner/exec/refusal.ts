@@ -1,6 +1,6 @@
-import { Fault, Rejection } from '../../../src/errors.ts';
-import { systemCode } from '../launch-failure.ts';
-import type { FromProcess } from './messages.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { systemCode } from '../launch/launch-failure.ts';
+import type { FromProcess } from '../protocol/exec-messages.ts';
 
 /** What a client gets in place of a process. */
 export function refusal(error: unknown): FromProcess {

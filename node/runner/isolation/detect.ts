@@ -1,13 +1,13 @@
 import type { Logger } from 'pino';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
-import type { Launcher } from '../launcher.ts';
-import type { Remover } from '../remover.ts';
-import type { ContainerRoot } from './container-root.ts';
-import { detectContainers } from './container-support.ts';
-import type { Enclose, Enclosures } from './enclosure.ts';
-import { openJobNetworks } from './open-job-networks.ts';
+import type { Launcher } from '../launch/launcher.ts';
+import type { Remover } from '../folders/remover.ts';
+import type { ContainerRoot } from './container/container-root.ts';
+import { detectContainers } from './container/container-support.ts';
+import type { Enclose, Enclosures } from '../launch/enclosure.ts';
+import { openJobNetworks } from './network/open-job-networks.ts';
 import { plainProcess } from './plain-process.ts';
-import { detectSandboxes } from './sandbox-support.ts';
+import { detectSandboxes } from './sandbox/sandbox-support.ts';
 
 export interface DetectDependencies {
   readonly logger: Logger;

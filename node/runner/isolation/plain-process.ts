@@ -1,6 +1,6 @@
-import { findCommand } from '../find-command.ts';
-import { commandNotFound, notExecutable } from '../launch-failure.ts';
-import type { Enclose, Entry } from './enclosure.ts';
+import { findCommand } from '../system/find-command.ts';
+import { commandNotFound, notExecutable } from '../launch/launch-failure.ts';
+import type { Enclose, Entry } from '../launch/enclosure.ts';
 import { userProcess } from './user-process.ts';
 
 /** Starts the command itself: the job sees the machine as any process of its user does. */

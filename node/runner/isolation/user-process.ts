@@ -1,10 +1,10 @@
-import { jobEnvironment } from '../job-environment.ts';
-import { machineUnable } from '../launch-failure.ts';
-import type { Enclose, EnteringProcess, Entry } from './enclosure.ts';
-import { giveFolders, giveInputs } from './give-folders.ts';
-import { accountVariables, findJobAccount, type JobAccount } from './job-account.ts';
-import { closeAttempt, giveStreams, openAttempt, openPathTo, PASSAGE_MODE } from './job-folders.ts';
-import { becomeUser, withVariables } from './switch-user.ts';
+import { jobEnvironment } from '../launch/job-environment.ts';
+import { machineUnable } from '../launch/launch-failure.ts';
+import type { Enclose, EnteringProcess, Entry } from '../launch/enclosure.ts';
+import { giveFolders, giveInputs } from './users/give-folders.ts';
+import { accountVariables, findJobAccount, type JobAccount } from './users/job-account.ts';
+import { closeAttempt, giveStreams, openAttempt, openPathTo, PASSAGE_MODE } from './users/job-folders.ts';
+import { becomeUser, withVariables } from './users/switch-user.ts';
 
 /** Starts the command as another user, for a node that runs as root. The job sees the machine as that user does. */
 export function userProcess(user: string): Enclose {

@@ -1,15 +1,15 @@
 import { type MessagePort, type Transferable, Worker } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import type { BlobName, WantedBlob } from '../../../src/cas/digest.ts';
-import { Fault } from '../../../src/errors.ts';
-import type { MirroredRepository } from '../../../src/images/image-name.ts';
+import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import type { Outputs } from '../../../src/jobs/job.ts';
-import type { LogPack, LogPacks } from '../../blobs/logs/port.ts';
-import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/trees/port.ts';
-import type { ByteRange } from '../../blobs/blob-bytes.ts';
-import type { MirroredContent, RegistryMirror } from '../../blobs/mirror/port.ts';
-import type { BlobMember } from '../../blobs/holders.ts';
+import type { LogPack, LogPacks } from '../../blobs/port/logs-port.ts';
+import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/port/trees-port.ts';
+import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
+import type { MirroredContent, RegistryMirror } from '../../blobs/peers/mirror-port.ts';
+import type { BlobMember } from '../../blobs/peers/holders.ts';
 import { fromPlain } from '../../platform/threads/plain-error.ts';
 import type {
   Blob,
@@ -26,8 +26,8 @@ import type {
   ToThread,
   BulkAddresses,
   GrpcEdgeOptions,
-} from '../../blobs/port.ts';
-import type { NeededChange } from '../../blobs/needed-blobs.ts';
+} from '../../blobs/port/port.ts';
+import type { NeededChange } from '../../blobs/local/needed-blobs.ts';
 import { gathered, ThreadStreams } from '../../platform/threads/thread-streams.ts';
 
 interface Waiting {

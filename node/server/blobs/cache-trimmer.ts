@@ -1,11 +1,11 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import { CACHE_SPACE, type ContentName } from '../../../src/names/content-name.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { CACHE_SPACE, type ContentName } from '../../../src/content/names/content-name.ts';
 import type { DeletedName } from '../../../src/state/commands/change-names.ts';
-import type { BlobFigures } from '../../blobs/port.ts';
-import type { Room } from '../../platform/disk-room.ts';
-import type { Core } from '../core.ts';
+import type { BlobFigures } from '../../blobs/port/port.ts';
+import type { Room } from '../../platform/fs/disk-room.ts';
+import type { Core } from '../service/core.ts';
 
 export interface CacheTrimmerDependencies {
   readonly core: Pick<Core, 'read' | 'propose'>;

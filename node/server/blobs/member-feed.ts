@@ -1,10 +1,10 @@
 import type { Logger } from 'pino';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { decodeBulkAddresses, encodeDispatchRequest } from '../p2p/dispatch-messages.ts';
 import type { KnownMembers } from '../cluster/membership.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
-import type { BlobMember } from '../../blobs/holders.ts';
-import type { BulkAddresses } from '../../blobs/port.ts';
+import type { BlobMember } from '../../blobs/peers/holders.ts';
+import type { BulkAddresses } from '../../blobs/port/port.ts';
 
 const ASK_TIMEOUT_MS = 5000;
 const RETRY_MS = 1000;

@@ -1,20 +1,20 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import { type BlobName, formatName, parseName } from '../../../src/cas/digest.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { MirroredRepository } from '../../../src/images/image-name.ts';
-import { type Manifest, mediaTypeOf, parseManifest } from '../../../src/images/manifest.ts';
-import { isDigest, nameOfImage } from '../../../src/images/repository.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import { nameKey, needsRenewal } from '../../../src/names/content-name.ts';
-import { refuseBelow } from '../../../src/state/cluster-level.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
+import { type Manifest, mediaTypeOf, parseManifest } from '../../../src/content/images/manifest.ts';
+import { isDigest, nameOfImage } from '../../../src/content/images/repository.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
+import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import { changeNames } from '../../../src/state/commands/change-names.ts';
-import type { Command } from '../../../src/state/commands.ts';
-import type { MirroredRegistry, RegistryMirror } from '../../blobs/mirror/port.ts';
-import type { BlobStore } from '../../blobs/port.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import type { MirroredRegistry, RegistryMirror } from '../../blobs/peers/mirror-port.ts';
+import type { BlobStore } from '../../blobs/port/port.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../service/throw-if-refused.ts';
-import { readImageMetadata } from './read-image-metadata.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
 
 /**
  * While the cluster has this many names for content, no tag is added: a client that reads many would leave no room for images

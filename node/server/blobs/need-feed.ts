@@ -1,10 +1,10 @@
 import type { Logger } from 'pino';
-import type { ContentName } from '../../../src/names/content-name.ts';
-import type { JobId } from '../../../src/ids.ts';
+import type { ContentName } from '../../../src/content/names/content-name.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { NeededChange } from '../../blobs/needed-blobs.ts';
+import type { NeededChange } from '../../blobs/local/needed-blobs.ts';
 import { NeededCounts } from './needed-counts.ts';
 
 const RETRY_MS = 500;

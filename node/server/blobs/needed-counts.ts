@@ -1,4 +1,4 @@
-import type { Needed, NeededChange } from '../../blobs/needed-blobs.ts';
+import type { Needed, NeededChange } from '../../blobs/local/needed-blobs.ts';
 
 type Kind = keyof Needed;
 

@@ -1,8 +1,8 @@
 import type { PrivateKey } from '@libp2p/interface';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
-import type { NodeId } from '../../../src/ids.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { Membership } from '../cluster/membership.ts';
 import { encodeNodeKey } from '../../platform/libp2p/identity.ts';

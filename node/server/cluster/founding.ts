@@ -1,9 +1,9 @@
 import { v7 as uuidv7 } from 'uuid';
-import { SYSTEM } from '../../../src/auth.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Configuration } from '../../../raft/types.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import { expectKnownLevel, LATEST_LEVEL } from '../../../src/state/cluster-level.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { expectKnownLevel, LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { join } from './joining.ts';
 import type { KnownMembers } from './membership.ts';
@@ -13,8 +13,8 @@ import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 import { pendingRejoin } from '../recovery/rejoin.ts';
 import type { Succession } from '../recovery/succession.ts';
-import { throwIfRefused } from '../service/throw-if-refused.ts';
-import { formatToken, hashSecret, makeToken, parseToken } from '../service/token-service.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { formatToken, hashSecret, makeToken, parseToken } from '../identity/token-service.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 import { VERSION } from '../../platform/version.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { Replica } from '../replica/replica.ts';
 
 /** Longer than an election takes. A stopping node does not wait longer than this for the new leader. */

@@ -1,18 +1,18 @@
 import { z } from 'zod';
-import { isDenial } from '../../../src/audit/denial.ts';
-import { SYSTEM } from '../../../src/auth.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { NodeId, TokenId } from '../../../src/ids.ts';
-import { levelOf, levelOfVersion } from '../../../src/state/cluster-level.ts';
-import type { Core } from '../core.ts';
+import { isDenial } from '../../../src/access/audit/denial.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId, TokenId } from '../../../src/base/ids.ts';
+import { levelOf, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
+import type { Core } from '../service/core.ts';
 import type { KnownMembers } from './membership.ts';
-import { count, members, nodeId, text } from '../../platform/message-shapes.ts';
+import { count, members, nodeId, text } from '../../platform/messages/message-shapes.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { checkSuccession } from '../recovery/succession.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../service/throw-if-refused.ts';
-import { hashSecret } from '../service/token-service.ts';
-import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/versioned.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { hashSecret } from '../identity/token-service.ts';
+import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 
 const CHANGE_TRIES = 50;
 const CHANGE_PAUSE_MS = 200;

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
-import type { NodeId } from '../../../src/ids.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { KnownMembers } from './membership.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';

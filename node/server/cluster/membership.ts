@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { Configuration } from '../../../raft/types.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { requestStanding } from './joining.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';

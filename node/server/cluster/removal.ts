@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import { Rejection } from '../../../src/errors.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 
 const NOTE = 'removed.json';

@@ -1,13 +1,13 @@
 import type { Logger } from 'pino';
 import type { Index } from '../../../raft/types.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { VERSION } from '../../platform/version.ts';
-import { differingTables, type TableDigests } from '../leader/compare-digests.ts';
+import { differingTables, type TableDigests } from './compare-digests.ts';
 import { decodeReportedDigest, encodeDispatchRequest } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { ReportedDigest } from './member-messages.ts';
-import type { WrongState } from './wrong-state.ts';
+import type { ReportedDigest } from '../p2p/member-messages.ts';
+import type { WrongState } from '../recovery/wrong-state.ts';
 
 const REQUEST_MS = 2_000;
 

@@ -1,9 +1,9 @@
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { Device } from '../../../src/resources/devices.ts';
-import type { Address } from '../../platform/address.ts';
-import type { MirroredRegistry } from '../../blobs/mirror/port.ts';
-import type { LayerSettings } from '../../blobs/port.ts';
-import type { TlsConfig } from '../../platform/tls-config.ts';
+import type { Address } from '../../platform/net/address.ts';
+import type { MirroredRegistry } from '../../blobs/peers/mirror-port.ts';
+import type { LayerSettings } from '../../blobs/port/port.ts';
+import type { TlsConfig } from '../../platform/net/tls-config.ts';
 
 /** The configuration of a node, merged from flags, environment, file and the last start on the data folder. */
 export interface NodeConfig {

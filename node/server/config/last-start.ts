@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import { readNodeFile } from '../storage/node-files.ts';
-import { parseAddress, type Address } from '../../platform/address.ts';
+import { parseAddress, type Address } from '../../platform/net/address.ts';
 
 /** The addresses that the node had when it was last started on a data folder. */
 export type LastStart = { readonly [Name in ServiceName]: Address | null };

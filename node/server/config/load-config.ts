@@ -1,10 +1,10 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { Rejection } from '../../../src/errors.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import { findJobAccount } from '../../runner/isolation/job-account.ts';
-import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/address.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
+import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
 import { DEFAULT_TIMING, type NodeConfig, type RunnerConfig, type TimingConfig } from './config.ts';
 import { readLastStart, resolveAddress, type ServiceName } from './last-start.ts';
 import { readTls } from './read-tls.ts';

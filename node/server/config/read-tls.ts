@@ -1,5 +1,5 @@
-import { readTlsFiles, type TlsConfig } from '../../platform/tls-config.ts';
-import { Rejection } from '../../../src/errors.ts';
+import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { FLAG_OF, type Settings } from './settings.ts';
 
 /** The settings that name the files of a service. */

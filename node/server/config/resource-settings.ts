@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { identifier, text, variableName } from '../../../src/fields.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import { identifier, text, variableName } from '../../../src/base/fields.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { type Device, deviceId } from '../../../src/resources/devices.ts';
 
 const ENV = 'env.';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import { expandSizeUnit, parseDuration, parseSize } from '../../../src/units.ts';
-import { parseAddress, type Address } from '../../platform/address.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { expandSizeUnit, parseDuration, parseSize } from '../../../src/base/units.ts';
+import { parseAddress, type Address } from '../../platform/net/address.ts';
 import { parseMirroredRegistry } from '../../blobs/mirror/mirrored-registry.ts';
 import { LOG_LEVELS } from './config.ts';
 import { devices, resources } from './resource-settings.ts';

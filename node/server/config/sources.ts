@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import type { z } from 'zod';
-import { decodeText } from '../../../src/decode-text.ts';
-import { Rejection } from '../../../src/errors.ts';
-import { parseJson } from '../../../src/parse-json.ts';
-import { plainValue } from '../../../src/plain-value.ts';
+import { decodeText } from '../../../src/base/decode-text.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { parseJson } from '../../../src/base/parse-json.ts';
+import { plainValue } from '../../../src/base/plain-value.ts';
 import {
   FLAG_OF,
   type RawSettings,

@@ -1,7 +1,7 @@
 import { Cron } from 'croner';
-import type { Timestamp } from '../../../src/time.ts';
-import { Rejection } from '../../../src/errors.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 
 /**
  * What a cron line means: times, in a time zone. It stands outside of the replicated state, since the rules of time zones

@@ -1,13 +1,13 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { JobId } from '../../../src/ids.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
-import { BLOB_LIMITS } from '../../blobs/limits.ts';
-import { reserveOf } from '../../blobs/space.ts';
-import type { JobTrees } from '../../blobs/trees/port.ts';
-import { roomNow } from '../../platform/disk-room.ts';
-import { inputParts } from '../execution/input-parts.ts';
+import { BLOB_LIMITS } from '../../blobs/bytes/limits.ts';
+import { reserveOf } from '../../blobs/bytes/space.ts';
+import type { JobTrees } from '../../blobs/port/trees-port.ts';
+import { roomNow } from '../../platform/fs/disk-room.ts';
+import { inputParts } from '../../worker/files/input-parts.ts';
 
 export interface HostedFilesDependencies {
   readonly trees: Pick<JobTrees, 'materialise' | 'keep'>;

@@ -3,13 +3,13 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { Fault } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import type { ChangeEvent } from '../../../src/state/change-event.ts';
-import { type ClusterState, isLive } from '../../../src/state/state.ts';
-import { BLOB_LIMITS } from '../../blobs/limits.ts';
-import { reserveOf } from '../../blobs/space.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
+import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
+import { BLOB_LIMITS } from '../../blobs/bytes/limits.ts';
+import { reserveOf } from '../../blobs/bytes/space.ts';
 import {
   attemptLayout,
   attemptName,
@@ -20,9 +20,9 @@ import {
   runnerLayout,
   runnerRoot,
 } from '../../platform/attempts/attempt-layout.ts';
-import { roomNow } from '../../platform/disk-room.ts';
-import type { LogOffsets, LogPiece, LogReader } from '../../runner/ports.ts';
-import { createLogReader } from '../execution/log-reader.ts';
+import { roomNow } from '../../platform/fs/disk-room.ts';
+import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
+import { createLogReader } from '../../worker/logs/log-reader.ts';
 import { CopiedLog } from '../logs/copied-log.ts';
 import type { LogArchiver } from '../logs/log-archiver.ts';
 

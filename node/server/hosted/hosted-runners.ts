@@ -1,28 +1,28 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
-import { type JobAttempt, SYSTEM } from '../../../src/auth.ts';
-import type { Incarnation, JobId, NodeId } from '../../../src/ids.ts';
+import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, LiveJob, Outputs, Placement } from '../../../src/jobs/job.ts';
 import type { HostedRunner } from '../../../src/matching/hosted-runner.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
-import type { ChangeEvent } from '../../../src/state/change-event.ts';
-import { isLive } from '../../../src/state/state.ts';
-import { Semaphore } from '../../blobs/semaphore.ts';
-import { type Revealed, revealSecrets } from '../execution/reveal-secrets.ts';
+import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
+import { isLive } from '../../../src/state/tables/state.ts';
+import { Semaphore } from '../../platform/async/semaphore.ts';
+import { type Revealed, revealSecrets } from '../secrets/reveal-secrets.ts';
 import { decidesAboutQueuedJobs } from '../leader/decides-about-queued-jobs.ts';
 import type { Leases } from '../leader/leases.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { LogOffsets, LogPiece } from '../../runner/ports.ts';
+import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 import type { HostedFiles } from './hosted-files.ts';
 import type { Cuts, HostedLogs } from './hosted-logs.ts';
 import { JobSearch } from './job-search.ts';
 import { RunnerLeases } from './runner-leases.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
-import type { JobTokens } from '../service/job-tokens.ts';
-import { isRunnerToken } from '../service/token-service.ts';
-import { throwIfRefused } from '../service/throw-if-refused.ts';
+import type { JobTokens } from '../identity/job-tokens.ts';
+import { isRunnerToken } from '../identity/token-service.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
 
 export interface HostedRunnersDependencies {
   readonly self: NodeId;

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { maxAttemptsOf, takesJobs } from '../../../src/matching/feasibility.ts';
 import { nextForHosted } from '../../../src/scheduling/next-for-hosted.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
 
 /** A search that has not considered all jobs may find one later without any change. */
 const REMEMBERED_MS = 1_000;

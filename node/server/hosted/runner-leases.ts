@@ -1,6 +1,6 @@
-import type { JobId } from '../../../src/ids.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import type { Placement } from '../../../src/jobs/job.ts';
-import { renewAtLeader } from '../execution/renew-at-leader.ts';
+import { renewAtLeader } from '../p2p/renew-at-leader.ts';
 import type { HostedRunnersDependencies } from './hosted-runners.ts';
 
 /** What this node knows of the lease of a runner or of a job, while it hears of it. */

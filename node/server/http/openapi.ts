@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import type { Endpoint, ResponseDoc } from '../../../src/api/endpoint.ts';
-import { problem } from '../../../src/api/problem.ts';
+import type { Endpoint, ResponseDoc } from '../../../src/api/endpoints/endpoint.ts';
+import { problem } from '../../../src/api/views/problem.ts';
 
 type JsonSchema = Record<string, unknown>;
 

@@ -1,11 +1,11 @@
 import { type AddressInfo, isIP } from 'node:net';
-import { assert, Rejection } from '../../../src/errors.ts';
-import { type Address, formatAddress } from '../../platform/address.ts';
-import { listenError } from '../../platform/listen-error.ts';
-import { isOnLoopback } from '../../platform/loopback.ts';
-import type { TlsConfig } from '../../platform/tls-config.ts';
+import { assert, Rejection } from '../../../src/base/errors.ts';
+import { type Address, formatAddress } from '../../platform/net/address.ts';
+import { listenError } from '../../platform/net/listen-error.ts';
+import { isOnLoopback } from '../../platform/net/loopback.ts';
+import type { TlsConfig } from '../../platform/net/tls-config.ts';
 import { createApp, HEADERS_TIMEOUT_MS, type HttpDependencies } from './app.ts';
-import { SecureConnections } from './secure-connections.ts';
+import { SecureConnections } from './requests/secure-connections.ts';
 
 export interface HttpOptions {
   readonly address: Address;

@@ -1,8 +1,8 @@
 import type { JSONWebKeySet } from 'jose';
 import { z } from 'zod';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { IdentityProvider } from '../../../src/identities/identity-provider.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { bodyOf, discard, sendRequest } from '../../blobs/mirror/web-request.ts';
 
 /** Of all requests together: a client waits for its token meanwhile. */

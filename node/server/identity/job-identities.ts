@@ -1,11 +1,11 @@
 import type { JWTPayload } from 'jose';
-import type { Identity } from '../../../src/auth.ts';
-import { Rejection } from '../../../src/errors.ts';
+import type { Identity } from '../../../src/access/auth.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
-import type { Timestamp } from '../../../src/time.ts';
-import type { AccessNotes } from '../service/access-notes.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { AccessNotes } from './access-notes.ts';
 import type { Replica } from '../replica/replica.ts';
 import { publicJwk, SigningKeys } from './signing-keys.ts';
 

@@ -1,6 +1,6 @@
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
-import type { IdentityProvider } from '../../../src/identities/identity-provider.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import type { IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 
 /** A key that the provider has withdrawn is accepted for this long. */
 const REFRESH_MS = 10 * 60 * 1000;

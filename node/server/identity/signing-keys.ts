@@ -1,6 +1,6 @@
 import { createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto';
-import { Fault } from '../../../src/errors.ts';
-import type { SigningKey } from '../../../src/identities/signing-key.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { SigningKey } from '../../../src/access/identities/signing-key.ts';
 import { TextCipher } from '../secrets/text-cipher.ts';
 
 /** Creates the keys that identity tokens of jobs are signed with, and reads them from the state. */

@@ -1,13 +1,13 @@
 import { createHmac, hkdfSync } from 'node:crypto';
 import type { Logger } from 'pino';
-import { type CreatedToken, toTokenView } from '../../../src/api/token-view.ts';
-import { type Identity, systemFor } from '../../../src/auth.ts';
-import { Rejection } from '../../../src/errors.ts';
-import type { TokenId } from '../../../src/ids.ts';
-import { claimsOf, type IdentityProvider } from '../../../src/identities/identity-provider.ts';
+import { type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
+import { type Identity, systemFor } from '../../../src/access/auth.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { TokenId } from '../../../src/base/ids.ts';
+import { claimsOf, type IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../service/throw-if-refused.ts';
-import { formatToken, hashSecret, type NewToken } from '../service/token-service.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { formatToken, hashSecret, type NewToken } from './token-service.ts';
 
 const KEY_BYTES = 32;
 const ID_BYTES = 8;

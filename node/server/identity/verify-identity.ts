@@ -1,8 +1,8 @@
 import { decodeJwt, errors, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from 'jose';
-import { Rejection } from '../../../src/errors.ts';
-import type { IdentityProvider } from '../../../src/identities/identity-provider.ts';
-import { LIMITS } from '../../../src/limits.ts';
-import { isTime } from '../../../src/state/checks.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { isTime } from '../../../src/state/checks/checks.ts';
 
 /** With symmetric algorithms, anyone who can check a token could also sign one. */
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];

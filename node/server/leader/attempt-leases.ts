@@ -1,7 +1,7 @@
-import type { JobId } from '../../../src/ids.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
-import type { Command } from '../../../src/state/commands.ts';
-import { type ClusterState, isLive } from '../../../src/state/state.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 
 interface Heard {
   readonly attempt: number;

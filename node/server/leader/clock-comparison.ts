@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { MemberInquiry } from '../service/member-inquiry.ts';
+import type { MemberInquiry } from '../cluster/member-inquiry.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import { LEADER_TIMES } from './limits.ts';
 

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import { nextDue } from '../../../src/state/queries.ts';
-import type { Timestamp } from '../../../src/time.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { nextDue } from '../../../src/state/tables/queries.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import { LEADER_TIMES } from './limits.ts';

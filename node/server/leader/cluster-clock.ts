@@ -1,5 +1,5 @@
 import { SET_BACK_FROM_MS } from '../../../src/state/commands/set-clock.ts';
-import type { Timestamp } from '../../../src/time.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { Runtime } from '../replica/runtime.ts';
 
 /** Clocks that differ by less count as equal. */

@@ -1,9 +1,9 @@
 import { v7 as uuidv7 } from 'uuid';
-import type { Timestamp } from '../../../src/time.ts';
-import { Rejection, type RejectionCode } from '../../../src/errors.ts';
-import type { JobId } from '../../../src/ids.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import { Rejection, type RejectionCode } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import type { Schedule } from '../../../src/schedules/schedule.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import type { CronLine, CronLines } from '../cron/cron-line.ts';
 
 /** How many missed times of schedules may still be counted in this round. */

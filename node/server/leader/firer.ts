@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import type { Command } from '../../../src/state/commands.ts';
-import { schedulesDue } from '../../../src/state/queries.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { schedulesDue } from '../../../src/state/tables/queries.ts';
 import type { CronLines } from '../cron/cron-line.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClusterClock } from './cluster-clock.ts';

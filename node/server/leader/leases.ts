@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import type { Incarnation, JobId, NodeId } from '../../../src/ids.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import type { Replica } from '../replica/replica.ts';
 import { AttemptLeases } from './attempt-leases.ts';
 import { LEADER_TIMES } from './limits.ts';

@@ -1,5 +1,5 @@
 import type { PeerProgress } from '../../../raft/raft.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 
 /** What the leader knows about the liveness of one other member. */
 interface Watched {

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import type { LoadOf } from '../../../src/scheduling/measured-load.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import type { Replica } from '../replica/replica.ts';

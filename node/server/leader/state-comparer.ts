@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
-import { SYSTEM } from '../../../src/auth.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import { levelOf } from '../../../src/state/cluster-level.ts';
-import type { StateDifference } from '../cluster/member-messages.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import type { StateDifference } from '../p2p/member-messages.ts';
 import type { StateComparison } from '../cluster/state-comparison.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../service/throw-if-refused.ts';
-import { compareDigests, type TableDigests } from './compare-digests.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { compareDigests, type TableDigests } from '../cluster/compare-digests.ts';
 import { LEADER_TIMES } from './limits.ts';
 
 /** The first level at which members know the command. */

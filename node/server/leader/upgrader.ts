@@ -1,12 +1,12 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import { LATEST_LEVEL, levelOf, levelOfVersion, refuseBelow } from '../../../src/state/cluster-level.ts';
-import { upgradePolicyOf } from '../../../src/state/upgrade-policy.ts';
-import type { LevelRequest } from '../cluster/member-messages.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LATEST_LEVEL, levelOf, levelOfVersion, refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import { upgradePolicyOf } from '../../../src/state/cluster/upgrade-policy.ts';
+import type { LevelRequest } from '../p2p/member-messages.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../service/throw-if-refused.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
 
 const RETRY_MS = 60_000;
 

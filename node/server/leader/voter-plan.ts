@@ -1,7 +1,7 @@
 import type { Configuration, MembershipChange } from '../../../raft/types.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { DesiredRole } from '../../../src/state/records.ts';
-import { marginAfter } from './quorum-margin.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { DesiredRole } from '../../../src/state/tables/records.ts';
+import { marginAfter } from '../cluster/quorum-margin.ts';
 
 /** What the leader knows about the members when it plans a change. */
 export interface VoterPicture {

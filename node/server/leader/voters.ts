@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { Command } from '../../../src/state/commands.ts';
-import { replaceDeadAfterMs, voterPolicyOf } from '../../../src/state/voter-policy.ts';
-import type { MemberReport } from '../cluster/member-messages.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { replaceDeadAfterMs, voterPolicyOf } from '../../../src/state/cluster/voter-policy.ts';
+import type { MemberReport } from '../p2p/member-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import { LEADER_LIMITS } from './limits.ts';
 import { MemberWatch } from './member-watch.ts';

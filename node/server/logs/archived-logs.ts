@@ -1,10 +1,10 @@
-import { parseName } from '../../../src/cas/digest.ts';
-import type { LogRecord } from '../../../src/state/records.ts';
-import type { BlobStore } from '../../blobs/port.ts';
-import { findTail } from '../execution/find-tail.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import type { LogRecord } from '../../../src/state/tables/records.ts';
+import type { BlobStore } from '../../blobs/port/port.ts';
+import { findTail } from '../../worker/logs/find-tail.ts';
 import { parseMarks, type OutputStream } from '../../platform/attempts/output-times.ts';
 import { partsInOrder } from '../../platform/attempts/parts-in-order.ts';
-import type { LogOffsets, LogPiece, LogQuery } from '../../runner/ports.ts';
+import type { LogOffsets, LogPiece, LogQuery } from '../../runner/protocol/ports.ts';
 import { ByteFeed } from './byte-feed.ts';
 
 const PIECE_BYTES = 64 * 1024;

@@ -1,4 +1,4 @@
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 
 /** Reads a stream of chunks in portions of other sizes. */
 export class ByteFeed {

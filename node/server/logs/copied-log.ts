@@ -1,5 +1,5 @@
 import { appendFile, mkdir, rm, stat, writeFile } from 'node:fs/promises';
-import type { Timestamp } from '../../../src/time.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import {
   type AttemptLayout,
   FILE_MODE,
@@ -7,7 +7,7 @@ import {
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
 import { formatMark } from '../../platform/attempts/output-times.ts';
-import type { LogOffsets, LogPiece } from '../../runner/ports.ts';
+import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 
 /** The distance between recorded times, as a part of the time since the first one. It keeps their number small. */
 const TIMES_APART = 1 / 2048;

@@ -1,10 +1,10 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { SYSTEM } from '../../../src/auth.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LOGS_PER_PACK } from '../../../src/state/commands/archive-logs.ts';
-import { Backoff } from '../../platform/libp2p/backoff.ts';
+import { Backoff } from '../../platform/async/backoff.ts';
 import type { Replica } from '../replica/replica.ts';
 import {
   attemptName,
@@ -13,7 +13,7 @@ import {
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
-import type { LogPacks } from '../../blobs/logs/port.ts';
+import type { LogPacks } from '../../blobs/port/logs-port.ts';
 
 export interface LogArchiverDependencies {
   readonly packs: LogPacks;

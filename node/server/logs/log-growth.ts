@@ -2,11 +2,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pack } from 'msgpackr';
 import { z } from 'zod';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { Fault } from '../../../src/errors.ts';
-import { count } from '../../platform/message-shapes.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { count } from '../../platform/messages/message-shapes.ts';
 import { FrameDecoder, joinFrames } from '../../platform/libp2p/framing.ts';
-import type { LogOffsets, LogPiece, LogReader } from '../../runner/ports.ts';
-import { unpackMessage } from '../../platform/versioned.ts';
+import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
+import { unpackMessage } from '../../platform/messages/versioned.ts';
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 
 /** A log that another member copies, and how much of it that member has. */

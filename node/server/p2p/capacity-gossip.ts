@@ -1,6 +1,6 @@
 import type { Connection, PeerId } from '@libp2p/interface';
 import type { Logger } from 'pino';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { Gate } from '../../platform/libp2p/gate.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import type { MemberReport, ReportedDigest } from '../cluster/member-messages.ts';
-import type { HandOver, BulkAddresses } from '../../blobs/port.ts';
-import { count, incarnation, jobId, nodeId, text } from '../../platform/message-shapes.ts';
-import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/versioned.ts';
+import type { MemberReport, ReportedDigest } from './member-messages.ts';
+import type { HandOver, BulkAddresses } from '../../blobs/port/port.ts';
+import { count, incarnation, jobId, nodeId, text } from '../../platform/messages/message-shapes.ts';
+import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 
 /** Members of released versions send and expect these names. */
 const SENT_KINDS = { getPosition: 'tellPosition', getBulkAddresses: 'tellWhereabouts' } as const;

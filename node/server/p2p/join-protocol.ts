@@ -1,8 +1,8 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { parseAddress } from '../../platform/libp2p/addresses.ts';
 import { asError, FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { Gate } from '../../platform/libp2p/gate.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { pack, unpack } from 'msgpackr';
 import { z } from 'zod';
-import { Rejection } from '../../../src/errors.ts';
-import type { TokenId } from '../../../src/ids.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { TokenId } from '../../../src/base/ids.ts';
 import { parseAddress } from '../../platform/libp2p/addresses.ts';
 import { CLUSTER_KEY_BYTES } from '../../platform/libp2p/cluster-key.ts';
 

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { Channel } from '../../platform/libp2p/protocols.ts';
 
 export type ConnectHandler = (from: NodeId, body: Uint8Array, stream: Duplex) => void;

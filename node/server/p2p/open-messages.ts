@@ -1,11 +1,11 @@
 import { pack } from 'msgpackr';
 import { z } from 'zod';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import { LOG_ARCHIVE_LIMITS } from '../logs/limits.ts';
-import { count, jobId } from '../../platform/message-shapes.ts';
+import { count, jobId } from '../../platform/messages/message-shapes.ts';
 import { FrameDecoder, joinFrames } from '../../platform/libp2p/framing.ts';
-import type { LogOffsets, LogPiece } from '../../runner/ports.ts';
-import { decodeAnswer, decodeRequest, encodeVersioned, unpackMessage } from '../../platform/versioned.ts';
+import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
+import { decodeAnswer, decodeRequest, encodeVersioned, unpackMessage } from '../../platform/messages/versioned.ts';
 
 const offsets = z.object({ stdout: count, stderr: count });
 

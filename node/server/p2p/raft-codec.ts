@@ -1,5 +1,5 @@
 import type { Configuration, Message, NodeId, SnapshotMeta } from '../../../raft/types.ts';
-import { unreachable } from '../../../src/errors.ts';
+import { unreachable } from '../../../src/base/errors.ts';
 import { decodeEntries, encodeEntries } from '../storage/block-codec.ts';
 import { ByteReader, ByteWriter, MalformedRecord } from '../../platform/libp2p/byte-cursor.ts';
 

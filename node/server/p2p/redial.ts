@@ -2,7 +2,7 @@ import type { Connection, PeerId } from '@libp2p/interface';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { withPeer } from '../../platform/libp2p/addresses.ts';
-import { Backoff } from '../../platform/libp2p/backoff.ts';
+import { Backoff } from '../../platform/async/backoff.ts';
 import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Configuration, Entry, HardState, Index, NodeId, Term } from '../../../raft/types.ts';
-import { SYSTEM } from '../../../src/auth.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
 import { encodeEntry } from '../../../src/state/codec.ts';
 
 /** The end of a log that continues as the log of another cluster. */

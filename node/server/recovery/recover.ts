@@ -1,8 +1,8 @@
 import { v7 as uuidv7 } from 'uuid';
 import type { Configuration, Index, NodeId, Term } from '../../../raft/types.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { decodeNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
-import { readWrongState, type WrongState } from '../cluster/wrong-state.ts';
+import { readWrongState, type WrongState } from './wrong-state.ts';
 import { type DataFolder, openNodeFolder } from '../storage/data-folder.ts';
 import { openLogStore } from '../storage/log-store.ts';
 import type { LogStore } from '../storage/ports.ts';

@@ -1,5 +1,5 @@
-import { Rejection } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { isSignedBy } from '../../platform/libp2p/identity.ts';
 
 /** The former member that a joining node replaces. `proof` is that member's signature. */

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import type { SnapshotMeta } from '../../../raft/types.ts';
-import { count, members, nodeId, text } from '../../platform/message-shapes.ts';
-import type { TokenId } from '../../../src/ids.ts';
+import { count, members, nodeId, text } from '../../platform/messages/message-shapes.ts';
+import type { TokenId } from '../../../src/base/ids.ts';
 import { configurationSchema } from '../storage/block-codec.ts';
-import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/versioned.ts';
+import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 import { REPLICA_LIMITS } from './limits.ts';
 
 const { entryProposals, proposalBytes } = REPLICA_LIMITS;

@@ -1,9 +1,9 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Logger } from 'pino';
-import type { NodeId, TokenId } from '../../../src/ids.ts';
-import { levelOf } from '../../../src/state/cluster-level.ts';
+import type { NodeId, TokenId } from '../../../src/base/ids.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { PrincipalReader } from '../../../src/state/principal-reader.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
 
 /** From this level of the cluster on, all members send the secrets of tokens along. */
 const LEVEL = 2;

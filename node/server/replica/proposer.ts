@@ -1,10 +1,10 @@
 import type { Refusal } from '../../../raft/effects.ts';
-import type { Principal } from '../../../src/auth.ts';
-import { assert, Fault, Rejection, unreachable } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import type { Principal } from '../../../src/access/auth.ts';
+import { assert, Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { ProposalResults } from '../../../src/state/apply.ts';
 import { encodeProposal, packEntry } from '../../../src/state/codec.ts';
-import type { Command, CommandResult } from '../../../src/state/commands.ts';
+import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import type { ReplicaLimits, ReplicaTimes } from './limits.ts';
 import type { Runtime, Timer } from './runtime.ts';
 

@@ -1,4 +1,4 @@
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { ReplicaLimits, ReplicaTimes } from './limits.ts';
 import type { Runtime } from './runtime.ts';
 

@@ -10,15 +10,15 @@ import type {
   SnapshotMeta,
   Term,
 } from '../../../raft/types.ts';
-import type { Principal } from '../../../src/auth.ts';
-import { Fault, Rejection, unreachable } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import type { Principal } from '../../../src/access/auth.ts';
+import { Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { proposedPrincipal } from '../../../src/state/audit-command.ts';
-import { refuseBelow } from '../../../src/state/cluster-level.ts';
-import type { Command, CommandResult } from '../../../src/state/commands.ts';
+import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { neededLevel } from '../../../src/state/commands/command.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { TimingConfig } from '../config/config.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { LogStore, SnapshotInbox, StateStore } from '../storage/ports.ts';

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import type { Index, SnapshotMeta, Term } from '../../../raft/types.ts';
-import { Fault } from '../../../src/errors.ts';
-import type { NodeId } from '../../../src/ids.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { encodeOpen } from '../p2p/open-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { ReceivedSnapshot, SnapshotInbox, StateStore } from '../storage/ports.ts';

@@ -1,5 +1,5 @@
-import { Fault } from '../../../src/errors.ts';
-import { type Secret, secretKey } from '../../../src/secrets/secret.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { type Secret, secretKey } from '../../../src/access/secrets/secret.ts';
 import { TextCipher } from './text-cipher.ts';
 
 type Of = Pick<Secret, 'project' | 'name'>;

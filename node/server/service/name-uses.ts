@@ -1,6 +1,6 @@
-import type { Identity } from '../../../src/auth.ts';
-import { type ContentName, nameKey, needsRenewal } from '../../../src/names/content-name.ts';
-import type { Core } from '../core.ts';
+import type { Identity } from '../../../src/access/auth.ts';
+import { type ContentName, nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
+import type { Core } from './core.ts';
 
 interface DebugLogger {
   debug(fields: object, message: string): void;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import { LATEST_LEVEL } from '../../../src/state/cluster-level.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { SnapshotMeta } from '../../../raft/types.ts';
 import { configurationSchema } from './block-codec.ts';
 

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { z } from 'zod';
-import { assert, Fault, Rejection, unreachable } from '../../../src/errors.ts';
+import { assert, Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { Configuration, Entry, Index, NodeId } from '../../../raft/types.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Index } from '../../../raft/types.ts';
 import type { Row } from './state-database.ts';
 

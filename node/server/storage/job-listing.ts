@@ -1,4 +1,4 @@
-import type { JobId } from '../../../src/ids.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
 import type { JobsAmong } from './ports.ts';

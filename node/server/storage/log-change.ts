@@ -1,7 +1,7 @@
-import { assert } from '../../../src/errors.ts';
+import { assert } from '../../../src/base/errors.ts';
 import type { Entry, Index, SnapshotMeta } from '../../../raft/types.ts';
 import { decodeBlock, encodeBlock, entryBytes } from './block-codec.ts';
-import type { Database } from '../../platform/database.ts';
+import type { Database } from '../../platform/fs/database.ts';
 import type { Head } from './log-layout.ts';
 import {
   HEAD_KEY,

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Configuration, Index, NodeId, SnapshotMeta } from '../../../raft/types.ts';
 import { configurationSchema } from './block-codec.ts';
 import { seal, unseal } from './sealed.ts';

@@ -1,7 +1,7 @@
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Configuration, Entry, Index, SnapshotMeta } from '../../../raft/types.ts';
 import { decodeBlock } from './block-codec.ts';
-import type { Database } from '../../platform/database.ts';
+import type { Database } from '../../platform/fs/database.ts';
 import type { Head } from './log-layout.ts';
 import {
   BLOCKS_END,

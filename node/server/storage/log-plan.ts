@@ -1,4 +1,4 @@
-import { assert, unreachable } from '../../../src/errors.ts';
+import { assert, unreachable } from '../../../src/base/errors.ts';
 import type { PersistRequest } from '../../../raft/effects.ts';
 import type { Entry, HardState, Index, SnapshotMeta } from '../../../raft/types.ts';
 import { entryBytes } from './block-codec.ts';

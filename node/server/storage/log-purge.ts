@@ -1,5 +1,5 @@
 import type { Index } from '../../../raft/types.ts';
-import type { Database } from '../../platform/database.ts';
+import type { Database } from '../../platform/fs/database.ts';
 import { blockKey } from './log-layout.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { Job } from '../../../src/jobs/job.ts';
-import { copiedLogKey, logKey } from '../../../src/state/log-key.ts';
-import type { StateRecord } from '../../../src/state/tables.ts';
+import { copiedLogKey, logKey } from '../../../src/state/jobs/log-key.ts';
+import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import type { StateDatabase } from './state-database.ts';
 import { FINAL_JOB_LETTER, TABLE_LETTERS } from './state-keys.ts';
 

@@ -4,7 +4,7 @@ import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { type DiskShare, isFreeBelow, type Room } from '../../platform/disk-room.ts';
+import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
 
 const MIB = 1024 * 1024;
 /** Free space that the databases of the log and the state may need for a write and the compaction that it causes. */

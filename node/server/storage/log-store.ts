@@ -1,12 +1,12 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { AssertionError, Fault } from '../../../src/errors.ts';
+import { AssertionError, Fault } from '../../../src/base/errors.ts';
 import type { PersistRequest } from '../../../raft/effects.ts';
 import type { SnapshotMeta } from '../../../raft/types.ts';
-import type { Database } from '../../platform/database.ts';
-import { openDatabase } from '../../platform/database.ts';
-import { removeTemporaryFiles, syncFolder } from '../../platform/durable-file.ts';
+import type { Database } from '../../platform/fs/database.ts';
+import { openDatabase } from '../../platform/fs/database.ts';
+import { removeTemporaryFiles, syncFolder } from '../../platform/fs/durable-file.ts';
 import { buildChange, settle } from './log-change.ts';
 import type { Log, LogChange } from './log-change.ts';
 import type { LoadedLog } from './log-load.ts';
@@ -17,7 +17,7 @@ import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
 import { createPurge } from './log-purge.ts';
 import type { Purge } from './log-purge.ts';
 import type { LogStore } from './ports.ts';
-import { storageError } from '../../platform/storage-error.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
 import type { VoteFile } from './vote-file.ts';
 import { voteFileAt } from './vote-file.ts';
 

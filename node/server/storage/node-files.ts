@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { NodeFile } from '../config/config.ts';
-import { readIfPresent } from '../../platform/durable-file.ts';
-import { storageError } from '../../platform/storage-error.ts';
+import { readIfPresent } from '../../platform/fs/durable-file.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
 
 /** Small files in a data folder, which the command line reads too while the node runs. */
 export const NODE_FILE = 'node.json';

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { z } from 'zod';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 
 /** Small records with a checksum, so that damage is detected: version u8 · CRC-32 of the rest u32 LE · JSON. */
 const SEAL_VERSION = 1;

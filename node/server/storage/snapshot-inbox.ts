@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Index } from '../../../raft/types.ts';
 import { readDump } from './dump-codec.ts';
 import { ANY_ROOM } from './log-room.ts';
@@ -11,7 +11,7 @@ import { encodeIndexVersion, indexRowsOfAll } from './state-index.ts';
 import { APPLIED_KEY, INDEX_VERSION_KEY, tableOf } from './state-keys.ts';
 import { openStateFolder } from './state-store.ts';
 import type { ReceivedSnapshot, SnapshotInbox } from './ports.ts';
-import { storageError } from '../../platform/storage-error.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
 
 /**
  * Receives snapshots next to the live state in `parent`. Only one is accepted at a time: others are refused as

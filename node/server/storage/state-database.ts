@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import type { Index } from '../../../raft/types.ts';
-import { Fault } from '../../../src/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
-import type { StateRecord, StateTable } from '../../../src/state/tables.ts';
-import { type Database, openDatabase } from '../../platform/database.ts';
+import type { StateRecord, StateTable } from '../../../src/state/tables/tables.ts';
+import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { logKeysOf } from './log-records.ts';
 import { seal, unseal } from './sealed.ts';
 import { indexRowsOf } from './state-index.ts';

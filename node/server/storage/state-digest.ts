@@ -1,6 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 import { decodeContent } from '../../../src/state/codec.ts';
-import { type StateTable, Tables } from '../../../src/state/tables.ts';
+import { type StateTable, Tables } from '../../../src/state/tables/tables.ts';
 import type { StateDigest } from './ports.ts';
 import type { Row } from './state-database.ts';
 import { tableOf } from './state-keys.ts';

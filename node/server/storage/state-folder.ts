@@ -1,8 +1,8 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Index } from '../../../raft/types.ts';
-import { Fault } from '../../../src/errors.ts';
-import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/durable-file.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/durable-file.ts';
 
 /**
  * The state database lies in a folder `state-N` of its parent, and `state.current` names the live one: a received

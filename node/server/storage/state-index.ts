@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import type { JobId } from '../../../src/ids.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import { isFinal, type Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { keptUntil } from '../../../src/jobs/retention.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
-import { Tables } from '../../../src/state/tables.ts';
-import type { Database } from '../../platform/database.ts';
+import { Tables } from '../../../src/state/tables/tables.ts';
+import type { Database } from '../../platform/fs/database.ts';
 import type { JobsAmong, KeptJob } from './ports.ts';
 import { seal, unseal } from './sealed.ts';
 import { FINAL_JOB_LETTER, INDEX_ROWS, INDEX_VERSION_KEY, isJobKey, TABLE_LETTERS } from './state-keys.ts';

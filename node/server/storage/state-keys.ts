@@ -1,5 +1,5 @@
 import { isFinal } from '../../../src/jobs/job.ts';
-import { type StateRecord, type StateTable, TABLE_LETTERS } from '../../../src/state/tables.ts';
+import { type StateRecord, type StateTable, TABLE_LETTERS } from '../../../src/state/tables/tables.ts';
 
 /**
  * The keys of the state database: the table's letter and the record's key. Final jobs have a separate letter, so that

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Index } from '../../../raft/types.ts';
-import type { AuditEntry } from '../../../src/audit/entry.ts';
-import { assert, AssertionError, Fault } from '../../../src/errors.ts';
+import type { AuditEntry } from '../../../src/access/audit/entry.ts';
+import { assert, AssertionError, Fault } from '../../../src/base/errors.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
-import type { StateRecord, StateTable } from '../../../src/state/tables.ts';
-import { storageError } from '../../platform/storage-error.ts';
+import type { StateRecord, StateTable } from '../../../src/state/tables/tables.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
 import { encodeDump } from './dump-codec.ts';
 import { jobsAmong, liveJobIds, mergedJobs } from './job-listing.ts';
 import { withoutOrphans } from './log-records.ts';

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { parseAuditPosition } from '../../audit/position.ts';
-import { LIMITS } from '../../limits.ts';
-import { auditPage } from '../audit-view.ts';
-import { endpoint } from '../endpoint.ts';
-import { consistency, pageQuery, time } from '../fields.ts';
+import { parseAuditPosition } from '../../access/audit/position.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { auditPage } from '../views/audit-view.ts';
+import { endpoint } from './endpoint.ts';
+import { consistency, pageQuery, time } from '../fields/fields.ts';
 
 const text = z.string().max(LIMITS.contentNameLength).optional();
 const moment = time.transform((at) => Date.parse(at)).optional();

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { LIMITS } from '../../limits.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import type { Wire } from '../wire.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import type { Wire } from '../fields/wire.ts';
 
 const path = '/v1/blobs/sha256/:hash';
 const hashParams = z.strictObject({

@@ -1,13 +1,13 @@
 import { z } from 'zod';
-import { LIMITS } from '../../limits.ts';
-import { VOTER_COUNTS } from '../../state/voter-policy.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { VOTER_COUNTS } from '../../state/cluster/voter-policy.ts';
 import { checkInput } from '../check-input.ts';
-import { issuer as issuerUrl } from '../identity-provider-view.ts';
-import { clusterView } from '../cluster-view.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { durationMs, nodeId, nodeParams, readQuery } from '../fields.ts';
-import { statsView, toStatsView } from '../stats-view.ts';
-import { invitation } from '../token-view.ts';
+import { issuer as issuerUrl } from '../views/identity-provider-view.ts';
+import { clusterView } from '../views/cluster-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { durationMs, nodeId, nodeParams, readQuery } from '../fields/fields.ts';
+import { statsView, toStatsView } from '../views/stats-view.ts';
+import { invitation } from '../views/token-view.ts';
 
 const DEFAULT_INVITATION_TTL_MS = 60 * 60 * 1000;
 

@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { JOB_STATES } from '../../jobs/job.ts';
-import { LIMITS } from '../../limits.ts';
-import { endpoint } from '../endpoint.ts';
-import { EVENT_KINDS } from '../event-view.ts';
-import { groupId, jobId, labelsWanted, several } from '../fields.ts';
-import { parsePosition } from '../to-event-view.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { endpoint } from './endpoint.ts';
+import { EVENT_KINDS } from '../views/event-view.ts';
+import { groupId, jobId, labelsWanted, several } from '../fields/fields.ts';
+import { parsePosition } from '../views/to-event-view.ts';
 
 const name = z.string().max(LIMITS.nameLength).optional();
 const position = z

@@ -1,6 +1,6 @@
-import { endpoint } from '../endpoint.ts';
+import { endpoint } from './endpoint.ts';
 import { EXEC_PROTOCOL, TOKEN_PROTOCOL_PREFIX } from '../exec-messages.ts';
-import { jobParams } from '../fields.ts';
+import { jobParams } from '../fields/fields.ts';
 
 /** Tokens of jobs may not use it: their secrets are not for other jobs. */
 export const execInJob = endpoint({
@@ -14,7 +14,7 @@ export const execInJob = endpoint({
     101: {
       description:
         `A WebSocket with the subprotocol \`${EXEC_PROTOCOL}\`. A web page adds its token as another one, ` +
-        `\`${TOKEN_PROTOCOL_PREFIX}TOKEN\`. The messages are described in docs/api.md.`,
+        `\`${TOKEN_PROTOCOL_PREFIX}TOKEN\`. The messages are described in docs/reference/api.md.`,
     },
   },
 });

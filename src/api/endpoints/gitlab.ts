@@ -1,14 +1,14 @@
-import { Rejection } from '../../errors.ts';
+import { Rejection } from '../../base/errors.ts';
 import { runnerTokenName } from '../../gitlab/connection.ts';
-import type { ClusterState } from '../../state/state.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { nameParams, pageOf, readQuery } from '../fields.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { nameParams, pageOf, readQuery } from '../fields/fields.ts';
 import {
   gitlabConnectionSettings,
   gitlabConnectionView,
   type GitlabConnectionView,
   toGitlabConnectionView,
-} from '../gitlab-view.ts';
+} from '../views/gitlab-view.ts';
 
 /** The GitLab servers that the cluster is a runner of. */
 

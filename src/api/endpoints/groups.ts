@@ -1,15 +1,15 @@
 import { z } from 'zod';
-import { Rejection } from '../../errors.ts';
-import type { GroupId } from '../../ids.ts';
-import { identifier } from '../../fields.ts';
+import { Rejection } from '../../base/errors.ts';
+import type { GroupId } from '../../base/ids.ts';
+import { identifier } from '../../base/fields.ts';
 import type { Group } from '../../jobs/group.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../limits.ts';
-import type { ClusterState } from '../../state/state.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { consistency, groupParams, keyHeaders, pageOf, pageQuery, readQuery, waitQuery } from '../fields.ts';
-import { groupView, toGroupView } from '../group-view.ts';
+import { LIMITS } from '../../base/limits.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { consistency, groupParams, keyHeaders, pageOf, pageQuery, readQuery, waitQuery } from '../fields/fields.ts';
+import { groupView, toGroupView } from '../views/group-view.ts';
 import { submission } from './jobs.ts';
 
 const group = { 200: { description: 'The group.', schema: groupView } };

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { readiness } from '../cluster-view.ts';
-import { endpoint } from '../endpoint.ts';
+import { readiness } from '../views/cluster-view.ts';
+import { endpoint } from './endpoint.ts';
 
 /** The state of one node. */
 

@@ -1,8 +1,12 @@
 import { z } from 'zod';
-import { Rejection } from '../../errors.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { nameParams, pageOf, readQuery } from '../fields.ts';
-import { identityProviderSettings, identityProviderView, toIdentityProviderView } from '../identity-provider-view.ts';
+import { Rejection } from '../../base/errors.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { nameParams, pageOf, readQuery } from '../fields/fields.ts';
+import {
+  identityProviderSettings,
+  identityProviderView,
+  toIdentityProviderView,
+} from '../views/identity-provider-view.ts';
 
 export const listIdentityProviders = endpoint({
   method: 'GET',

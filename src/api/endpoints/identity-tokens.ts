@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { LIMITS } from '../../limits.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { time } from '../fields.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { time } from '../fields/fields.ts';
 
 /** The identity of jobs towards other systems, by OpenID Connect. */
 

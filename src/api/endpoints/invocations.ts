@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { Rejection } from '../../errors.ts';
+import { Rejection } from '../../base/errors.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
-import type { ClusterState } from '../../state/state.ts';
-import { endpoint } from '../endpoint.ts';
-import { consistency, pageOf, pageQuery, readQuery } from '../fields.ts';
-import { invocationView, startOf, toInvocationView } from '../invocation-view.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { endpoint } from './endpoint.ts';
+import { consistency, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
+import { invocationView, startOf, toInvocationView } from '../views/invocation-view.ts';
 
 /** Builds, as reported by the tools that run them. */
 

@@ -3,9 +3,9 @@ import { batchLineSchema } from '../../jobs/batch-line.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
 import { JOB_STATES } from '../../jobs/job.ts';
 import { jobSpecSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../limits.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { explanationView } from '../explanation-view.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { explanationView } from '../views/explanation-view.ts';
 import {
   consistency,
   groupId,
@@ -18,9 +18,9 @@ import {
   pageQuery,
   readQuery,
   waitQuery,
-} from '../fields.ts';
-import { jobView } from '../job-view.ts';
-import { batchLine } from '../problem.ts';
+} from '../fields/fields.ts';
+import { jobView } from '../views/job-view.ts';
+import { batchLine } from '../views/problem.ts';
 
 const job = { 200: { description: 'The job.', schema: jobView } };
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { endpoint } from '../endpoint.ts';
-import { jobParams, numberIn } from '../fields.ts';
+import { endpoint } from './endpoint.ts';
+import { jobParams, numberIn } from '../fields/fields.ts';
 
 const TAIL_MAX_LINES = 1_000_000;
 

@@ -1,13 +1,13 @@
 import { z } from 'zod';
-import { parseName } from '../../cas/digest.ts';
-import { identifier, readBy } from '../../fields.ts';
+import { parseName } from '../../content/cas/digest.ts';
+import { identifier, readBy } from '../../base/fields.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../limits.ts';
-import { contentName, nameSpace, REGISTRY_SPACES } from '../../names/content-name.ts';
-import { contentNameView, toContentNameView } from '../content-name-view.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { consistency, durationMs, pageOf, pageQuery, several } from '../fields.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { contentName, nameSpace, REGISTRY_SPACES } from '../../content/names/content-name.ts';
+import { contentNameView, toContentNameView } from '../views/content-name-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { consistency, durationMs, pageOf, pageQuery, several } from '../fields/fields.ts';
 
 const space = nameSpace.meta({ description: 'What kind of name it is, such as `cache`.' });
 const project = identifier.default(DEFAULT_NAME);

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { LIMITS } from '../../limits.ts';
-import { endpoint } from '../endpoint.ts';
-import { anyId, consistency, jobId, jobParams, numberIn } from '../fields.ts';
-import { outputsView } from '../outputs-view.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { endpoint } from './endpoint.ts';
+import { anyId, consistency, jobId, jobParams, numberIn } from '../fields/fields.ts';
+import { outputsView } from '../views/outputs-view.ts';
 
 const attempt = numberIn(z.int().min(1)).optional().meta({ description: 'The last one when left out.' });
 

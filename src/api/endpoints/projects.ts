@@ -1,13 +1,13 @@
 import { z } from 'zod';
-import { Rejection } from '../../errors.ts';
+import { Rejection } from '../../base/errors.ts';
 import { resourcesSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../limits.ts';
+import { LIMITS } from '../../base/limits.ts';
 import type { ProjectLimits } from '../../projects/project-settings.ts';
-import { parseSize } from '../../units.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { nameParams, namesQuery, pageOf, pageOfNames, readQuery } from '../fields.ts';
-import { limitsBody, toLimits } from '../limits-body.ts';
-import { projectNames, projectView, toProjectView } from '../project-view.ts';
+import { parseSize } from '../../base/units.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { nameParams, namesQuery, pageOf, pageOfNames, readQuery } from '../fields/fields.ts';
+import { limitsBody, toLimits } from '../fields/limits-body.ts';
+import { projectNames, projectView, toProjectView } from '../views/project-view.ts';
 
 const project = { 200: { description: 'The project.', schema: projectView } };
 

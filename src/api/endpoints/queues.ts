@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { STRATEGIES } from '../../jobs/queue-settings.ts';
-import { LIMITS } from '../../limits.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { nameParams, namesQuery, pageOf, pageOfNames, readQuery } from '../fields.ts';
-import { limitsBody, toLimits } from '../limits-body.ts';
-import { queueNames, queueView, toQueueView } from '../queue-view.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { nameParams, namesQuery, pageOf, pageOfNames, readQuery } from '../fields/fields.ts';
+import { limitsBody, toLimits } from '../fields/limits-body.ts';
+import { queueNames, queueView, toQueueView } from '../views/queue-view.ts';
 
 const queue = { 200: { description: 'The queue.', schema: queueView } };
 

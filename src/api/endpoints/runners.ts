@@ -1,9 +1,9 @@
-import { Rejection } from '../../errors.ts';
-import type { NodeId } from '../../ids.ts';
-import type { ClusterState } from '../../state/state.ts';
-import { endpoint, type StateMoment } from '../endpoint.ts';
-import { nodeParams, pageOf, readQuery } from '../fields.ts';
-import { runnerView, type RunnerView, toRunnerView } from '../runner-view.ts';
+import { Rejection } from '../../base/errors.ts';
+import type { NodeId } from '../../base/ids.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { endpoint, type StateMoment } from './endpoint.ts';
+import { nodeParams, pageOf, readQuery } from '../fields/fields.ts';
+import { runnerView, type RunnerView, toRunnerView } from '../views/runner-view.ts';
 
 const runner = { 200: { description: 'The runner.', schema: runnerView } };
 

@@ -1,14 +1,14 @@
 import { z } from 'zod';
-import { Rejection } from '../../errors.ts';
+import { Rejection } from '../../base/errors.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
-import { identifier } from '../../fields.ts';
+import { identifier } from '../../base/fields.ts';
 import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../limits.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { OVERLAPS, type ScheduleSettings } from '../../schedules/schedule.ts';
 import { checkInput } from '../check-input.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { durationMs, keyHeaders, nameParams, namesQuery, pageOf, readQuery } from '../fields.ts';
-import { firingView, scheduleView } from '../schedule-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { durationMs, keyHeaders, nameParams, namesQuery, pageOf, readQuery } from '../fields/fields.ts';
+import { firingView, scheduleView } from '../views/schedule-view.ts';
 
 /** Responses with next times are created by handlers, because only a node can evaluate cron expressions. */
 

@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { Rejection } from '../../errors.ts';
-import { identifier } from '../../fields.ts';
+import { Rejection } from '../../base/errors.ts';
+import { identifier } from '../../base/fields.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
-import { secretKey, secretName, secretValue } from '../../secrets/secret.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { consistency, pageOf } from '../fields.ts';
-import { secretView, toSecretView } from '../secret-view.ts';
+import { secretKey, secretName, secretValue } from '../../access/secrets/secret.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { consistency, pageOf } from '../fields/fields.ts';
+import { secretView, toSecretView } from '../views/secret-view.ts';
 
 const project = identifier.default(DEFAULT_NAME);
 

@@ -1,10 +1,18 @@
 import { z } from 'zod';
-import { identifier } from '../../fields.ts';
-import type { TokenId } from '../../ids.ts';
-import { LIMITS } from '../../limits.ts';
-import { endpoint, jsonBody } from '../endpoint.ts';
-import { anyId, lifetimeMs, pageOf } from '../fields.ts';
-import { createdJoinToken, createdToken, grant, runnerTerms, scope, tokenView, toTokenView } from '../token-view.ts';
+import { identifier } from '../../base/fields.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+import { anyId, lifetimeMs, pageOf } from '../fields/fields.ts';
+import {
+  createdJoinToken,
+  createdToken,
+  grant,
+  runnerTerms,
+  scope,
+  tokenView,
+  toTokenView,
+} from '../views/token-view.ts';
 
 const DEFAULT_JOIN_TTL_MS = 60 * 60 * 1000;
 const PRINTABLE = /^\P{Cc}*$/u;

@@ -1,7 +1,7 @@
-import { projectsOfJob } from '../projects.ts';
-import type { JobId } from '../../ids.ts';
-import { isId } from '../checks.ts';
-import { changeWaiters } from '../shared-jobs.ts';
+import { projectsOfJob } from '../access/projects.ts';
+import type { JobId } from '../../base/ids.ts';
+import { isId } from '../checks/checks.ts';
+import { changeWaiters } from '../jobs/shared-jobs.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Adds a submission that waits for a shared job. */

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../ids.ts';
-import { isId, isName, orNull } from '../checks.ts';
-import { isAddresses } from '../field-checks.ts';
-import { putMember } from '../members.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { isId, isName, orNull } from '../checks/checks.ts';
+import { isAddresses } from '../checks/field-checks.ts';
+import { putMember } from '../cluster/members.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From a node itself, when it has started or its addresses have changed. */

@@ -1,7 +1,17 @@
-import type { JobId } from '../../ids.ts';
-import { type ChecksOf, isCount, isName, isNewJobId, isPositive, listOf, oneOf, optional, shape } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { copiedLogKey, logKey } from '../log-key.ts';
+import type { JobId } from '../../base/ids.ts';
+import {
+  type ChecksOf,
+  isCount,
+  isName,
+  isNewJobId,
+  isPositive,
+  listOf,
+  oneOf,
+  optional,
+  shape,
+} from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { copiedLogKey, logKey } from '../jobs/log-key.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Logs of attempts that have ended lie in this blob now, one after the other. */

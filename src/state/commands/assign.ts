@@ -1,12 +1,12 @@
-import type { JobId } from '../../ids.ts';
+import type { JobId } from '../../base/ids.ts';
 import type { Placement } from '../../jobs/job.ts';
 import { assignJob } from '../../jobs/lifecycle.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isId, isPositive, optional } from '../checks.ts';
-import type { CommandResult } from '../command-result.ts';
-import { isPlacement } from '../field-checks.ts';
-import { findJob, isJob, putStep } from '../job-steps.ts';
-import { checkPlacement, checkSuccession } from '../placement.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isId, isPositive, optional } from '../checks/checks.ts';
+import type { CommandResult } from '../checks/command-result.ts';
+import { isPlacement } from '../checks/field-checks.ts';
+import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
+import { checkPlacement, checkSuccession } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface AssignCommand {

@@ -1,12 +1,12 @@
-import { projectsOfJob } from '../projects.ts';
-import type { JobId } from '../../ids.ts';
+import { projectsOfJob } from '../access/projects.ts';
+import type { JobId } from '../../base/ids.ts';
 import { cancelJob } from '../../jobs/lifecycle.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isId, oneOf } from '../checks.ts';
-import { type CommandResult, DONE } from '../command-result.ts';
-import { cancelWithChildren } from '../follow-ups.ts';
-import { findJob, isJob } from '../job-steps.ts';
-import { type Asker, NOT_OWN } from '../permissions.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isId, oneOf } from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { cancelWithChildren } from '../jobs/follow-ups.ts';
+import { findJob, isJob } from '../jobs/job-steps.ts';
+import { type Asker, NOT_OWN } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CancelCommand {

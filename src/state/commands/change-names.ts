@@ -1,7 +1,13 @@
-import { CACHE_SPACE, type NamedContent, nameKey, type NameReference, UPLOAD_SPACE } from '../../names/content-name.ts';
-import { LIMITS } from '../../limits.ts';
-import { permitNames } from '../../names/permit-names.ts';
-import { refuse, type Refusal } from '../../refusal.ts';
+import {
+  CACHE_SPACE,
+  type NamedContent,
+  nameKey,
+  type NameReference,
+  UPLOAD_SPACE,
+} from '../../content/names/content-name.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { permitNames } from '../../content/names/permit-names.ts';
+import { refuse, type Refusal } from '../../base/refusal.ts';
 import {
   type ChecksOf,
   isCount,
@@ -15,10 +21,10 @@ import {
   recordOf,
   shape,
   textOf,
-} from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { refuseFullStorage } from '../storage-limits.ts';
-import type { ClusterState } from '../state.ts';
+} from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { refuseFullStorage } from '../placement/storage-limits.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Sets and deletes names for content, all or none. A name that is set replaces one that exists. */

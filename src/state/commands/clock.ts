@@ -1,11 +1,11 @@
-import type { JobId, NodeId } from '../../ids.ts';
+import type { JobId, NodeId } from '../../base/ids.ts';
 import { expireJob, extendClaim, releaseJob } from '../../jobs/lifecycle.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { DONE } from '../command-result.ts';
-import type { Due } from '../due-times.ts';
-import { removeRunner } from '../members.ts';
-import { isLive } from '../state.ts';
-import type { StateTable } from '../tables.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { DONE } from '../checks/command-result.ts';
+import type { Due } from '../tables/due-times.ts';
+import { removeRunner } from '../cluster/members.ts';
+import { isLive } from '../tables/state.ts';
+import type { StateTable } from '../tables/tables.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, when something is due: releases of jobs, queue timeouts, the expiry of records. */

@@ -1,9 +1,9 @@
-import { projectsOfGroup } from '../projects.ts';
-import type { GroupId } from '../../ids.ts';
+import { projectsOfGroup } from '../access/projects.ts';
+import type { GroupId } from '../../base/ids.ts';
 import { closeGroup as close } from '../../jobs/group.ts';
-import { isId } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { findGroup, permitOwnGroup } from '../groups.ts';
+import { isId } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { findGroup, permitOwnGroup } from '../jobs/groups.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CloseGroupCommand {

@@ -1,5 +1,5 @@
 import * as table from './table.ts';
-import { isObject } from '../checks.ts';
+import { isObject } from '../checks/checks.ts';
 import type { CommandDefinition } from './definition.ts';
 
 type CommandOf<Definition> = Definition extends CommandDefinition<infer One> ? One : never;

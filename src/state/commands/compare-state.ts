@@ -1,5 +1,5 @@
-import { textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { refuse } from '../../refusal.ts';
-import { isId, oneOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isId, oneOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** The first command of a cluster. */

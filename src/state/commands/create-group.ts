@@ -1,13 +1,13 @@
-import type { GroupId } from '../../ids.ts';
+import type { GroupId } from '../../base/ids.ts';
 import { createGroup as newGroup, type GroupSpec } from '../../jobs/group.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { type ChecksOf, isName, isNewGroupId, oneOf, optional, orNull, positiveUpTo, shape } from '../checks.ts';
-import type { CommandResult } from '../command-result.ts';
-import { isLabels } from '../field-checks.ts';
-import { type Idempotency, isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../idempotency.ts';
-import type { Asker } from '../permissions.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { type ChecksOf, isName, isNewGroupId, oneOf, optional, orNull, positiveUpTo, shape } from '../checks/checks.ts';
+import type { CommandResult } from '../checks/command-result.ts';
+import { isLabels } from '../checks/field-checks.ts';
+import { type Idempotency, isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../jobs/idempotency.ts';
+import type { Asker } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CreateGroupCommand {

@@ -1,11 +1,11 @@
-import type { Timestamp } from '../../time.ts';
-import type { TokenId } from '../../ids.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import { isId, isPositive, isTime } from '../checks.ts';
-import { levelOf } from '../cluster-level.ts';
-import { DONE } from '../command-result.ts';
-import { permitDelegation } from '../permissions.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isId, isPositive, isTime } from '../checks/checks.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { DONE } from '../checks/command-result.ts';
+import { permitDelegation } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CreateJoinTokenCommand {

@@ -1,14 +1,14 @@
-import { limitJob } from '../limited-jobs.ts';
-import { refuseLogin } from '../login-tokens.ts';
-import { mayIn } from '../permissions.ts';
-import { projectOfSpec } from '../projects.ts';
-import { LIMITS } from '../../limits.ts';
+import { limitJob } from '../jobs/limited-jobs.ts';
+import { refuseLogin } from '../access/login-tokens.ts';
+import { mayIn } from '../access/permissions.ts';
+import { projectOfSpec } from '../access/projects.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
-import { refuse } from '../../refusal.ts';
+import { refuse } from '../../base/refusal.ts';
 import { createSchedule as newSchedule, type ScheduleSettings } from '../../schedules/schedule.ts';
-import { isId, shape } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { ownerOf, scheduleSettings } from '../schedules.ts';
+import { isId, shape } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { ownerOf, scheduleSettings } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CreateScheduleCommand {

@@ -1,9 +1,9 @@
-import type { Timestamp } from '../../time.ts';
-import { allows, type Scope, SCOPES } from '../../auth.ts';
-import type { Grant } from '../../grants.ts';
-import type { TokenId } from '../../ids.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { allows, type Scope, SCOPES } from '../../access/auth.ts';
+import type { Grant } from '../../access/grants.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
 import {
   type ChecksOf,
   isCount,
@@ -16,15 +16,15 @@ import {
   orNull,
   positiveUpTo,
   shape,
-} from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { isGrant, isLabels } from '../field-checks.ts';
-import { levelOf } from '../cluster-level.ts';
+} from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { isGrant, isLabels } from '../checks/field-checks.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import type { RunnerTerms } from '../../matching/hosted-runner.ts';
-import { type Asker, permitDelegation } from '../permissions.ts';
-import type { TokenRecord } from '../records.ts';
-import { projectsIn, refuseSimilarProjects } from '../similar-projects.ts';
-import type { ClusterState } from '../state.ts';
+import { type Asker, permitDelegation } from '../access/permissions.ts';
+import type { TokenRecord } from '../tables/records.ts';
+import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CreateTokenCommand {

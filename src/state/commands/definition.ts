@@ -1,10 +1,10 @@
-import type { AuditChain } from '../../audit/entry.ts';
-import type { Refusal } from '../../refusal.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { type Check, type ChecksOf, shape } from '../checks.ts';
-import type { CommandResult } from '../command-result.ts';
-import type { Asker, JobAsker, ProposalRule } from '../permissions.ts';
-import type { ClusterState } from '../state.ts';
+import type { AuditChain } from '../../access/audit/entry.ts';
+import type { Refusal } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { type Check, type ChecksOf, shape } from '../checks/checks.ts';
+import type { CommandResult } from '../checks/command-result.ts';
+import type { Asker, JobAsker, ProposalRule } from '../access/permissions.ts';
+import type { ClusterState } from '../tables/state.ts';
 
 interface AnyCommand {
   readonly kind: string;

@@ -1,6 +1,6 @@
-import { refuse } from '../../refusal.ts';
-import { isKeyPart } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isKeyPart } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** The cluster takes no further jobs from the server. The connection ends when GitLab knows how its last job ended. */

@@ -1,7 +1,7 @@
-import { refuse } from '../../refusal.ts';
-import { isId } from '../checks.ts';
-import { removeTokens, withCreated } from '../created-tokens.ts';
-import { DONE } from '../command-result.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isId } from '../checks/checks.ts';
+import { removeTokens, withCreated } from '../access/created-tokens.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Also revokes the tokens that identities of the provider have, and those that they created. */

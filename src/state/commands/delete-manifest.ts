@@ -1,10 +1,10 @@
-import { manifestDeletion } from '../../images/deleted-manifests.ts';
-import { LIMITS } from '../../limits.ts';
-import { IMAGE_SPACE, nameKey } from '../../names/content-name.ts';
-import { permitNames } from '../../names/permit-names.ts';
-import { refuse } from '../../refusal.ts';
-import { isKeyPart, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { manifestDeletion } from '../../content/images/deleted-manifests.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { IMAGE_SPACE, nameKey } from '../../content/names/content-name.ts';
+import { permitNames } from '../../content/names/permit-names.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isKeyPart, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Deletes a manifest of the image registry with everything that only it needs. */

@@ -1,7 +1,7 @@
-import { projectsOfSchedule } from '../projects.ts';
-import { isId } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { findSchedule } from '../schedules.ts';
+import { projectsOfSchedule } from '../access/projects.ts';
+import { isId } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { findSchedule } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Deletes a schedule; its jobs stay. */

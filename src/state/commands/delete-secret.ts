@@ -1,7 +1,7 @@
-import { refuse } from '../../refusal.ts';
-import { secretKey } from '../../secrets/secret.ts';
-import { isKeyPart } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { refuse } from '../../base/refusal.ts';
+import { secretKey } from '../../access/secrets/secret.ts';
+import { isKeyPart } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Jobs that run keep the value; jobs that name the secret and have not started fail. */

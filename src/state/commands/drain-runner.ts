@@ -1,8 +1,8 @@
-import type { NodeId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import { isId, oneOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import type { RunnerRecord } from '../records.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isId, oneOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import type { RunnerRecord } from '../tables/records.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** A draining runner finishes its jobs and gets no new ones. */

@@ -1,10 +1,10 @@
 import { gitlabJobKey } from '../../gitlab/connection.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
-import { refuse } from '../../refusal.ts';
-import { secretKey } from '../../secrets/secret.ts';
-import { isCount, isKeyPart, oneOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { cancelWithChildren } from '../follow-ups.ts';
+import { refuse } from '../../base/refusal.ts';
+import { secretKey } from '../../access/secrets/secret.ts';
+import { isCount, isKeyPart, oneOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

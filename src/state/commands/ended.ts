@@ -1,13 +1,13 @@
-import type { Timestamp } from '../../time.ts';
-import type { Incarnation, JobId } from '../../ids.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { Incarnation, JobId } from '../../base/ids.ts';
 import type { AttemptEnd, Outputs, Placement, Usage } from '../../jobs/job.ts';
 import { endJob } from '../../jobs/lifecycle.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { levelOf } from '../cluster-level.ts';
-import { isAttemptEnd } from '../attempt-end-checks.ts';
-import { isId, isPositive, isTime, orNull } from '../checks.ts';
-import { findJob, isJob, putStep } from '../job-steps.ts';
-import { isLive } from '../state.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { isAttemptEnd } from '../checks/attempt-end-checks.ts';
+import { isId, isPositive, isTime, orNull } from '../checks/checks.ts';
+import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
+import { isLive } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the runner: an attempt is over, and how. */

@@ -1,15 +1,15 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import type { TokenId } from '../../ids.ts';
-import { type Claims, rightsOf } from '../../identities/identity-provider.ts';
-import { LIMITS } from '../../limits.ts';
-import { type Refusal, refuse } from '../../refusal.ts';
-import type { Timestamp } from '../../time.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isCount, isId, isString, isTime, listOf, recordOf, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import type { TokenRecord } from '../records.ts';
-import type { ClusterState } from '../state.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { type Claims, rightsOf } from '../../access/identities/identity-provider.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isCount, isId, isString, isTime, listOf, recordOf, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import type { TokenRecord } from '../tables/records.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

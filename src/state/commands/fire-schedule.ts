@@ -1,12 +1,12 @@
-import type { Timestamp } from '../../time.ts';
-import type { JobId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { JobId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
 import { note, planNext, type Schedule } from '../../schedules/schedule.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isCount, isId, isNewJobId, isTime, oneOf, orNull, shape } from '../checks.ts';
-import { type CommandResult, DONE } from '../command-result.ts';
-import { startFiring } from '../schedule-firings.ts';
-import { findUnchanged } from '../schedules.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isCount, isId, isNewJobId, isTime, oneOf, orNull, shape } from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { startFiring } from './schedule-firings.ts';
+import { findUnchanged } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

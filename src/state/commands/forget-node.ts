@@ -1,7 +1,7 @@
-import type { NodeId } from '../../ids.ts';
-import { isId } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { removeMember } from '../members.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { isId } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { removeMember } from '../cluster/members.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Removes a node that is no longer a member, with its record and its runner. What it still sends is refused. */

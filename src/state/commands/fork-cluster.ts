@@ -1,10 +1,10 @@
-import type { NodeId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isId, oneOf, optional } from '../checks.ts';
-import { type CommandResult, DONE } from '../command-result.ts';
-import { removeIssuer } from '../issuer.ts';
-import { removeMember } from '../members.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isId, oneOf, optional } from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { removeIssuer } from '../access/issuer.ts';
+import { removeMember } from '../cluster/members.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

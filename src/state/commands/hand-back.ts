@@ -1,7 +1,7 @@
-import type { JobId } from '../../ids.ts';
+import type { JobId } from '../../base/ids.ts';
 import { handBackJob } from '../../jobs/lifecycle.ts';
-import { isCount, isId } from '../checks.ts';
-import { findJob, isJob, putStep } from '../job-steps.ts';
+import { isCount, isId } from '../checks/checks.ts';
+import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the runner that the job is assigned to, which has not started it and will not. */

@@ -1,9 +1,9 @@
-import type { Incarnation, NodeId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import { isId } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { releaseAttempts } from '../lost-attempts.ts';
-import { staleRunner } from '../placement.ts';
+import type { Incarnation, NodeId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isId } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { releaseAttempts } from '../jobs/lost-attempts.ts';
+import { staleRunner } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From a node that a hosted runner has informed of its stop. */

@@ -1,8 +1,8 @@
-import type { Incarnation, NodeId } from '../../ids.ts';
-import { isId } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { loseAttempts } from '../lost-attempts.ts';
-import { staleRunner, unknownRunner } from '../placement.ts';
+import type { Incarnation, NodeId } from '../../base/ids.ts';
+import { isId } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { loseAttempts } from '../jobs/lost-attempts.ts';
+import { staleRunner, unknownRunner } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, when the lease of this incarnation is over. */

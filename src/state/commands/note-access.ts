@@ -1,6 +1,6 @@
-import { AUDIT_OBJECTS_MAX, type AuditAction } from '../../audit/entry.ts';
-import { type ChecksOf, isId, isPositive, listOf, orNull, shape, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { AUDIT_OBJECTS_MAX, type AuditAction } from '../../access/audit/entry.ts';
+import { type ChecksOf, isId, isPositive, listOf, orNull, shape, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

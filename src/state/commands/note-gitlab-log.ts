@@ -1,7 +1,7 @@
 import { type GitlabJob, gitlabJobKey, type LogStart } from '../../gitlab/connection.ts';
-import { refuse } from '../../refusal.ts';
-import { isCount, isKeyPart, isPositive } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isCount, isKeyPart, isPositive } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, before it sends the log of another attempt: the next leader must know where that began. */

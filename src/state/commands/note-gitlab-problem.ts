@@ -1,7 +1,7 @@
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import { isKeyPart, orNull, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isKeyPart, orNull, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader: why a GitLab server gives it no jobs, or that it does so again. */

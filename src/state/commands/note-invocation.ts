@@ -7,12 +7,22 @@ import {
   type KeptEvents,
   NO_EVENTS,
 } from '../../invocations/invocation.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { type ChecksOf, isCount, isId, isInteger, isName, isTime, listOf, partialShape, shape } from '../checks.ts';
-import { type CommandResult, DONE } from '../command-result.ts';
-import type { Asker } from '../permissions.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import {
+  type ChecksOf,
+  isCount,
+  isId,
+  isInteger,
+  isName,
+  isTime,
+  listOf,
+  partialShape,
+  shape,
+} from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import type { Asker } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */

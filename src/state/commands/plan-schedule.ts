@@ -1,11 +1,11 @@
-import type { Timestamp } from '../../time.ts';
-import type { RejectionCode } from '../../errors.ts';
-import { refuse } from '../../refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { RejectionCode } from '../../base/errors.ts';
+import { refuse } from '../../base/refusal.ts';
 import { failToPlan, planNext } from '../../schedules/schedule.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isCount, isId, isName, isTime, orNull, shape, textOf } from '../checks.ts';
-import { type CommandResult, DONE } from '../command-result.ts';
-import { findUnchanged } from '../schedules.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isCount, isId, isName, isTime, orNull, shape, textOf } from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { findUnchanged } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, which knows cron lines and time zones: when a schedule fires next. */

@@ -1,16 +1,16 @@
-import type { JobId } from '../../ids.ts';
+import type { JobId } from '../../base/ids.ts';
 import type { LiveJob, Placement, QueuedJob } from '../../jobs/job.ts';
 import { attemptOf, claimRoom, preemptJob } from '../../jobs/lifecycle.ts';
-import { type Refusal, refuse } from '../../refusal.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
 import { add, fits } from '../../resources/resources.ts';
-import { roomFor } from '../claims.ts';
-import { ancestorsOf, comingFree, MAX_VICTIMS, sparedBecause } from '../victims.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isId, isPositive, listOf, shape } from '../checks.ts';
-import { type CommandResult, DONE } from '../command-result.ts';
-import { isPlacement } from '../field-checks.ts';
-import { acceptingAllocation, checkQueue } from '../placement.ts';
-import { type Allocation, type ClusterState, isLive } from '../state.ts';
+import { roomFor } from '../placement/claims.ts';
+import { ancestorsOf, comingFree, MAX_VICTIMS, sparedBecause } from '../placement/victims.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isId, isPositive, listOf, shape } from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { isPlacement } from '../checks/field-checks.ts';
+import { acceptingAllocation, checkQueue } from '../placement/placement.ts';
+import { type Allocation, type ClusterState, isLive } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

@@ -1,9 +1,9 @@
-import type { JobId } from '../../ids.ts';
+import type { JobId } from '../../base/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { storedBy, type StoredBytes } from '../../projects/stored-bytes.ts';
-import { refuse } from '../../refusal.ts';
-import { type ChecksOf, isCount, isName, isNewJobId, listOf, optional, shape } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { refuse } from '../../base/refusal.ts';
+import { type ChecksOf, isCount, isName, isNewJobId, listOf, optional, shape } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader: removes final jobs that were kept long enough, or of which there are too many. */

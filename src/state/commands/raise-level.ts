@@ -1,9 +1,9 @@
 import { unfinishedOf } from '../../jobs/group.ts';
-import { refuse } from '../../refusal.ts';
-import { isPositive } from '../checks.ts';
-import { expectKnownLevel, levelOf, levelOfVersion } from '../cluster-level.ts';
-import { memoryAfterRaise } from '../memory-rule.ts';
-import { DONE } from '../command-result.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isPositive } from '../checks/checks.ts';
+import { expectKnownLevel, levelOf, levelOfVersion } from '../tables/cluster-level.ts';
+import { memoryAfterRaise } from '../placement/memory-rule.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, once every member has confirmed that it supports the level. */

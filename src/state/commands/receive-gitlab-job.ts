@@ -1,8 +1,8 @@
 import { type GitlabJob, gitlabJobKey } from '../../gitlab/connection.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import { isCount, isKeyPart, isNewJobId, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isCount, isKeyPart, isNewJobId, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, which got the job from a GitLab server. It is submitted once its inputs are there. */

@@ -1,7 +1,7 @@
-import type { TokenId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import { isId } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isId } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

@@ -1,16 +1,26 @@
-import type { Incarnation, JobId, NodeId } from '../../ids.ts';
-import { LIMITS } from '../../limits.ts';
-import { type Refusal, refuse } from '../../refusal.ts';
+import type { Incarnation, JobId, NodeId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { HostedRunner } from '../../matching/hosted-runner.ts';
 import type { Resources } from '../../resources/resources.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { type ChecksOf, isId, isName, isPositive, isTime, oneOf, optional, positiveUpTo, shape } from '../checks.ts';
-import { type CommandResult, DONE } from '../command-result.ts';
-import { isLabels, isResources } from '../field-checks.ts';
-import { loseAttempts } from '../lost-attempts.ts';
-import { refuseRemoved, removeRunner } from '../members.ts';
-import type { RunnerRecord } from '../records.ts';
-import { type ClusterState, isLive } from '../state.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import {
+  type ChecksOf,
+  isId,
+  isName,
+  isPositive,
+  isTime,
+  oneOf,
+  optional,
+  positiveUpTo,
+  shape,
+} from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { isLabels, isResources } from '../checks/field-checks.ts';
+import { loseAttempts } from '../jobs/lost-attempts.ts';
+import { refuseRemoved, removeRunner } from '../cluster/members.ts';
+import type { RunnerRecord } from '../tables/records.ts';
+import { type ClusterState, isLive } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From a node, when its runner process has started or is connected again, or when a hosted runner asks it for jobs. */

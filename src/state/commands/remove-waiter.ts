@@ -1,7 +1,7 @@
-import { projectsOfJob } from '../projects.ts';
-import type { JobId } from '../../ids.ts';
-import { isId } from '../checks.ts';
-import { changeWaiters } from '../shared-jobs.ts';
+import { projectsOfJob } from '../access/projects.ts';
+import type { JobId } from '../../base/ids.ts';
+import { isId } from '../checks/checks.ts';
+import { changeWaiters } from '../jobs/shared-jobs.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Removes a submission that waited for a shared job. The job is cancelled when none is left. */

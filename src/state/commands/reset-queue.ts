@@ -1,5 +1,5 @@
-import { isName } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { isName } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Gives a queue its default settings again; its jobs stay. */

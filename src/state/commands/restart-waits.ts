@@ -1,7 +1,7 @@
-import type { JobId } from '../../ids.ts';
+import type { JobId } from '../../base/ids.ts';
 import { restartWait } from '../../jobs/restart-wait.ts';
-import { isNewJobId, listOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { isNewJobId, listOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, for jobs whose deadlines were computed while the time of the log was ahead. */

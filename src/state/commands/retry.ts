@@ -1,15 +1,15 @@
-import { limitJob, withoutPools } from '../limited-jobs.ts';
-import type { Asker } from '../permissions.ts';
+import { limitJob, withoutPools } from '../jobs/limited-jobs.ts';
+import type { Asker } from '../access/permissions.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
-import type { JobId } from '../../ids.ts';
+import type { JobId } from '../../base/ids.ts';
 import { FINAL_STATES, type FinalJob, type FinalState, type Shared, type ScheduleOrigin } from '../../jobs/job.ts';
 import { isMet, reviveJob, unmetReason } from '../../jobs/lifecycle.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { keptUntil } from '../../jobs/retention.ts';
-import { LIMITS } from '../../limits.ts';
-import { type Refusal, refuse } from '../../refusal.ts';
-import { isPast } from '../attempt-end-checks.ts';
-import type { ChangeSet } from '../change-set.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isPast } from '../checks/attempt-end-checks.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
 import {
   type ChecksOf,
   isCount,
@@ -24,17 +24,17 @@ import {
   optional,
   orNull,
   shape,
-} from '../checks.ts';
-import { levelOf } from '../cluster-level.ts';
-import type { CommandResult } from '../command-result.ts';
-import { isJobLimits, isSpec } from '../field-checks.ts';
-import { followUpKey } from '../follow-up-key.ts';
-import { putStep } from '../job-steps.ts';
-import { NOT_OWN } from '../permissions.ts';
-import { isolateForQueue } from '../queue-isolation.ts';
-import { refuseMoreJobs } from '../storage-limits.ts';
-import { planSoundly } from '../sound-plan.ts';
-import type { ClusterState } from '../state.ts';
+} from '../checks/checks.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import type { CommandResult } from '../checks/command-result.ts';
+import { isJobLimits, isSpec } from '../checks/field-checks.ts';
+import { followUpKey } from '../tables/follow-up-key.ts';
+import { putStep } from '../jobs/job-steps.ts';
+import { NOT_OWN } from '../access/permissions.ts';
+import { isolateForQueue } from '../jobs/queue-isolation.ts';
+import { refuseMoreJobs } from '../placement/storage-limits.ts';
+import { planSoundly } from '../checks/sound-plan.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 import { PROJECT_OF_SUBMITTER } from './submit.ts';
 

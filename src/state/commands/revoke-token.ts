@@ -1,11 +1,11 @@
-import type { TokenId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import type { TokenRecord } from '../records.ts';
-import { isId, oneOf, optional } from '../checks.ts';
-import { levelOf } from '../cluster-level.ts';
-import { removeTokens, withCreated } from '../created-tokens.ts';
-import { DONE } from '../command-result.ts';
-import type { ClusterState } from '../state.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { TokenRecord } from '../tables/records.ts';
+import { isId, oneOf, optional } from '../checks/checks.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { removeTokens, withCreated } from '../access/created-tokens.ts';
+import { DONE } from '../checks/command-result.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Revokes a token of a client or a join token. */

@@ -1,9 +1,9 @@
-import type { Timestamp } from '../../time.ts';
-import { unreachable } from '../../errors.ts';
-import { refuse } from '../../refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { unreachable } from '../../base/errors.ts';
+import { refuse } from '../../base/refusal.ts';
 import { firedAfter, type Schedule, type Timing } from '../../schedules/schedule.ts';
-import { isTime } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { isTime } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**

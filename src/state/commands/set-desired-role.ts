@@ -1,8 +1,8 @@
-import type { NodeId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import { isId, oneOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import type { DesiredRole } from '../records.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isId, oneOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import type { DesiredRole } from '../tables/records.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Stores the role that a user requests for a member. The leader changes the membership, and retries until it succeeds. */

@@ -1,11 +1,11 @@
 import type { GitlabConnection } from '../../gitlab/connection.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import { isKeyPart, isName, optional, positiveUpTo, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { isSpec } from '../field-checks.ts';
-import { refuseLogin } from '../login-tokens.ts';
-import { ownerOf } from '../schedules.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isKeyPart, isName, optional, positiveUpTo, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { isSpec } from '../checks/field-checks.ts';
+import { refuseLogin } from '../access/login-tokens.ts';
+import { ownerOf } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Makes the cluster a runner of a GitLab server, or replaces the settings of the connection with this name. */

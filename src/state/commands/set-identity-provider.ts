@@ -1,7 +1,7 @@
-import { SCOPES } from '../../auth.ts';
-import type { IdentityProvider, IdentityRule, LoginSettings } from '../../identities/identity-provider.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
+import { SCOPES } from '../../access/auth.ts';
+import type { IdentityProvider, IdentityRule, LoginSettings } from '../../access/identities/identity-provider.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
 import {
   type ChecksOf,
   isId,
@@ -14,10 +14,10 @@ import {
   recordOf,
   shape,
   textOf,
-} from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { isGrant } from '../field-checks.ts';
-import { projectsIn, refuseSimilarProjects } from '../similar-projects.ts';
+} from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { isGrant } from '../checks/field-checks.ts';
+import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Creates an identity provider, or replaces the one of this name. */

@@ -1,10 +1,10 @@
-import { LIMITS } from '../../limits.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { changeProject, type ProjectChange, type ProjectLimits } from '../../projects/project-settings.ts';
-import { refuse } from '../../refusal.ts';
-import { type ChecksOf, isCount, isName, isPositive, orNull, partialShape, positiveUpTo } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { refuseSimilarProjects } from '../similar-projects.ts';
-import { projectSettingsOf } from '../state.ts';
+import { refuse } from '../../base/refusal.ts';
+import { type ChecksOf, isCount, isName, isPositive, orNull, partialShape, positiveUpTo } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { refuseSimilarProjects } from '../access/similar-projects.ts';
+import { projectSettingsOf } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Changes what a project may use; what is left out stays as it is. */

@@ -1,10 +1,10 @@
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { changeQueue, type QueueChange, type QueueLimits, STRATEGIES } from '../../jobs/queue-settings.ts';
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import { type ChecksOf, isCount, isName, listOf, oneOf, orNull, partialShape, positiveUpTo } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { settingsOf } from '../state.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { type ChecksOf, isCount, isName, listOf, oneOf, orNull, partialShape, positiveUpTo } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { settingsOf } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Changes how the jobs of a queue are scheduled; what is left out stays as it is. */

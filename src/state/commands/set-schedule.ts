@@ -1,11 +1,11 @@
-import { limitJob } from '../limited-jobs.ts';
-import { refuseLogin } from '../login-tokens.ts';
-import { projectOfSpec, projectsOfSchedule } from '../projects.ts';
+import { limitJob } from '../jobs/limited-jobs.ts';
+import { refuseLogin } from '../access/login-tokens.ts';
+import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
 import { changeSchedule, type ScheduleSettings } from '../../schedules/schedule.ts';
-import { isId, partialShape } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import { findSchedule, ownerOf, scheduleSettings } from '../schedules.ts';
+import { isId, partialShape } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import { findSchedule, ownerOf, scheduleSettings } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Changes settings of a schedule; those left out stay as they are. */

@@ -1,8 +1,8 @@
-import { LIMITS } from '../../limits.ts';
-import { refuse } from '../../refusal.ts';
-import { secretKey } from '../../secrets/secret.ts';
-import { isKeyPart, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { secretKey } from '../../access/secrets/secret.ts';
+import { isKeyPart, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Creates a secret, or replaces the value of the one with the same name. */

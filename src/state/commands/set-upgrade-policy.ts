@@ -1,7 +1,7 @@
-import { refuse } from '../../refusal.ts';
-import { isTime } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import type { UpgradePolicy } from '../records.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isTime } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import type { UpgradePolicy } from '../tables/records.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface SetUpgradePolicyCommand {

@@ -1,8 +1,8 @@
-import { refuse } from '../../refusal.ts';
-import { isTime, oneOf, orNull } from '../checks.ts';
-import { DONE } from '../command-result.ts';
-import type { VoterPolicy } from '../records.ts';
-import { VOTER_COUNTS, voterPolicyOf } from '../voter-policy.ts';
+import { refuse } from '../../base/refusal.ts';
+import { isTime, oneOf, orNull } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
+import type { VoterPolicy } from '../tables/records.ts';
+import { VOTER_COUNTS, voterPolicyOf } from '../cluster/voter-policy.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Null leaves a part as it is. */

@@ -1,10 +1,10 @@
-import type { Timestamp } from '../../time.ts';
-import type { Incarnation, JobId, NodeId } from '../../ids.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { Incarnation, JobId, NodeId } from '../../base/ids.ts';
 import type { Outputs } from '../../jobs/job.ts';
 import { startJob } from '../../jobs/lifecycle.ts';
-import { isId, isPositive, isTime, optional } from '../checks.ts';
-import { isOutputs } from '../attempt-end-checks.ts';
-import { findJob, isJob, putStep } from '../job-steps.ts';
+import { isId, isPositive, isTime, optional } from '../checks/checks.ts';
+import { isOutputs } from '../checks/attempt-end-checks.ts';
+import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the runner: the process of an attempt runs. */

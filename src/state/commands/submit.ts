@@ -1,22 +1,22 @@
-import type { Moment } from '../../time.ts';
-import type { JobId } from '../../ids.ts';
+import type { Moment } from '../../base/time.ts';
+import type { JobId } from '../../base/ids.ts';
 import { FINAL_STATES, type FinalState, type Job, type LiveJob, type Placement } from '../../jobs/job.ts';
 import { compactSpec } from '../../jobs/compact-job.ts';
 import { assignJob, meetDependency, submitJob } from '../../jobs/lifecycle.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { LIMITS } from '../../limits.ts';
-import { type Refusal, refuse } from '../../refusal.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
-import { type BatchKey, isBatchKey, lineUnderKey, noteLine, repeatedLine } from '../batch-keys.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isolateChild } from '../child-isolation.ts';
-import { isId, isNewJobId, listOf, oneOf, optional, orNull, shape } from '../checks.ts';
-import { levelOf } from '../cluster-level.ts';
-import type { CommandResult } from '../command-result.ts';
-import { isPlacement, isSpec } from '../field-checks.ts';
-import { keyOwnerOf, KEYS_OF_GROUPS, permitGroupKey } from '../group-keys.ts';
+import { type BatchKey, isBatchKey, lineUnderKey, noteLine, repeatedLine } from '../jobs/batch-keys.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isolateChild } from '../jobs/child-isolation.ts';
+import { isId, isNewJobId, listOf, oneOf, optional, orNull, shape } from '../checks/checks.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import type { CommandResult } from '../checks/command-result.ts';
+import { isPlacement, isSpec } from '../checks/field-checks.ts';
+import { keyOwnerOf, KEYS_OF_GROUPS, permitGroupKey } from '../jobs/group-keys.ts';
 import {
   type Idempotency,
   isIdempotency,
@@ -24,19 +24,19 @@ import {
   knownRequest,
   noteRequest,
   repeatedRequest,
-} from '../idempotency.ts';
-import { isJob } from '../job-steps.ts';
-import { type Asker, isLimited, mayIn, type JobAsker } from '../permissions.ts';
-import { checkPlacement, nothingWaitsAhead } from '../placement.ts';
-import { demandOverLimit } from '../demand-over-limit.ts';
-import { isolateForQueue } from '../queue-isolation.ts';
-import { checkSecrets, secretsOf } from '../secrets.ts';
-import { joinShared, repeatedShare } from '../shared-jobs.ts';
-import { refuseMoreJobs } from '../storage-limits.ts';
-import { planSoundly } from '../sound-plan.ts';
-import { limitJob } from '../limited-jobs.ts';
-import type { ClusterState } from '../state.ts';
-import { findTies, type KnownOutcome } from '../ties.ts';
+} from '../jobs/idempotency.ts';
+import { isJob } from '../jobs/job-steps.ts';
+import { type Asker, isLimited, mayIn, type JobAsker } from '../access/permissions.ts';
+import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
+import { demandOverLimit } from '../placement/demand-over-limit.ts';
+import { isolateForQueue } from '../jobs/queue-isolation.ts';
+import { checkSecrets, secretsOf } from '../tables/secrets.ts';
+import { joinShared, repeatedShare } from '../jobs/shared-jobs.ts';
+import { refuseMoreJobs } from '../placement/storage-limits.ts';
+import { planSoundly } from '../checks/sound-plan.ts';
+import { limitJob } from '../jobs/limited-jobs.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { findTies, type KnownOutcome } from '../jobs/ties.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface SubmitCommand {

@@ -1,9 +1,9 @@
-import { projectsOfSchedule } from '../projects.ts';
-import type { JobId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isId, isNewJobId, optional, orNull } from '../checks.ts';
-import type { CommandResult } from '../command-result.ts';
+import { projectsOfSchedule } from '../access/projects.ts';
+import type { JobId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isId, isNewJobId, optional, orNull } from '../checks/checks.ts';
+import type { CommandResult } from '../checks/command-result.ts';
 import {
   type Idempotency,
   isIdempotency,
@@ -11,10 +11,10 @@ import {
   noteRequest,
   refuseKey,
   repeatedRequest,
-} from '../idempotency.ts';
-import type { Asker } from '../permissions.ts';
-import { startFiring } from '../schedule-firings.ts';
-import { findSchedule, ownerOf } from '../schedules.ts';
+} from '../jobs/idempotency.ts';
+import type { Asker } from '../access/permissions.ts';
+import { startFiring } from './schedule-firings.ts';
+import { findSchedule, ownerOf } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Fires a schedule at once, on behalf of the principal that proposes it. */

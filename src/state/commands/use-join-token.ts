@@ -1,11 +1,11 @@
-import type { NodeId, TokenId } from '../../ids.ts';
-import { refuse } from '../../refusal.ts';
-import type { ChangeSet } from '../change-set.ts';
-import { isId, isName } from '../checks.ts';
-import type { CommandResult } from '../command-result.ts';
-import { levelOf, levelOfVersion } from '../cluster-level.ts';
-import { isAddresses } from '../field-checks.ts';
-import { putMember } from '../members.ts';
+import type { NodeId, TokenId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { isId, isName } from '../checks/checks.ts';
+import type { CommandResult } from '../checks/command-result.ts';
+import { levelOf, levelOfVersion } from '../tables/cluster-level.ts';
+import { isAddresses } from '../checks/field-checks.ts';
+import { putMember } from '../cluster/members.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** A node joins the cluster. It may repeat this with the same token, because it may not have received the result. */

@@ -1,7 +1,7 @@
-import { LIMITS } from '../../limits.ts';
-import { nameKey, type NameReference } from '../../names/content-name.ts';
-import { isKeyPart, textOf } from '../checks.ts';
-import { DONE } from '../command-result.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { nameKey, type NameReference } from '../../content/names/content-name.ts';
+import { isKeyPart, textOf } from '../checks/checks.ts';
+import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Records that a name was used, so that it expires later. It does no harm if the name was deleted meanwhile. */

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { fromBinary } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { digester } from '../../../node/blobs/blob-hash.ts';
+import { digester } from '../../../node/blobs/bytes/blob-hash.ts';
 import { messageOf } from '../../../node/layers/bazel/translation/digests.ts';
 import {
   ActionCache,
@@ -16,7 +16,7 @@ import {
 } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { ByteStream } from '../../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
 import { GrpcClient } from '../../support/grpc-client.ts';
-import { useCluster } from '../../support/use-cluster.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { bytesOf, digestOf as sha256Of, responseIn, sh } from './client.ts';
 
 const digestFunction = DigestFunction.BLAKE3;

@@ -11,7 +11,7 @@ import {
 import { PreconditionFailureSchema } from '../../../node/layers/bazel/protocol/gen/google/rpc/error_details_pb.js';
 import { fromBinary } from '@bufbuild/protobuf';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
-import { useCluster } from '../../support/use-cluster.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { responseIn, sh, uploadAction } from './client.ts';

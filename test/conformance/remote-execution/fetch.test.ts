@@ -5,7 +5,7 @@ import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Fetch } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
-import { useCluster } from '../../support/use-cluster.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
 
 const FILE = Buffer.from('a file of the web');
 /** What `/secret` answers to those who send a password. */

@@ -1,11 +1,11 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, expect, it } from 'vitest';
 import { Capabilities } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import type { TlsConfig } from '../../../node/platform/tls-config.ts';
+import type { TlsConfig } from '../../../node/platform/net/tls-config.ts';
 import { makeCertificate } from '../../support/certificate.ts';
 import { GrpcClient } from '../../support/grpc-client.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { useCluster } from '../../support/use-cluster.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const folder = await makeTempFolder('tls');

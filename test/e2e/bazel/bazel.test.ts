@@ -3,14 +3,20 @@ import { hash, randomUUID } from 'node:crypto';
 import { glob, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JobView } from '../../../src/api/views.ts';
-import { BazelWorkspace, processesOf, remoteFlags, remoteFlagsAt, whyNoBazel } from '../../support/bazel-workspace.ts';
+import type { JobView } from '../../../src/api/views/views.ts';
+import {
+  BazelWorkspace,
+  processesOf,
+  remoteFlags,
+  remoteFlagsAt,
+  whyNoBazel,
+} from '../../support/workloads/bazel-workspace.ts';
 import { freePort } from '../../support/free-address.ts';
 import { copyCompiler, copyPrograms } from '../../support/host-system.ts';
-import { importImage } from '../../support/import-image.ts';
-import type { NodeProcess } from '../../support/node-process.ts';
+import { importImage } from '../../support/images/import-image.ts';
+import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { kill } from '../../support/processes.ts';
-import { useCluster } from '../../support/use-cluster.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { sizeDelimitedDecodeStream } from '@bufbuild/protobuf/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BuildEventSchema } from '../../../node/layers/bazel/protocol/gen/build_event_stream/build_event_stream_pb.js';
-import { BazelWorkspace, remoteFlags, whyNoBazel } from '../../support/bazel-workspace.ts';
+import { BazelWorkspace, remoteFlags, whyNoBazel } from '../../support/workloads/bazel-workspace.ts';
 import { type GrpcProxy, startGrpcProxy } from '../../support/grpc-proxy.ts';
-import { useCluster } from '../../support/use-cluster.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const absent = whyNoBazel();

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import type { ClusterView } from '../../../src/api/views.ts';
+import type { ClusterView } from '../../../src/api/views/views.ts';
 import { FAKE_CLOCK_LIBRARY, lacksFakeClock } from '../../support/lab/requirements.ts';
 import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
-import { expectStatus } from '../../support/node-api.ts';
-import type { NodeProcess } from '../../support/node-process.ts';
+import { expectStatus } from '../../support/nodes/node-api.ts';
+import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 

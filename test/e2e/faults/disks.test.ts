@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { fillDisk, lacksFailingDisk, mountFailingDisk, mountSmallDisk, removeDisk } from '../../support/lab/disks.ts';
 import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
-import type { NodeProcess } from '../../support/node-process.ts';
+import type { NodeProcess } from '../../support/nodes/node-process.ts';
 
 const DISK_MB = 96;
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { partition } from '../../support/lab/links.ts';
 import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
-import { expectStatus } from '../../support/node-api.ts';
-import type { NodeProcess } from '../../support/node-process.ts';
+import { expectStatus } from '../../support/nodes/node-api.ts';
+import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 describeFaults('five nodes', () => {

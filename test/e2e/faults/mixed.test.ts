@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { it } from 'vitest';
 import { seeded } from '../../raft/support/seeded.ts';
-import type { TestCluster } from '../../support/cluster.ts';
+import type { TestCluster } from '../../support/nodes/cluster.ts';
 import type { Lab } from '../../support/lab/lab.ts';
 import { cutOneWay, heal, partition } from '../../support/lab/links.ts';
 import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
-import type { NodeProcess } from '../../support/node-process.ts';
+import type { NodeProcess } from '../../support/nodes/node-process.ts';
 
 const TURNS = 7;
 const TURN_MS = 1_500;

@@ -1,11 +1,11 @@
 import { truncate } from 'node:fs/promises';
 import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
-import { type Disk, type OpenFile, systemDisk } from '../../../node/blobs/disk.ts';
-import { FolderCheck } from '../../../node/blobs/folder-check.ts';
-import { BLOB_LIMITS } from '../../../node/blobs/limits.ts';
-import { openLocalStore } from '../../../node/blobs/open-local-store.ts';
-import { Semaphore } from '../../../node/blobs/semaphore.ts';
+import { type Disk, type OpenFile, systemDisk } from '../../../node/blobs/bytes/disk.ts';
+import { FolderCheck } from '../../../node/blobs/local/folder-check.ts';
+import { BLOB_LIMITS } from '../../../node/blobs/bytes/limits.ts';
+import { openLocalStore } from '../../../node/blobs/local/open-local-store.ts';
+import { Semaphore } from '../../../node/platform/async/semaphore.ts';
 import type { Uploads } from '../../../node/blobs/uploads.ts';
 import { tempFolder } from '../server/storage/temp-folder.ts';
 import { chunksOf, filesIn, nameOf, openStore, put, read, sample, uploadsTo } from './support.ts';

@@ -1,7 +1,7 @@
 import { BlobHost } from '../../../node/blobs/blob-host.ts';
-import type { BlobMember } from '../../../node/blobs/holders.ts';
-import type { MirroredContent, RegistryMirror } from '../../../node/blobs/mirror/port.ts';
-import type { NeededChange } from '../../../node/blobs/needed-blobs.ts';
+import type { BlobMember } from '../../../node/blobs/peers/holders.ts';
+import type { MirroredContent, RegistryMirror } from '../../../node/blobs/peers/mirror-port.ts';
+import type { NeededChange } from '../../../node/blobs/local/needed-blobs.ts';
 import type {
   Blob,
   BlobFigures,
@@ -10,9 +10,9 @@ import type {
   HandOver,
   PutRequest,
   PutResult,
-} from '../../../node/blobs/port.ts';
-import type { BlobName, WantedBlob } from '../../../src/cas/digest.ts';
-import type { MirroredRepository } from '../../../src/images/image-name.ts';
+} from '../../../node/blobs/port/port.ts';
+import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
+import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import type { Logger } from 'pino';
 
 const WHOLE = { start: 0, end: Number.MAX_SAFE_INTEGER };

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { ClusterStore } from '../../../node/blobs/cluster-store.ts';
-import { BLOB_LIMITS, type BlobLimits } from '../../../node/blobs/limits.ts';
-import type { LocalStore } from '../../../node/blobs/local-store.ts';
-import { openLocalStore, type OpenStoreOptions } from '../../../node/blobs/open-local-store.ts';
+import type { ClusterStore } from '../../../node/blobs/cluster/cluster-store.ts';
+import { BLOB_LIMITS, type BlobLimits } from '../../../node/blobs/bytes/limits.ts';
+import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
+import { openLocalStore, type OpenStoreOptions } from '../../../node/blobs/local/open-local-store.ts';
 import { Uploads } from '../../../node/blobs/uploads.ts';
-import type { BlobName } from '../../../src/cas/digest.ts';
-import { blobName } from '../../../src/cas/digest.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { blobName } from '../../../src/content/cas/digest.ts';
 
 const GIB = 1024 ** 3;
 

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { ClusterView, RunnerView } from '../../../src/api/views.ts';
-import { answerJson, JOB_ID } from '../../support/fake-api.ts';
+import type { ClusterView, RunnerView } from '../../../src/api/views/views.ts';
+import { answerJson, JOB_ID } from '../../support/command-line/fake-api.ts';
 import { useCommandLine } from './use-command-line.ts';
 
 const cli = useCommandLine();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { ExplanationView, GroupView } from '../../../src/api/views.ts';
-import { answerJson, JOB_ID, jobView, queuedExplanation } from '../../support/fake-api.ts';
+import type { ExplanationView, GroupView } from '../../../src/api/views/views.ts';
+import { answerJson, JOB_ID, jobView, queuedExplanation } from '../../support/command-line/fake-api.ts';
 import { useCommandLine } from './use-command-line.ts';
 
 const cli = useCommandLine();

@@ -4,12 +4,19 @@ import type { Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { run } from '../../../node/cli/run.ts';
-import { answerJson, END_EVENT, type FakeHandler, JOB_ID, jobView, logEvent } from '../../support/fake-api.ts';
-import { fakeContext, FakeTerminal } from '../../support/fake-terminal.ts';
-import { cleanEnvironment } from '../../support/node-process.ts';
-import { QUORATE } from '../../support/program.ts';
-import { useFakeCommandLine } from '../../support/use-fake-command-line.ts';
+import { run } from '../../../node/cli/commands/jobs/run.ts';
+import {
+  answerJson,
+  END_EVENT,
+  type FakeHandler,
+  JOB_ID,
+  jobView,
+  logEvent,
+} from '../../support/command-line/fake-api.ts';
+import { fakeContext, FakeTerminal } from '../../support/command-line/fake-terminal.ts';
+import { cleanEnvironment } from '../../support/nodes/node-process.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
+import { useFakeCommandLine } from '../../support/command-line/use-fake-command-line.ts';
 
 const cli = useFakeCommandLine();
 let child: ChildProcess | null = null;

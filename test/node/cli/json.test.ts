@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import { createHash } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { NO_AUDIT, ofEachChain } from '../../../src/audit/entry.ts';
-import { EMPTY_BLOB, formatName } from '../../../src/cas/digest.ts';
+import { NO_AUDIT, ofEachChain } from '../../../src/access/audit/entry.ts';
+import { EMPTY_BLOB, formatName } from '../../../src/content/cas/digest.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
-import { Output } from '../../../node/cli/output.ts';
+import { Output } from '../../../node/cli/terminal/output.ts';
 import { buildProgram } from '../../../node/cli/program.ts';
 import {
   answerJson,
@@ -15,9 +15,9 @@ import {
   JOB_ID,
   jobView,
   logEvent,
-} from '../../support/fake-api.ts';
+} from '../../support/command-line/fake-api.ts';
 import { useCommandLine } from './use-command-line.ts';
-import { clusterView, memberView, queueView, runnerView, statsView } from './top/builders.ts';
+import { clusterView, memberView, queueView, runnerView, statsView } from './commands/top/builders.ts';
 
 const cli = useCommandLine();
 const output = new Output(new PassThrough());
@@ -98,7 +98,7 @@ const cached: FakeHandler = ({ path }, response) => {
   return path === '/v1/blobs/missing' ? answerJson(response, { missing: [] }) : response.end();
 };
 
-/** What each command tells with --json: shapes of the API, or those of docs/command-line.md. */
+/** What each command tells with --json: shapes of the API, or those of docs/reference/command-line.md. */
 const CASES: Readonly<Record<string, Case>> = {
   run: job(['--', 'true']),
   submit: job(['--', 'true']),
@@ -250,29 +250,29 @@ const CASES: Readonly<Record<string, Case>> = {
 
 /** Those that no fake node can answer, with where they are seen to; and those without --json, with the reason. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
-  'pipeline check': 'test/node/cli/pipeline/dry-run.test.ts',
-  'pipeline run': 'test/e2e/pipelines.test.ts',
-  'pipeline play': 'test/e2e/pipelines.test.ts',
-  'pipeline resume': 'test/e2e/pipelines.test.ts',
-  'pipeline status': 'test/e2e/pipelines.test.ts',
-  'pipeline cancel': 'test/e2e/pipelines.test.ts',
-  test: 'test/node/cli/test/run-tests.test.ts',
-  'tests flaky': 'test/node/cli/test/history/tests-commands.test.ts',
-  'tests slowest': 'test/node/cli/test/history/tests-commands.test.ts',
-  'tests history': 'test/node/cli/test/history/tests-commands.test.ts',
-  'tests import': 'test/node/cli/test/history/tests-commands.test.ts',
+  'pipeline check': 'test/node/cli/commands/pipelines/dry-run.test.ts',
+  'pipeline run': 'test/e2e/clients/pipelines.test.ts',
+  'pipeline play': 'test/e2e/clients/pipelines.test.ts',
+  'pipeline resume': 'test/e2e/clients/pipelines.test.ts',
+  'pipeline status': 'test/e2e/clients/pipelines.test.ts',
+  'pipeline cancel': 'test/e2e/clients/pipelines.test.ts',
+  test: 'test/node/cli/commands/tests/run-tests.test.ts',
+  'tests flaky': 'test/node/cli/commands/tests/tests-commands.test.ts',
+  'tests slowest': 'test/node/cli/commands/tests/tests-commands.test.ts',
+  'tests history': 'test/node/cli/commands/tests/tests-commands.test.ts',
+  'tests import': 'test/node/cli/commands/tests/tests-commands.test.ts',
   dev: 'test/node/cli/nodes.test.ts',
   up: 'test/node/cli/nodes.test.ts',
-  login: 'test/node/cli/login.test.ts',
-  logout: 'test/node/cli/login.test.ts',
-  'token recover': 'test/e2e/auth.test.ts',
-  events: 'test/node/cli/events.test.ts',
-  exec: 'test/e2e/three-nodes.test.ts',
-  shell: 'test/e2e/three-nodes.test.ts',
-  backup: 'test/e2e/backup.test.ts',
-  restore: 'test/e2e/backup.test.ts',
-  recover: 'test/e2e/recover.test.ts',
-  rejoin: 'test/e2e/damaged-log.test.ts',
+  login: 'test/node/cli/commands/identities/login.test.ts',
+  logout: 'test/node/cli/commands/identities/login.test.ts',
+  'token recover': 'test/e2e/cluster/auth.test.ts',
+  events: 'test/node/cli/commands/jobs/events.test.ts',
+  exec: 'test/e2e/cluster/three-nodes.test.ts',
+  shell: 'test/e2e/cluster/three-nodes.test.ts',
+  backup: 'test/e2e/cluster/backup.test.ts',
+  restore: 'test/e2e/cluster/backup.test.ts',
+  recover: 'test/e2e/cluster/recover.test.ts',
+  rejoin: 'test/e2e/cluster/damaged-log.test.ts',
 };
 const WITHOUT: Readonly<Record<string, string>> = {
   completion: 'prints a script, which is no data',

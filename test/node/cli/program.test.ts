@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { Output } from '../../../node/cli/output.ts';
+import { Output } from '../../../node/cli/terminal/output.ts';
 import { buildProgram } from '../../../node/cli/program.ts';
 import { FLAG_OF } from '../../../node/server/config/settings.ts';
 

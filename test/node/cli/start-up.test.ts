@@ -3,9 +3,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { answerJson, JOB_ID, jobView } from '../../support/fake-api.ts';
-import { cleanEnvironment } from '../../support/node-process.ts';
-import { useFakeCommandLine } from '../../support/use-fake-command-line.ts';
+import { answerJson, JOB_ID, jobView } from '../../support/command-line/fake-api.ts';
+import { cleanEnvironment } from '../../support/nodes/node-process.ts';
+import { useFakeCommandLine } from '../../support/command-line/use-fake-command-line.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const cli = useFakeCommandLine();
@@ -40,10 +40,10 @@ describe('the help', () => {
     expect(files).toContain('node/cli/program.ts');
     expect([...packagesIn(files)]).toEqual(['commander']);
     const tree =
-      /^node\/(main\.ts|server\/config\/config\.ts|cli\/[a-z-]+\.ts)$|^src\/(api\/event-view|jobs\/(job|queue-settings)|state\/voter-policy)\.ts$/;
+      /^node\/(main\.ts|server\/config\/config\.ts|(cli|client)\/.+)$|^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|state\/cluster\/voter-policy)\.ts$/;
     expect(ownFilesOutside(files, tree)).toEqual([]);
-    expect(files).not.toContain('node/cli/run.ts');
-    expect(files).not.toContain('node/cli/up.ts');
+    expect(files).not.toContain('node/cli/commands/jobs/run.ts');
+    expect(files).not.toContain('node/cli/commands/node/up.ts');
   });
 });
 
@@ -53,9 +53,7 @@ describe('a client command', () => {
     const files = await loadedBy(['status', JOB_ID]);
     expect(files).toContain('src/client/client.ts');
     expect([...packagesIn(files)]).toEqual(['commander']);
-    expect(
-      ownFilesOutside(files, /^src\/|^node\/(main\.ts|server\/config\/config\.ts|platform\/quote\.ts|cli\/)/),
-    ).toEqual([]);
+    expect(ownFilesOutside(files, /^src\/|^node\/(main\.ts|server\/config\/config\.ts|cli\/|client\/)/)).toEqual([]);
   });
 });
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { BatchLine } from '../../../src/api/views.ts';
+import type { BatchLine } from '../../../src/api/views/views.ts';
 import {
   answerJson,
   answerProblem,
@@ -11,7 +11,7 @@ import {
   jobThatEnds,
   jobView,
   logEvent,
-} from '../../support/fake-api.ts';
+} from '../../support/command-line/fake-api.ts';
 import { useCommandLine } from './use-command-line.ts';
 
 const cli = useCommandLine();

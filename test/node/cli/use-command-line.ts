@@ -1,8 +1,8 @@
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { Output } from '../../../node/cli/output.ts';
+import { Output } from '../../../node/cli/terminal/output.ts';
 import { runCommand } from '../../../node/cli/run-program.ts';
-import { type FakeCommandLine, useFakeCommandLine } from '../../support/use-fake-command-line.ts';
+import { type FakeCommandLine, useFakeCommandLine } from '../../support/command-line/use-fake-command-line.ts';
 
 /**
  * Like `useFakeCommandLine`, but the commands run in this process, because most of the time of a short command is the

@@ -13,10 +13,10 @@ import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { AttemptKey } from '../../../node/platform/attempts/attempt-layout.ts';
-import type { RunnerEvent } from '../../../node/runner/ports.ts';
-import { readProcessStat } from '../../../node/runner/process-identity.ts';
-import { CHECK } from '../../../node/server/execution/machine-check.ts';
-import { createWorkdir } from '../../../node/runner/workdir.ts';
+import type { RunnerEvent } from '../../../node/runner/protocol/ports.ts';
+import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
+import { CHECK } from '../../../node/worker/machine/machine-check.ts';
+import { createWorkdir } from '../../../node/runner/folders/workdir.ts';
 import { connectNode, pidIn, randomJob, runs, sameAttempt, tempDataDir, until, useSharedNode } from './support.ts';
 
 const sh = (script: string, ...more: string[]) => ({ command: ['sh', '-c', script, 'sh', ...more] });

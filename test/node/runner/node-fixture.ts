@@ -1,6 +1,6 @@
 import { pino } from 'pino';
-import { createRunnerSupervisor } from '../../../node/server/execution/supervisor.ts';
-import type { Assignment } from '../../../node/runner/ports.ts';
+import { createRunnerSupervisor } from '../../../node/worker/supervisor/supervisor.ts';
+import type { Assignment } from '../../../node/runner/protocol/ports.ts';
 
 /**
  * A node process to be killed by the test: it connects, starts the assignments on the command line, prints events and

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import type { JobId } from '../../../src/ids.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
-import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../../node/runner/ports.ts';
+import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../../node/runner/protocol/ports.ts';
 import {
   attemptLayout,
   runnerLayout,
@@ -17,11 +17,11 @@ import {
   type AttemptLayout,
 } from '../../../node/platform/attempts/attempt-layout.ts';
 import { endLeftGroups } from '../../../node/runner/cgroups/left-groups.ts';
-import { identifyProcess, isAlive } from '../../../node/runner/process-identity.ts';
-import { readRunnerFile } from '../../../node/runner/runner-file.ts';
+import { identifyProcess, isAlive } from '../../../node/runner/processes/process-identity.ts';
+import { readRunnerFile } from '../../../node/runner/folders/runner-file.ts';
 import type { RunnerOptions } from '../../../node/runner/runner-options.ts';
-import { createRunnerSupervisor } from '../../../node/server/execution/supervisor.ts';
-import type { SupervisorDependencies } from '../../../node/server/execution/supervisor.ts';
+import { createRunnerSupervisor } from '../../../node/worker/supervisor/supervisor.ts';
+import type { SupervisorDependencies } from '../../../node/worker/supervisor/supervisor.ts';
 
 // The runner processes that the tests start use it, too, and start in half the time.
 enableCompileCache(join(import.meta.dirname, '../../../node_modules/.cache/quorate'));

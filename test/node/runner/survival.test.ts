@@ -19,22 +19,22 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Registry } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import type { Assignment } from '../../../node/runner/ports.ts';
-import { createFrameDecoder, encodeFrame } from '../../../node/runner/frames.ts';
-import type { ToRunner } from '../../../node/runner/messages.ts';
+import type { Assignment } from '../../../node/runner/protocol/ports.ts';
+import { createFrameDecoder, encodeFrame } from '../../../node/runner/protocol/frames.ts';
+import type { ToRunner } from '../../../node/runner/protocol/messages.ts';
 import {
   attemptLayout,
   runnerLayout,
   runnerRoot,
   type AttemptKey,
 } from '../../../node/platform/attempts/attempt-layout.ts';
-import { readMeta } from '../../../node/runner/meta-file.ts';
-import { identifyProcess, isAlive } from '../../../node/runner/process-identity.ts';
-import { acquireRunnerFile, ownerOfRunnerFile, readRunnerFile } from '../../../node/runner/runner-file.ts';
-import type { Incarnation } from '../../../src/ids.ts';
+import { readMeta } from '../../../node/runner/folders/meta-file.ts';
+import { identifyProcess, isAlive } from '../../../node/runner/processes/process-identity.ts';
+import { acquireRunnerFile, ownerOfRunnerFile, readRunnerFile } from '../../../node/runner/folders/runner-file.ts';
+import type { Incarnation } from '../../../src/base/ids.ts';
 import { ALREADY_RUNNING_EXIT_CODE } from '../../../node/runner/runner-options.ts';
-import { spawnRunner } from '../../../node/server/execution/runner-process.ts';
-import { createRunnerSupervisor } from '../../../node/server/execution/supervisor.ts';
+import { spawnRunner } from '../../../node/worker/supervisor/runner-process.ts';
+import { createRunnerSupervisor } from '../../../node/worker/supervisor/supervisor.ts';
 import { cleanUp, connectNode, pidIn, randomJob, runs, silent, tempDataDir, until } from './support.ts';
 import { createWithoutFiles } from './without-files.ts';
 

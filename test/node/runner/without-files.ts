@@ -1,4 +1,4 @@
-import { createAllocator, loadLibc, RLIMIT_NOFILE } from '../../../node/runner/libc.ts';
+import { createAllocator, loadLibc, RLIMIT_NOFILE } from '../../../node/runner/system/libc.ts';
 
 /** Returns a function that calls another while this process cannot open any file. */
 export async function createWithoutFiles(): Promise<<Result>(action: () => Result) => Result> {

@@ -9,7 +9,7 @@ import {
   decodeHead as decodeBlobHead,
   encodeBulk,
   encodeHead as encodeBlobHead,
-} from '../../../node/blobs/bulk-messages.ts';
+} from '../../../node/blobs/peers/bulk-messages.ts';
 import { decodeLogPieces, decodeOpen, encodeLogPiece, encodeOpen } from '../../../node/server/p2p/open-messages.ts';
 import { decodeError, encodeError } from '../../../node/platform/libp2p/error-codec.ts';
 import { decodeJoinToken, encodeJoinToken, JOIN_TOKEN_PREFIX } from '../../../node/server/p2p/join-token.ts';
@@ -34,9 +34,9 @@ import {
 import { seal, unseal } from '../../../node/server/storage/sealed.ts';
 import type { Row } from '../../../node/server/storage/state-database.ts';
 import type { NodeId } from '../../../raft/types.ts';
-import { SYSTEM } from '../../../src/auth.ts';
-import { Fault, Rejection } from '../../../src/errors.ts';
-import type { TokenId } from '../../../src/ids.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { TokenId } from '../../../src/base/ids.ts';
 import {
   decodeEntry,
   decodeProposal,

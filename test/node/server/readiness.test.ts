@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Obstacle } from '../../../node/server/execution/isolation-here.ts';
+import type { Obstacle } from '../../../node/worker/machine/isolation-here.ts';
 import { type ReadinessSources, readinessOf } from '../../../node/server/readiness.ts';
-import { ClusterState } from '../../../src/state/state.ts';
+import { ClusterState } from '../../../src/state/tables/state.ts';
 import { R1, TestReplica } from '../../src/builders.ts';
 
 const sources: ReadinessSources = {

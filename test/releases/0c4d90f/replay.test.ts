@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { zstdDecompressSync } from 'node:zlib';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { apply, type ChangeEvent } from '../../../src/state/apply.ts';
 import { decodeEntry, decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
 import { finishLoading, loadRecord } from '../../../src/state/loading.ts';
-import { ClusterState } from '../../../src/state/state.ts';
-import type { StateRecord, StateTable, StateTables } from '../../../src/state/tables.ts';
+import { ClusterState } from '../../../src/state/tables/state.ts';
+import type { StateRecord, StateTable, StateTables } from '../../../src/state/tables/tables.ts';
 
 /**
  * Replicas of different versions must derive the same state from the same log. log.zst contains log entries as release

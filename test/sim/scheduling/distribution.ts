@@ -1,4 +1,4 @@
-import type { Chance } from '../chance.ts';
+import type { Chance } from '../support/chance.ts';
 
 /** How long jobs of a class take. Heavy tails are cut, so that one draw does not decide a run. */
 export type Distribution =

@@ -1,5 +1,5 @@
 import { parseConstraint, matches } from '../../../src/resources/constraint.ts';
-import { ensure } from '../violation.ts';
+import { ensure } from '../support/violation.ts';
 import { type Amounts, WIDTH } from './amounts.ts';
 import type { Start } from './policy.ts';
 import type { Workload } from './workload.ts';

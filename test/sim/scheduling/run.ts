@@ -1,5 +1,5 @@
 import TinyQueue from 'tinyqueue';
-import { ensure } from '../violation.ts';
+import { ensure } from '../support/violation.ts';
 import { WIDTH } from './amounts.ts';
 import { Fairness, type FairnessFigures } from './fairness.ts';
 import { Ledger } from './ledger.ts';

@@ -1,6 +1,6 @@
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
-import { Chance } from '../chance.ts';
+import { Chance } from '../support/chance.ts';
 import { type Amounts, amountsOf, WIDTH } from './amounts.ts';
 import { draw } from './distribution.ts';
 import { FAILS_AFTER, type Faults, MOST_FAILURES, type Scenario } from './scenario.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type EventFilter, matchesEvent } from '../../../src/api/event-filter.ts';
-import { EVENT_KINDS, type JobEventView } from '../../../src/api/event-view.ts';
-import type { KeptChange } from '../../../src/api/to-event-view.ts';
-import type { GroupId, JobId, NodeId } from '../../../src/ids.ts';
+import { EVENT_KINDS, type JobEventView } from '../../../src/api/views/event-view.ts';
+import type { KeptChange } from '../../../src/api/views/to-event-view.ts';
+import type { GroupId, JobId, NodeId } from '../../../src/base/ids.ts';
 import { createGroup } from '../../../src/jobs/group.ts';
 
 const JOB = 'j' as JobId;

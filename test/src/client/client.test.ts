@@ -1,7 +1,12 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { QuorateClient, type ClientOptions } from '../../../src/client/client.ts';
-import { ApiError, OutcomeUnknownError, ProtocolError, UnreachableError } from '../../../src/client/client-error.ts';
-import { baseUrl } from '../../../src/client/transport.ts';
+import {
+  ApiError,
+  OutcomeUnknownError,
+  ProtocolError,
+  UnreachableError,
+} from '../../../src/client/http/client-error.ts';
+import { baseUrl } from '../../../src/client/http/transport.ts';
 import {
   answerJson,
   answerProblem,
@@ -10,7 +15,7 @@ import {
   JOB_ID,
   jobView,
   refusedUrl,
-} from '../../support/fake-api.ts';
+} from '../../support/command-line/fake-api.ts';
 
 const open: FakeApi[] = [];
 

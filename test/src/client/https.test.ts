@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 import { QuorateClient } from '../../../src/client/client.ts';
-import type { UnreachableError } from '../../../src/client/client-error.ts';
-import { answerJson, FakeApi, JOB_ID, jobView } from '../../support/fake-api.ts';
+import type { UnreachableError } from '../../../src/client/http/client-error.ts';
+import { answerJson, FakeApi, JOB_ID, jobView } from '../../support/command-line/fake-api.ts';
 import { type CertificateOptions, makeCertificate } from '../../support/certificate.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { attemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 import { jobSpecSchema, type JobSpec } from '../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 
 const GIB = 2 ** 30;
 

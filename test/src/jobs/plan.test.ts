@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 import { START } from '../builders.ts';
 

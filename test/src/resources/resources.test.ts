@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
-import { toResourcesView } from '../../../src/api/resources-view.ts';
+import { toResourcesView } from '../../../src/api/views/resources-view.ts';
 import { add, fits, type Resources, subtract, ZERO } from '../../../src/resources/resources.ts';
 
 const amount = fc.nat({ max: 2 ** 40 });

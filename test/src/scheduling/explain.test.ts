@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { explain } from '../../../src/scheduling/explain.ts';
 import { amounts, assign, I1, I2, jobId, R1, R2, register, setQueue, START, submit, TestReplica } from '../builders.ts';
 

@@ -9,7 +9,7 @@ import { RESERVE_AFTER_MS } from '../../../src/scheduling/reservation.ts';
 import { schedule } from '../../../src/scheduling/place.ts';
 import type { Random } from '../../../src/scheduling/rank.ts';
 import type { Use } from '../../../src/queue/use.ts';
-import { isLive, settingsOf } from '../../../src/state/state.ts';
+import { isLive, settingsOf } from '../../../src/state/tables/state.ts';
 import { amounts, ended, I1, jobId, R1, R2, register, setProject, setQueue, submit, TestReplica } from '../builders.ts';
 import { randomRuns } from '../random-runs.ts';
 import { simpleOrder } from './simple-order.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { loadBeyondJobs } from '../../../src/scheduling/measured-load.ts';
 import { schedule } from '../../../src/scheduling/place.ts';
 import { amounts, assign, I1, R1, R2, register, setQueue, submit, TestReplica } from '../builders.ts';

@@ -33,7 +33,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     what: 'the resources of an ended attempt are not freed',
     breaks: 'limits',
-    file: 'src/state/derived.ts',
+    file: 'src/state/tables/derived.ts',
     find: 'if (takesOverFrom === undefined) allocation.free = add(allocation.free, job.plan.demand);',
     replace: 'if (takesOverFrom !== undefined) allocation.free = add(allocation.free, job.plan.demand);',
   },

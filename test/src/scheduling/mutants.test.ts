@@ -8,8 +8,8 @@ import { MISTAKES } from './mistakes.ts';
 
 const PARTS = [
   'src',
-  'test/sim/chance.ts',
-  'test/sim/violation.ts',
+  'test/sim/support/chance.ts',
+  'test/sim/support/violation.ts',
   'test/sim/scheduling',
   'test/raft/support/seeded.ts',
   'test/src/builders.ts',

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Incarnation, NodeId } from '../../../src/ids.ts';
+import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 import { FairShareOrder } from '../../../src/scheduling/fair-share-order.ts';
 import { placeOne, schedule } from '../../../src/scheduling/place.ts';
 import { MOST_UNPLACED } from '../../../src/scheduling/preemption.ts';
 import type { Random } from '../../../src/scheduling/rank.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import { amounts, assign, I1, jobId, R1, R2, register, submit, TestReplica } from '../builders.ts';
 
 function seeded(seed: number): Random {

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CLAIM_MS } from '../../../src/jobs/claim.ts';
-import type { JobId, NodeId } from '../../../src/ids.ts';
+import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { LiveJob, QueuedJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { placeOne, schedule, scheduleWithPreemption } from '../../../src/scheduling/place.ts';
 import { MOST_LOOKED_AT } from '../../../src/scheduling/preemption.ts';
-import { MAX_VICTIMS } from '../../../src/state/victims.ts';
-import type { Command } from '../../../src/state/commands.ts';
-import { isLive } from '../../../src/state/state.ts';
+import { MAX_VICTIMS } from '../../../src/state/placement/victims.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { isLive } from '../../../src/state/tables/state.ts';
 import {
   amounts,
   assign,

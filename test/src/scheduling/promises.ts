@@ -5,21 +5,21 @@ import { matches } from '../../../src/resources/constraint.ts';
 import { fits } from '../../../src/resources/resources.ts';
 import { apply } from '../../../src/state/apply.ts';
 import { decodeEntry, decodeRecord, encodeEntry, encodeRecord } from '../../../src/state/codec.ts';
-import type { EntryPayload } from '../../../src/state/commands.ts';
+import type { EntryPayload } from '../../../src/state/proposal.ts';
 import { finishLoading, loadRecord } from '../../../src/state/loading.ts';
-import { ClusterState } from '../../../src/state/state.ts';
-import type { StateRecord } from '../../../src/state/tables.ts';
+import { ClusterState } from '../../../src/state/tables/state.ts';
+import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import type { Ledger } from '../../sim/scheduling/ledger.ts';
 import type { Start } from '../../sim/scheduling/policy.ts';
 import { databaseOf, EPOCH_MS, foundingEntry, QuoratePolicy } from '../../sim/scheduling/quorate-policy.ts';
 import { run, TICK_MS } from '../../sim/scheduling/run.ts';
 import type { SizeClass } from '../../sim/scheduling/scenario.ts';
 import type { Workload } from '../../sim/scheduling/workload.ts';
-import { ensure } from '../../sim/violation.ts';
+import { ensure } from '../../sim/support/violation.ts';
 import { picture } from '../builders.ts';
 import { alike, anything, byPriority, LONGEST_MS, oneBig, SLOTS } from './promised-scenarios.ts';
 
-/** The guarantees in docs/scheduling.md, as properties of whole runs of the simulator. */
+/** The guarantees in docs/internals/scheduling.md, as properties of whole runs of the simulator. */
 export interface SchedulingPromise {
   readonly name: string;
   readonly holds: fc.IProperty<[Workload]>;

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { schedule } from '../../../src/scheduling/place.ts';
 import { RESERVE_AFTER_MS, reserve } from '../../../src/scheduling/reservation.ts';
-import { isLive } from '../../../src/state/state.ts';
+import { isLive } from '../../../src/state/tables/state.ts';
 import { amounts, assign, cancel, ended, I1, jobId, register, setQueue, submit, TestReplica } from '../builders.ts';
 
 const CPUS = 4;

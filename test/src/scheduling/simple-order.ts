@@ -2,7 +2,7 @@ import type { QueuedJob } from '../../../src/jobs/job.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
 import type { ShareAccount } from '../../../src/queue/share-account.ts';
 import { dominantShare, limitInTheWay, NO_USE, type Use, withOneMore } from '../../../src/queue/use.ts';
-import { type ClusterState, isLive, settingsOf } from '../../../src/state/state.ts';
+import { type ClusterState, isLive, settingsOf } from '../../../src/state/tables/state.ts';
 
 type Decision = 'serve' | 'pass';
 

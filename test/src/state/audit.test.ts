@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { jobPrincipal, type Principal } from '../../../src/auth.ts';
-import type { AuditEntry } from '../../../src/audit/entry.ts';
-import { matchesAudit } from '../../../src/audit/filter.ts';
-import { hashOf } from '../../../src/audit/hash.ts';
-import { AUDIT_LIMITS, AuditCheck } from '../../../src/audit/verify.ts';
-import { lineId, type NodeId, type TokenId } from '../../../src/ids.ts';
+import { jobPrincipal, type Principal } from '../../../src/access/auth.ts';
+import type { AuditEntry } from '../../../src/access/audit/entry.ts';
+import { matchesAudit } from '../../../src/access/audit/filter.ts';
+import { hashOf } from '../../../src/access/audit/hash.ts';
+import { AUDIT_LIMITS, AuditCheck } from '../../../src/access/audit/verify.ts';
+import { lineId, type NodeId, type TokenId } from '../../../src/base/ids.ts';
 import { proposedPrincipal } from '../../../src/state/audit-command.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import { COMMANDS } from '../../../src/state/commands/command.ts';
 import { assign, bearer, createGroup, jobId, setQueue, submit, TestReplica } from '../builders.ts';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { Fault, Rejection } from '../../../src/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import {
   decodeEntry,
   decodeProposal,
@@ -11,8 +11,8 @@ import {
   encodeRecord,
   packEntry,
 } from '../../../src/state/codec.ts';
-import type { NodeId } from '../../../src/ids.ts';
-import type { Command, Proposal } from '../../../src/state/commands.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { Command, Proposal } from '../../../src/state/proposal.ts';
 import {
   assign,
   assignSuccessor,

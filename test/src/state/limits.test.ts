@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { apply } from '../../../src/state/apply.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import { cancel, FAILED, ended, I1, jobId, LOCAL, R1, START, submit, TestReplica } from '../builders.ts';
 
 /** Makes a table say that it is full, without the hours that it takes to fill it. */

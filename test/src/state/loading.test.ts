@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { checkInvariants } from '../../../src/state/invariants.ts';
 import { finishLoading, loadRecord } from '../../../src/state/loading.ts';
-import { ClusterState } from '../../../src/state/state.ts';
+import { ClusterState } from '../../../src/state/tables/state.ts';
 import { I1, picture, R1, submit, TestReplica } from '../builders.ts';
 
 const LATER = '2031-01-01T00:00:00Z';

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { SYSTEM } from '../../../src/auth.ts';
-import { PROJECT_SCOPES } from '../../../src/grants.ts';
-import type { TokenId } from '../../../src/ids.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { PROJECT_SCOPES } from '../../../src/access/grants.ts';
+import type { TokenId } from '../../../src/base/ids.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import { COMMANDS } from '../../../src/state/commands/command.ts';
 import { bearer, createToken, groupId, jobId, LOCAL, TestReplica } from '../builders.ts';
 

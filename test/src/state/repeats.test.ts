@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SYSTEM } from '../../../src/auth.ts';
-import type { Proposal } from '../../../src/state/commands.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { Proposal } from '../../../src/state/proposal.ts';
 import { judgeRepeat, noteApplied } from '../../../src/state/repeats.ts';
-import type { ProposerRecord } from '../../../src/state/records.ts';
+import type { ProposerRecord } from '../../../src/state/tables/records.ts';
 import { ended, I1, jobId, LOCAL, picture, R1, submit, TestReplica } from '../builders.ts';
 
 const proposal = (some: Partial<Proposal>): Proposal => ({

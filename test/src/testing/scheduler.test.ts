@@ -15,7 +15,7 @@ import {
   simulate,
   times,
 } from '../../../src/testing/index.ts';
-import { simulatedSuite } from '../../support/simulated-suite.ts';
+import { simulatedSuite } from '../../support/workloads/simulated-suite.ts';
 
 const testsOf = (ids: string) => Array.from(ids, (id) => ({ id, suite: id < 'c' ? 'S' : 'T', name: id, group: '' }));
 const one = (name: string, status: CaseResult['status']): CaseResult => ({ suite: 'S', name, status, ms: 1 });

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import type { JobView } from '../../../src/api/views.ts';
+import type { JobView } from '../../../src/api/views/views.ts';
 import { checkLinearizable } from '../linearizability/check.ts';
 import { expectLinearizable } from '../linearizability/tell.ts';
-import type { NodeProcess } from '../node-process.ts';
+import type { NodeProcess } from '../nodes/node-process.ts';
 import { waitUntil } from '../wait-until.ts';
-import type { TestCluster } from '../cluster.ts';
+import type { TestCluster } from '../nodes/cluster.ts';
 import { JobLoad, type Ack, type Server } from './job-load.ts';
 import { JOBS } from './job-model.ts';
 import type { Lab } from './lab.ts';

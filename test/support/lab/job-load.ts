@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JobView, Problem } from '../../../src/api/views.ts';
+import type { JobView, Problem } from '../../../src/api/views/views.ts';
 import { seeded } from '../../raft/support/seeded.ts';
 import type { HttpAnswer } from '../http-client.ts';
 import type { Operation } from '../linearizability/history.ts';
-import type { NodeApi } from '../node-api.ts';
+import type { NodeApi } from '../nodes/node-api.ts';
 import type { JobInput, JobOutput } from './job-model.ts';
 
 /** A node, as clients know it. */

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import type { NodeSite } from '../cluster.ts';
-import type { NodePlace } from '../node-process.ts';
+import type { NodeSite } from '../nodes/cluster.ts';
+import type { NodePlace } from '../nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../temp-folder.ts';
 import { removeLeftovers } from './leftovers.ts';
 import { addHub, addNamespace, plugIn, removeNamespace } from './namespaces.ts';

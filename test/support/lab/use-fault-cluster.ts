@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe } from 'vitest';
-import { TestCluster, type NodeSite } from '../cluster.ts';
+import { TestCluster, type NodeSite } from '../nodes/cluster.ts';
 import { FaultRun } from './fault-run.ts';
 import { Lab, type Host, type LabOptions } from './lab.ts';
 import { lacksNamespaces } from './requirements.ts';
-import type { NodeProcess } from '../node-process.ts';
+import type { NodeProcess } from '../nodes/node-process.ts';
 
 export interface FaultClusterOptions extends LabOptions {
   readonly size: number;

@@ -1,5 +1,5 @@
-import { STATUS_OF } from '../../../node/server/http/problem.ts';
-import { ERROR_GUIDE, type ErrorGuide } from '../../../src/error-guide.ts';
+import { STATUS_OF } from '../../../node/server/http/requests/problem.ts';
+import { ERROR_GUIDE, type ErrorGuide } from '../../../src/base/error-guide.ts';
 import { markdownTable } from './markdown-table.ts';
 
 export function errorsPage(): string {

@@ -1,14 +1,14 @@
-import { LIMITS } from '../../../src/limits.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { markdownTable } from './markdown-table.ts';
 
-/** @param source the text of src/limits.ts, whose comments are the descriptions */
+/** @param source the text of src/base/limits.ts, whose comments are the descriptions */
 export function limitsPage(source: string): string {
   const comments = new Map(
     [...source.matchAll(/^ {2}\/\*\* (.+) \*\/\n {2}(\w+):/gm)].map(([, text, name]) => [name, text]),
   );
   const rows = Object.entries(LIMITS).map(([name, value]) => {
     const description = comments.get(name);
-    if (description === undefined) throw new Error(`src/limits.ts has no comment of one line above ${name}`);
+    if (description === undefined) throw new Error(`src/base/limits.ts has no comment of one line above ${name}`);
     return [`\`${name}\``, describeValue(name, value), description];
   });
   return `# Limits

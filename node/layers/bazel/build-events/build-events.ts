@@ -1,10 +1,10 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { InvocationView } from '../../../../src/api/invocation-view.ts';
-import type { Identity } from '../../../../src/auth.ts';
-import { Rejection } from '../../../../src/errors.ts';
-import { allowsIn } from '../../../../src/grants.ts';
+import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { allowsIn } from '../../../../src/access/grants.ts';
 import {
   type EventPack,
   INVOCATION_ID,

@@ -1,12 +1,12 @@
-import { type Digest, formatName, parseName } from '../../../../src/cas/digest.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { EventPack } from '../../../../src/invocations/invocation.ts';
-import { LIMITS } from '../../../../src/limits.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
-import { singleChunk } from '../../../blobs/single-chunk.ts';
+import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
-import { digestOfBytes } from '../remote-execution/digest-of-bytes.ts';
-import type { CasStore } from '../remote-execution/store.ts';
+import { digestOfBytes } from '../remote-execution/cas/digest-of-bytes.ts';
+import type { CasStore } from '../remote-execution/cas/store.ts';
 
 export interface EventPacksDependencies {
   readonly host: Pick<BlobHost, 'put'>;

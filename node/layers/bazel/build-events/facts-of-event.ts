@@ -1,6 +1,6 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import type { InvocationFacts } from '../../../../src/invocations/invocation.ts';
-import { LIMITS } from '../../../../src/limits.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import {
   type BuildEvent,
   BuildEventSchema,

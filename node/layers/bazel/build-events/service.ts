@@ -1,7 +1,7 @@
 import { PublishBuildEvent } from '../protocol/gen/google/devtools/build/v1/publish_build_event_pb.js';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
 import type { CoreCalls } from '../../grpc/core-calls.ts';
-import { casStore } from '../remote-execution/cas-store.ts';
+import { casStore } from '../remote-execution/cas/cas-store.ts';
 import { registration, type ServiceRegistration } from '../../grpc/service-registration.ts';
 import { BuildEvents } from './build-events.ts';
 import { EventPacks } from './event-packs.ts';

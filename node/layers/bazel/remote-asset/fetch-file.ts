@@ -1,4 +1,4 @@
-import { Fault, Rejection } from '../../../../src/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 
 export interface FetchFileOptions {
   /** Host names or NAME:PORT; `*.example.com` matches all subdomains. */

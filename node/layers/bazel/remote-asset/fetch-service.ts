@@ -1,7 +1,7 @@
 import { type Duration, durationMs } from '@bufbuild/protobuf/wkt';
 import { status } from '@grpc/grpc-js';
-import { formatName } from '../../../../src/cas/digest.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { formatName } from '../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { nameByChecksum } from '../translation/checksum.ts';
 import { functionOf, messageOf, valueOf } from '../translation/digests.ts';
 import { requestHeaders } from '../translation/request-headers.ts';

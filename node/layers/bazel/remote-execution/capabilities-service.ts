@@ -5,10 +5,10 @@ import {
   DigestFunction_Value as DigestFunction,
   SymlinkAbsolutePathStrategy_Value as AbsoluteLinks,
 } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { LIMITS } from '../../../../src/limits.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import type { Handlers } from '../../grpc/service.ts';
-import { CHUNK } from './fast-cdc.ts';
+import { CHUNK } from './cas/fast-cdc.ts';
 
 /** The capabilities of this cluster. */
 export function capabilitiesService(): Handlers<typeof Capabilities.method> {

@@ -1,8 +1,8 @@
-import { type Digest, formatName } from '../../../../src/cas/digest.ts';
+import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { DEFAULT_PRIORITY } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../../src/limits.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type {
   Action,
   Command,

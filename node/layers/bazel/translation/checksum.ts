@@ -1,5 +1,5 @@
-import { type BlobName, blobName } from '../../../../src/cas/digest.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { type BlobName, blobName } from '../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 
 const SRI = 'checksum.sri';
 

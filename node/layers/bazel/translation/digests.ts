@@ -1,5 +1,5 @@
-import { blobName, type Digest, type DigestFunction, FILE_FUNCTIONS } from '../../../../src/cas/digest.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { blobName, type Digest, type DigestFunction, FILE_FUNCTIONS } from '../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { DigestFunction_Value as Value } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { Digest as DigestMessage } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 

@@ -1,4 +1,4 @@
-import { isJobId, type JobId } from '../../../../src/ids.ts';
+import { isJobId, type JobId } from '../../../../src/base/ids.ts';
 
 /** Identifies one output of one attempt of an action. */
 export interface LogStreamName {

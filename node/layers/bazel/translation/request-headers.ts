@@ -1,4 +1,4 @@
-import { Rejection } from '../../../../src/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 
 interface Qualifier {
   readonly name: string;

@@ -1,5 +1,5 @@
-import { blobName, type Digest, FILE_FUNCTIONS } from '../../../../src/cas/digest.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { blobName, type Digest, FILE_FUNCTIONS } from '../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 
 export const COMPRESSORS = ['identity', 'zstd'] as const;
 export type Compression = (typeof COMPRESSORS)[number];

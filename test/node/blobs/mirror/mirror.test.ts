@@ -2,11 +2,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
-import { BLOB_LIMITS } from '../../../../node/blobs/limits.ts';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Mirror } from '../../../../node/blobs/mirror/mirror.ts';
-import type { MirroredContent } from '../../../../node/blobs/mirror/port.ts';
-import { Fault } from '../../../../src/errors.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { MirroredContent } from '../../../../node/blobs/peers/mirror-port.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 
 const [SELF, CUT_OFF, ABLE] = ['self', 'cut-off', 'able'] as NodeId[] as [NodeId, NodeId, NodeId];

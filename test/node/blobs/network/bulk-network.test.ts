@@ -6,8 +6,8 @@ import type { OpenHandler } from '../../../../node/platform/libp2p/bytes-channel
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
 import type { NetworkLimits } from '../../../../node/platform/libp2p/limits.ts';
-import { Rejection } from '../../../../src/errors.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { CLUSTER_ID, QUIET } from '../../server/p2p/support.ts';
 
 const KEY = createClusterKey();

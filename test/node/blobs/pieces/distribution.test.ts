@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { BLOB_LIMITS } from '../../../../node/blobs/limits.ts';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Distribution } from '../../../../node/blobs/pieces/distribution.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { simulate } from './simulated-distribution.ts';
 
 const [holder, first, second] = ['holder', 'first', 'second'] as unknown as readonly [NodeId, NodeId, NodeId];

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { BlobName } from '../../../../src/cas/digest.ts';
-import { Fault, Rejection } from '../../../../src/errors.ts';
+import type { BlobName } from '../../../../src/content/cas/digest.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { bytesOf, nameOf } from '../support.ts';
 import {
   BLOB_BYTES,

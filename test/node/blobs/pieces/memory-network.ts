@@ -1,7 +1,7 @@
 import type { BlobNetwork } from '../../../../node/blobs/network/start-network.ts';
 import type { BulkHandlers } from '../../../../node/blobs/network/bulk-network.ts';
-import { Fault } from '../../../../src/errors.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 /** Called with the sender and the receiver of a request before it is handled; may throw what the receiver would. */
 export type Intercept = (from: NodeId, to: NodeId, body: Uint8Array) => void | Promise<void>;

@@ -1,6 +1,6 @@
-import { BLOB_LIMITS } from '../../../../node/blobs/limits.ts';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Distribution, type Transfer } from '../../../../node/blobs/pieces/distribution.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 interface Receiver {
   readonly id: NodeId;

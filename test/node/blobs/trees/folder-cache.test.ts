@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { BlobName } from '../../../../src/cas/digest.ts';
+import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { FolderCache } from '../../../../node/blobs/trees/folder-cache.ts';
 import { turnsDuring } from './turns-during.ts';
 

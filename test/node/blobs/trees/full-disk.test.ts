@@ -1,14 +1,14 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkDisk } from '../../../../node/blobs/check-disk.ts';
-import { systemDisk } from '../../../../node/blobs/disk.ts';
-import { BLOB_LIMITS } from '../../../../node/blobs/limits.ts';
-import { Semaphore } from '../../../../node/blobs/semaphore.ts';
-import { singleChunk } from '../../../../node/blobs/single-chunk.ts';
+import { checkDisk } from '../../../../node/blobs/local/check-disk.ts';
+import { systemDisk } from '../../../../node/blobs/bytes/disk.ts';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { Semaphore } from '../../../../node/platform/async/semaphore.ts';
+import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
-import type { KeepOptions } from '../../../../node/blobs/trees/port.ts';
-import type { Digest } from '../../../../src/cas/digest.ts';
+import type { KeepOptions } from '../../../../node/blobs/port/trees-port.ts';
+import type { Digest } from '../../../../src/content/cas/digest.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { openStore, sample } from '../support.ts';
 

@@ -1,8 +1,8 @@
 import { chmod, link, lstat, readdir, readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Digest } from '../../../../src/cas/digest.ts';
-import type { Room } from '../../../../node/platform/disk-room.ts';
+import type { Digest } from '../../../../src/content/cas/digest.ts';
+import type { Room } from '../../../../node/platform/fs/disk-room.ts';
 import { InputFiles } from '../../../../node/blobs/trees/input-files.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';

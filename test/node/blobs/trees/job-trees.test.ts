@@ -2,13 +2,13 @@ import { hash } from 'node:crypto';
 import { chmod, chown, link, lstat, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type BlobName, type Digest, formatName, parseName } from '../../../../src/cas/digest.ts';
-import { type Directory, EMPTY_DIRECTORY, encodeDirectory } from '../../../../src/cas/directory.ts';
-import { Fault, Rejection } from '../../../../src/errors.ts';
+import { type BlobName, type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
+import { type Directory, EMPTY_DIRECTORY, encodeDirectory } from '../../../../src/content/cas/directory.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
 import { materialise, type TreeSource } from '../../../../node/blobs/trees/materialise.ts';
 import { readDirectory } from '../../../../node/blobs/trees/read-directory.ts';
-import type { KeepOptions, TreeBlobs } from '../../../../node/blobs/trees/port.ts';
+import type { KeepOptions, TreeBlobs } from '../../../../node/blobs/port/trees-port.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 

@@ -3,7 +3,7 @@ import { chmod, lstat, mkdir, readFile, readlink, symlink, writeFile } from 'nod
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { LIMITS } from '../../../../src/limits.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { materialise, type TreeSource } from '../../../../node/blobs/trees/materialise.ts';
 import { scanFolder, type ScanOptions } from '../../../../node/blobs/trees/scan-folder.ts';
 import { type FolderTree, treeOf } from '../../../../node/blobs/trees/tree-of-folder.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { rememberIdentities } from '../../../../node/layers/grpc/identity-cache.ts';
-import type { Identity } from '../../../../src/auth.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 
 function asked(refused: ReadonlySet<string | null> = new Set()) {
   const times = { now: 0 };

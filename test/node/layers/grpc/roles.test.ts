@@ -7,7 +7,7 @@ import { createCallGuard } from '../../../../node/layers/grpc/guard.ts';
 import { limitToProjects } from '../../../../node/layers/grpc/projects.ts';
 import type { ServiceRegistration } from '../../../../node/layers/grpc/service-registration.ts';
 import { layerServices } from '../../../../node/layers/layers.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { ALL_ROLES, hasScope, type Project, PROJECTS } from '../../../support/roles.ts';
 import { jobIn, RoleCore } from '../../server/http/role-core.ts';
 

@@ -12,8 +12,8 @@ import { ServerReflection } from '../../../../node/layers/grpc/protocol/gen/grpc
 import { ServerReflection as AlphaReflection } from '../../../../node/layers/grpc/protocol/gen/grpc/reflection/v1alpha/reflection_pb.js';
 import { type GrpcServer, startGrpcServer } from '../../../../node/layers/grpc/server.ts';
 import { registration } from '../../../../node/layers/grpc/service-registration.ts';
-import type { RefusedRequest } from '../../../../node/server/core.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import type { RefusedRequest } from '../../../../node/server/service/core.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { codeOf, GrpcClient } from '../../../support/grpc-client.ts';
 
 const { typeName } = Capabilities;

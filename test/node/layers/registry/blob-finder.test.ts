@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { BlobFinder } from '../../../../node/layers/registry/blob-finder.ts';
-import { repositoryOf } from '../../../../src/images/repository.ts';
+import { repositoryOf } from '../../../../src/content/images/repository.ts';
 import { changeNames, TestReplica } from '../../../src/builders.ts';
 
 const APP = repositoryOf('team/app');

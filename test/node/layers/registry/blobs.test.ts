@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Fault } from '../../../../src/errors.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import { codesOf, digestOf, imageOf, serveRegistry } from './serve-registry.ts';
 
 const BYTES = 'the bytes of a layer';

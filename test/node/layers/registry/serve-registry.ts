@@ -1,9 +1,9 @@
 import { createHash, randomUUID } from 'node:crypto';
-import type { BlobUploads } from '../../../../node/blobs/port.ts';
+import type { BlobUploads } from '../../../../node/blobs/port/port.ts';
 import { httpRoutes } from '../../../../node/layers/registry/http-routes.ts';
 import type { RegistryContext } from '../../../../node/layers/registry/registry-request.ts';
-import type { BlobName } from '../../../../src/cas/digest.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import type { BlobName } from '../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { FakeBlobs } from '../../server/http/fake-blobs.ts';
 import { FakeCore } from '../../server/http/fake-core.ts';
 import { serve, type Served, type Told } from '../../server/http/serving.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { isLoopback, parseAddress, peerOf, withPeer } from '../../../../node/platform/libp2p/addresses.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 
 const PEER = '12D3KooWNREGUSyHFmPKuPTwYRBzpx6MBoF1sRksS3DEm1Vcg1Ui';
 

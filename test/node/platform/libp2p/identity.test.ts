@@ -7,7 +7,7 @@ import {
   loadNodeKey,
   nodeIdOf,
 } from '../../../../node/platform/libp2p/identity.ts';
-import { Fault, Rejection } from '../../../../src/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 
 function folder(read: (stored: Map<string, string>, name: string) => string | null) {
   const stored = new Map<string, string>();

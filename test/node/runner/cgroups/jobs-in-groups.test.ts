@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { runnerRoot } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { findGroups } from '../../../../node/runner/cgroups/find-groups.ts';
 import { type AttemptLimits, USUAL_LIMITS } from '../../../../src/jobs/attempt-limits.ts';
-import { ExecClient } from '../exec-client.ts';
+import { ExecClient } from '../exec/exec-client.ts';
 import { connectNode, pidIn, runs, tempDataDir, until, useSharedNode } from '../support.ts';
 
 const MIB = 2 ** 20;

@@ -11,10 +11,10 @@ import { endLeftGroups, recordGroups } from '../../../../node/runner/cgroups/lef
 import { tryGroup } from '../../../../node/runner/cgroups/open-job-groups.ts';
 import { prepareUnified } from '../../../../node/runner/cgroups/unified-place.ts';
 import { USUAL_LIMITS } from '../../../../src/jobs/attempt-limits.ts';
-import type { EnteringRequest } from '../../../../node/runner/isolation/enclosure.ts';
-import { type ProcessResult, startProcess } from '../../../../node/runner/job-process.ts';
-import { createPosixSpawnLauncher } from '../../../../node/runner/launcher-posix-spawn.ts';
-import type { LaunchListener, LaunchRequest } from '../../../../node/runner/launcher.ts';
+import type { EnteringRequest } from '../../../../node/runner/launch/enclosure.ts';
+import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
+import { createPosixSpawnLauncher } from '../../../../node/runner/launch/launcher-posix-spawn.ts';
+import type { LaunchListener, LaunchRequest } from '../../../../node/runner/launch/launcher.ts';
 import { runs, silent, tempDataDir, until } from '../support.ts';
 import { UnifiedModel } from './unified-model.ts';
 

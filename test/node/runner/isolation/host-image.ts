@@ -3,9 +3,9 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
-import { findCommand } from '../../../../node/runner/find-command.ts';
-import type { ContainerImage } from '../../../../node/runner/isolation/container-image.ts';
-import { DEFAULT_PATH } from '../../../../node/runner/job-environment.ts';
+import { findCommand } from '../../../../node/runner/system/find-command.ts';
+import type { ContainerImage } from '../../../../node/runner/protocol/container-image.ts';
+import { DEFAULT_PATH } from '../../../../node/runner/launch/job-environment.ts';
 import { copyPrograms } from '../../../support/host-system.ts';
 
 /** Part of every Debian system. It opens and uses ports. */

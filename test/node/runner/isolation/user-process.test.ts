@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { ExecClient } from '../exec-client.ts';
+import { ExecClient } from '../exec/exec-client.ts';
 import { pidIn, useSharedNode } from '../support.ts';
 
 const isRoot = process.getuid?.() === 0;

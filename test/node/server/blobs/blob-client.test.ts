@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
-import type { BulkSettings } from '../../../../node/blobs/port.ts';
+import type { BulkSettings } from '../../../../node/blobs/port/port.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
-import { Fault } from '../../../../src/errors.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import { newFolder, tempFolder } from '../storage/temp-folder.ts';
 import { bytesOf, chunksOf, filesIn, nameOf, sample } from '../../blobs/support.ts';
 

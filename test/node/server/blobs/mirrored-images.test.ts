@@ -2,9 +2,9 @@ import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { MirroredImages } from '../../../../node/server/blobs/mirrored-images.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
-import { formatName } from '../../../../src/cas/digest.ts';
-import { LIMITS } from '../../../../src/limits.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import { formatName } from '../../../../src/content/cas/digest.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { TestReplica } from '../../../src/builders.ts';
 

@@ -1,13 +1,13 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
-import type { NeededChange } from '../../../../node/blobs/needed-blobs.ts';
-import type { JobId } from '../../../../src/ids.ts';
+import type { NeededChange } from '../../../../node/blobs/local/needed-blobs.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
 import type { Job, JobState, UnfinishedJob } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { ContentName } from '../../../../src/names/content-name.ts';
-import { NameTable } from '../../../../src/state/name-table.ts';
+import type { ContentName } from '../../../../src/content/names/content-name.ts';
+import { NameTable } from '../../../../src/state/tables/name-table.ts';
 import { ending, jobId } from '../../../src/builders.ts';
 
 const tree = (digit: string): string => `sha256:${digit.repeat(64)}`;

@@ -3,9 +3,9 @@ import { createCluster, type Founding } from '../../../../node/server/cluster/fo
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { DataFolder } from '../../../../node/server/storage/data-folder.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const SELF = 'self' as NodeId;
 const OTHER = 'other' as NodeId;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { handOver, type LeadingReplica } from '../../../../node/server/cluster/hand-over.ts';
 import type { PeerProgress } from '../../../../raft/raft.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 const SELF = 'self' as NodeId;
 const NEAR = 'near' as NodeId;

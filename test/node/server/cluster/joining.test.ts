@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { answerStranger, requestStanding, join } from '../../../../node/server/cluster/joining.ts';
-import type { RefusedRequest } from '../../../../node/server/core.ts';
+import type { RefusedRequest } from '../../../../node/server/service/core.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
-import type { NodeId, TokenId } from '../../../../src/ids.ts';
-import { encodeVersioned } from '../../../../node/platform/versioned.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
+import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const MEMBER = 'member' as NodeId;
 const LEARNER = 'learner' as NodeId;

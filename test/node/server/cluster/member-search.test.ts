@@ -2,7 +2,7 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MEMBER_SEARCH_TIMES, MemberSearch } from '../../../../node/server/cluster/member-search.ts';
 import type { KnownMembers } from '../../../../node/server/cluster/membership.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 const B = 'b' as NodeId;
 const D = 'd' as NodeId;

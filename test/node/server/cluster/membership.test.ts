@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { Membership } from '../../../../node/server/cluster/membership.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const SELF = 'self' as NodeId;
 const FOUNDER = 'founder' as NodeId;

@@ -1,10 +1,10 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { REMOVAL_WATCH_TIMES, RemovalWatch } from '../../../../node/server/cluster/removal-watch.ts';
-import { encodeVersioned } from '../../../../node/platform/versioned.ts';
+import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 import type { Configuration } from '../../../../raft/types.ts';
-import { Fault } from '../../../../src/errors.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 const SELF = 'self' as NodeId;
 const LEADER = 'leader' as NodeId;

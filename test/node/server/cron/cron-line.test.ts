@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CronLines } from '../../../../node/server/cron/cron-line.ts';
-import type { Rejection } from '../../../../src/errors.ts';
-import { LIMITS } from '../../../../src/limits.ts';
+import type { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 
 const lines = new CronLines();
 const at = (text: string) => Date.parse(text);

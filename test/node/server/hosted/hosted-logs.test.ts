@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { HostedLogs } from '../../../../node/server/hosted/hosted-logs.ts';
-import type { LogPiece, LogReader } from '../../../../node/runner/ports.ts';
-import { Fault } from '../../../../src/errors.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { LogPiece, LogReader } from '../../../../node/runner/protocol/ports.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { assign, ended, I1, jobId, registerHosted, submit, TestReplica } from '../../../src/builders.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { HostedRunners, type HostedRegistration } from '../../../../node/server/hosted/hosted-runners.ts';
 import { Leases } from '../../../../node/server/leader/leases.ts';
 import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
-import type { Incarnation, NodeId, TokenId } from '../../../../src/ids.ts';
+import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { ended, ending, I1, jobId, submit, TestReplica } from '../../../src/builders.ts';
 import { hostingParts, hostingReplica } from './hosting-replica.ts';

@@ -12,14 +12,19 @@ import type {
   StateView,
   SubmitItem,
   SubmitResult,
-} from '../../../../node/server/core.ts';
-import type { AuditQuery } from '../../../../node/server/service/audit-log.ts';
-import type { AuditPageView } from '../../../../src/api/audit-view.ts';
-import type { StateMoment } from '../../../../src/api/endpoint.ts';
+} from '../../../../node/server/service/core.ts';
+import type { AuditQuery } from '../../../../node/server/service/access/audit-log.ts';
+import type { AuditPageView } from '../../../../src/api/views/audit-view.ts';
+import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
-import type { FeedItem } from '../../../../src/api/event-view.ts';
-import { toGroupView } from '../../../../src/api/group-view.ts';
-import { type FiringView, type ScheduleView, toFiringView, toScheduleView } from '../../../../src/api/schedule-view.ts';
+import type { FeedItem } from '../../../../src/api/views/event-view.ts';
+import { toGroupView } from '../../../../src/api/views/group-view.ts';
+import {
+  type FiringView,
+  type ScheduleView,
+  toFiringView,
+  toScheduleView,
+} from '../../../../src/api/views/schedule-view.ts';
 import type {
   ClusterView,
   ExplanationView,
@@ -27,20 +32,20 @@ import type {
   JobView,
   LogEvent,
   Readiness,
-} from '../../../../src/api/views.ts';
-import { NO_AUDIT } from '../../../../src/audit/entry.ts';
-import type { Identity, Scope } from '../../../../src/auth.ts';
-import { Rejection } from '../../../../src/errors.ts';
-import { allowsIn, type Grant } from '../../../../src/grants.ts';
-import type { GroupId, JobId, NodeId } from '../../../../src/ids.ts';
+} from '../../../../src/api/views/views.ts';
+import { NO_AUDIT } from '../../../../src/access/audit/entry.ts';
+import type { Identity, Scope } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { allowsIn, type Grant } from '../../../../src/access/grants.ts';
+import type { GroupId, JobId, NodeId } from '../../../../src/base/ids.ts';
 import type { JobState } from '../../../../src/jobs/job.ts';
 import type { ScheduleSettings } from '../../../../src/schedules/schedule.ts';
-import type { Secret } from '../../../../src/secrets/secret.ts';
-import type { Command, Idempotency } from '../../../../src/state/commands.ts';
-import { projectOfSpec } from '../../../../src/state/projects.ts';
+import type { Secret } from '../../../../src/access/secrets/secret.ts';
+import type { Command, Idempotency } from '../../../../src/state/proposal.ts';
+import { projectOfSpec } from '../../../../src/state/access/projects.ts';
 import { TestReplica } from '../../../src/builders.ts';
 import { type HostedTrees, hostingParts, hostingReplica } from '../hosted/hosting-replica.ts';
-import { queuedExplanation } from '../../../support/fake-api.ts';
+import { queuedExplanation } from '../../../support/command-line/fake-api.ts';
 
 export const BASE = '018f0000-0000-7000-8000-0123456789ab' as JobId;
 export const GROUP = '00000000-0000-7000-9000-000000000001' as GroupId;

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { ENDPOINTS } from '../../../../src/api/endpoints.ts';
-import { LIMITS } from '../../../../src/limits.ts';
+import { ENDPOINTS } from '../../../../src/api/endpoints/table.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { FakeCore } from './fake-core.ts';
 import { responseTo, serve } from './serving.ts';
 

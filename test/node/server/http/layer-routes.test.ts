@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { handle, json } from '../../../../node/server/http/route.ts';
-import { endpoint, jsonBody } from '../../../../src/api/endpoint.ts';
+import { handle, json } from '../../../../node/server/http/requests/route.ts';
+import { endpoint, jsonBody } from '../../../../src/api/endpoints/endpoint.ts';
 import { serve } from './serving.ts';
 
 const greet = endpoint({

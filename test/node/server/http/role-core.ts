@@ -1,11 +1,11 @@
-import { JobTokenAccess } from '../../../../node/server/service/job-token-access.ts';
-import { ProjectAccess } from '../../../../node/server/service/project-access.ts';
-import { jobIdentity } from '../../../../node/server/service/token-service.ts';
-import type { InProject, Named, SubmitItem, SubmitResult } from '../../../../node/server/core.ts';
-import { type Identity, jobPrincipal, type Scope } from '../../../../src/auth.ts';
-import { Rejection } from '../../../../src/errors.ts';
-import type { GroupId, JobId } from '../../../../src/ids.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import { JobTokenAccess } from '../../../../node/server/service/access/job-token-access.ts';
+import { ProjectAccess } from '../../../../node/server/service/access/project-access.ts';
+import { jobIdentity } from '../../../../node/server/identity/token-service.ts';
+import type { InProject, Named, SubmitItem, SubmitResult } from '../../../../node/server/service/core.ts';
+import { type Identity, jobPrincipal, type Scope } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { GroupId, JobId } from '../../../../src/base/ids.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { PROJECTS, type Project, tokenIdentity, TOKENS } from '../../../support/roles.ts';
 import {
   assign,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { httpRoutes } from '../../../../node/layers/registry/http-routes.ts';
-import type { Route } from '../../../../node/server/http/route.ts';
+import type { Route } from '../../../../node/server/http/requests/route.ts';
 import { R1 } from '../../../src/builders.ts';
 import { ALL_ROLES, hasScope, isLimited, type Project, PROJECTS } from '../../../support/roles.ts';
 import { IMAGE, imageOf, NO_MIRROR } from '../../layers/registry/serve-registry.ts';
@@ -141,7 +141,7 @@ it('every route allows each role what its definition says, in its own project an
   const served = await serve(core, { blobs, layerRoutes });
   const [expected, actual] = [new Map<string, string>(), new Map<string, string>()];
   for (const route of routes) {
-    // Its answer depends on the token itself, not on its rights: test/src/state/permissions.test.ts.
+    // Its answer depends on the token itself, not on its rights: test/src/state/access/permissions.test.ts.
     if (nameOf(route) === 'DELETE /v1/tokens/self') continue;
     for (const project of PROJECTS) {
       const reference = await ask(served, route, project, 'admin');

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { createApp } from '../../../../node/server/http/app.ts';
-import type { Route } from '../../../../node/server/http/route.ts';
+import type { Route } from '../../../../node/server/http/requests/route.ts';
 import { FakeBlobs } from './fake-blobs.ts';
 import { FakeCore } from './fake-core.ts';
 

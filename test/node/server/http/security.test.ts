@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import type { Route } from '../../../../node/server/http/route.ts';
-import { JOB_SCOPES, jobPrincipal, SCOPES } from '../../../../src/auth.ts';
-import type { JobId } from '../../../../src/ids.ts';
+import type { Route } from '../../../../node/server/http/requests/route.ts';
+import { JOB_SCOPES, jobPrincipal, SCOPES } from '../../../../src/access/auth.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
 import { FakeCore, GROUP } from './fake-core.ts';
 import { routesOfApp } from './routes-of-app.ts';
 import { serve } from './serving.ts';

@@ -4,11 +4,11 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:h
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { onTestFinished } from 'vitest';
-import type { ServedBlobs } from '../../../../node/server/http/blobs.ts';
-import type { Route } from '../../../../node/server/http/route.ts';
+import type { ServedBlobs } from '../../../../node/server/http/routes/blobs.ts';
+import type { Route } from '../../../../node/server/http/requests/route.ts';
 import { createHttpServer } from '../../../../node/server/http/server.ts';
 import type { HttpOptions, HttpServer } from '../../../../node/server/http/server.ts';
-import type { Problem } from '../../../../src/api/views.ts';
+import type { Problem } from '../../../../src/api/views/views.ts';
 import { FakeBlobs } from './fake-blobs.ts';
 import { FakeCore } from './fake-core.ts';
 

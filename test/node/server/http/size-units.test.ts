@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { serve, type Served } from './serving.ts';
 
-/** The sizes that a replica of release 0c4d90f can read in a job spec: `SIZE` in its src/units.ts. */
+/** The sizes that a replica of release 0c4d90f can read in a job spec: `SIZE` in its src/base/units.ts. */
 const SIZE_OF_0C4D90F = /^(\d+(?:\.\d+)?) ?([KMGT]i?B|B)?$/;
 
 const SIZES = ['512', '1k', '1K', '512M', '1.5G', '2 T', '1Ki', '512Mi', '1Gi', '1Ti', '512MB', '512MiB', '1 GiB'];

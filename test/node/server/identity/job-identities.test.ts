@@ -1,9 +1,9 @@
 import { createLocalJWKSet, decodeJwt, decodeProtectedHeader, jwtVerify } from 'jose';
 import { describe, expect, it } from 'vitest';
 import { JobIdentities } from '../../../../node/server/identity/job-identities.ts';
-import { jobPrincipal } from '../../../../src/auth.ts';
-import { LIMITS } from '../../../../src/limits.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import { jobPrincipal } from '../../../../src/access/auth.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { assign, ended, jobId, START, started, submit, TestReplica } from '../../../src/builders.ts';
 
 const ISSUER = 'https://jobs.example';

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fetchKeys } from '../../../../node/server/identity/fetch-keys.ts';
 import { ProviderKeys } from '../../../../node/server/identity/provider-keys.ts';
-import { Fault } from '../../../../src/errors.ts';
-import type { IdentityProvider } from '../../../../src/identities/identity-provider.ts';
-import { LIMITS } from '../../../../src/limits.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { IdentityProvider } from '../../../../src/access/identities/identity-provider.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 
 const provider: IdentityProvider = {
   name: 'sso',

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { TokenExchanges } from '../../../../node/server/identity/token-exchanges.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { START, TestReplica } from '../../../src/builders.ts';
 
 const ISSUER = 'https://gitlab.example';

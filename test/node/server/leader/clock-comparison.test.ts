@@ -1,9 +1,9 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { ClockComparison } from '../../../../node/server/leader/clock-comparison.ts';
-import type { MemberPosition } from '../../../../node/server/cluster/member-messages.ts';
+import type { MemberPosition } from '../../../../node/server/p2p/member-messages.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 async function compared(voters: readonly string[], clocks: Readonly<Record<string, number | null>>) {
   const found: unknown[] = [];

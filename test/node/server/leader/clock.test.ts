@@ -1,8 +1,8 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Clock } from '../../../../node/server/leader/clock.ts';
-import { Fault } from '../../../../src/errors.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const open: Clock[] = [];
 afterEach(() => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decidesAboutQueuedJobs } from '../../../../node/server/leader/decides-about-queued-jobs.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import {
   assign,
   cancel,

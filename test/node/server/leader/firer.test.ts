@@ -1,13 +1,13 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Timestamp } from '../../../../src/time.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
 import { CronLines } from '../../../../node/server/cron/cron-line.ts';
 import { Firer } from '../../../../node/server/leader/firer.ts';
 import { LEADER_LIMITS } from '../../../../node/server/leader/limits.ts';
-import { Fault } from '../../../../src/errors.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import type { ScheduleSettings } from '../../../../src/schedules/schedule.ts';
-import type { Command, CommandResult } from '../../../../src/state/commands.ts';
-import { SYSTEM, type Principal } from '../../../../src/auth.ts';
+import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
+import { SYSTEM, type Principal } from '../../../../src/access/auth.ts';
 import { createSchedule, START, TestReplica } from '../../../src/builders.ts';
 
 const SECOND = 1000;

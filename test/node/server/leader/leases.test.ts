@@ -2,9 +2,9 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Leases } from '../../../../node/server/leader/leases.ts';
 import { LEADER_TIMES } from '../../../../node/server/leader/limits.ts';
-import type { Incarnation, NodeId } from '../../../../src/ids.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const RUNNER = 'r' as NodeId;
 const FIRST = 'i1' as Incarnation;

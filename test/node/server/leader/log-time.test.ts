@@ -2,8 +2,8 @@ import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { ClusterClock } from '../../../../node/server/leader/cluster-clock.ts';
 import { LogTime } from '../../../../node/server/leader/log-time.ts';
-import type { Principal } from '../../../../src/auth.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Principal } from '../../../../src/access/auth.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { ended, FAILED, I1, R1, START, submit, TestReplica } from '../../../src/builders.ts';
 
 const HOUR = 3_600_000;

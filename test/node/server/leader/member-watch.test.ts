@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MemberWatch } from '../../../../node/server/leader/member-watch.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 const B = 'b' as NodeId;
 

@@ -2,13 +2,13 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Purger } from '../../../../node/server/leader/purger.ts';
 import type { StateStore } from '../../../../node/server/storage/ports.ts';
-import { Fault } from '../../../../src/errors.ts';
-import type { JobId } from '../../../../src/ids.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
 import { keptUntil } from '../../../../src/jobs/retention.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { FinalJob } from '../../../../src/jobs/job.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import type { ClusterState } from '../../../../src/state/state.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { jobId } from '../../../src/builders.ts';
 
 const HOUR = 60 * 60 * 1000;

@@ -1,12 +1,12 @@
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import type { TableDigests } from '../../../../node/server/leader/compare-digests.ts';
+import type { TableDigests } from '../../../../node/server/cluster/compare-digests.ts';
 import { StateComparer } from '../../../../node/server/leader/state-comparer.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const INTERVAL_MS = 600_000;
 const SOON_MS = 30_000;

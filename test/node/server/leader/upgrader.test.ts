@@ -2,9 +2,9 @@ import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { Upgrader } from '../../../../node/server/leader/upgrader.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const DAY = 24 * 60 * 60 * 1000;
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quorumMargin } from '../../../../node/server/leader/quorum-margin.ts';
+import { quorumMargin } from '../../../../node/server/cluster/quorum-margin.ts';
 import { planVoters, type VoterPicture } from '../../../../node/server/leader/voter-plan.ts';
 import { leaveJoint, planChange } from '../../../../raft/membership.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import type { DesiredRole } from '../../../../src/state/records.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 
 interface Some {
   readonly voters: string;

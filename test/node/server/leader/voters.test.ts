@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { Voters, type VotersDependencies } from '../../../../node/server/leader/voters.ts';
 import { leaveJoint, planChange } from '../../../../raft/membership.ts';
 import type { Configuration, MembershipChange } from '../../../../raft/types.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import type { DesiredRole } from '../../../../src/state/records.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import type { DesiredRole } from '../../../../src/state/tables/records.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const ids = (letters: string): NodeId[] => letters.split('') as NodeId[];
 const SELF = 'a' as NodeId;

@@ -12,9 +12,9 @@ import {
   runnerLayout,
   runnerRoot,
 } from '../../../../node/platform/attempts/attempt-layout.ts';
-import { createLogReader } from '../../../../node/server/execution/log-reader.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import type { LogRecord } from '../../../../src/state/records.ts';
+import { createLogReader } from '../../../../node/worker/logs/log-reader.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import type { LogRecord } from '../../../../src/state/tables/records.ts';
 import { assign, I1, jobId, R1, started, submit, TestReplica } from '../../../src/builders.ts';
 import { tempDataDir } from '../../runner/support.ts';
 

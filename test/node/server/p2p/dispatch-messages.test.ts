@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { decodeDispatchRequest, encodeDispatchRequest } from '../../../../node/server/p2p/dispatch-messages.ts';
-import { encodeVersioned } from '../../../../node/platform/versioned.ts';
+import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 
 it.each([
   ['getPosition', 'tellPosition'],

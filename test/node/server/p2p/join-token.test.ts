@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeJoinToken, encodeJoinToken, type JoinToken } from '../../../../node/server/p2p/join-token.ts';
-import { Rejection } from '../../../../src/errors.ts';
-import type { TokenId } from '../../../../src/ids.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { TokenId } from '../../../../src/base/ids.ts';
 
 const TOKEN: JoinToken = {
   clusterId: '019a-cluster',

@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
 import { afterEach, describe, expect, test } from 'vitest';
-import { Fault, Rejection } from '../../../../src/errors.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';
 import { bytes, connected, eventually, failureOf, introduce, membersOf, pause, TestCluster, text } from './support.ts';
 

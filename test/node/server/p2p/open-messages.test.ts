@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decodeLogPieces, encodeLogPiece } from '../../../../node/server/p2p/open-messages.ts';
-import type { LogPiece } from '../../../../node/runner/ports.ts';
+import type { LogPiece } from '../../../../node/runner/protocol/ports.ts';
 
 const event = (bytes: number): LogPiece => ({
   stream: 'stdout',

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { encodeNodeKey } from '../../../../node/platform/libp2p/identity.ts';
 import type { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 
 const SCRIPT = fileURLToPath(new URL('./fixtures/peer-process.ts', import.meta.url));
 

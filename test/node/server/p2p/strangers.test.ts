@@ -10,7 +10,7 @@ import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { clusterProtocols } from '../../../../node/platform/libp2p/protocols.ts';
 import { RPC_TYPES } from '../../../../node/platform/libp2p/rpc-frames.ts';
-import { Rejection } from '../../../../src/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import {
   bytes,
   CLUSTER_ID,

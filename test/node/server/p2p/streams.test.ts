@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { afterEach, describe, expect, test } from 'vitest';
-import { Fault, Rejection } from '../../../../src/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { bytes, collect, eventually, failureOf, pause, TestCluster, text } from './support.ts';
 
 const cluster = new TestCluster();

@@ -1,6 +1,6 @@
 import { type Logger, pino } from 'pino';
 import type { Registry } from 'prom-client';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createPeerNetwork } from '../../../../node/server/p2p/host.ts';
 import { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';

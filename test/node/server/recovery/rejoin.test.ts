@@ -6,7 +6,7 @@ import { encodeJoinToken } from '../../../../node/server/p2p/join-token.ts';
 import { pendingRejoin, prepareRejoin } from '../../../../node/server/recovery/rejoin.ts';
 import { checkSuccession, successionText } from '../../../../node/server/recovery/succession.ts';
 import { openDataFolder } from '../../../../node/server/storage/data-folder.ts';
-import type { NodeId, TokenId } from '../../../../src/ids.ts';
+import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { tempFolder } from '../storage/temp-folder.ts';
 
 const KEY = Buffer.alloc(32, 7);

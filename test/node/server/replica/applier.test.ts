@@ -3,9 +3,9 @@ import { Applier, type ApplierListener } from '../../../../node/server/replica/a
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../../../node/server/replica/limits.ts';
 import type { StateStore } from '../../../../node/server/storage/ports.ts';
 import type { SnapshotMeta } from '../../../../raft/types.ts';
-import { Fault } from '../../../../src/errors.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import { encodeEntry } from '../../../../src/state/codec.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const NOBODY = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Compactor, type CompactorParts } from '../../../../node/server/replica/compactor.ts';
 import type { PeerProgress } from '../../../../raft/raft.ts';
 import { REPLICA_LIMITS } from '../../../../node/server/replica/limits.ts';
-import { Fault } from '../../../../src/errors.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import type { StateStore } from '../../../../node/server/storage/ports.ts';
 
 const FAILURE = new Fault('diskFull', 'the disk is full');

@@ -2,11 +2,11 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { REPLICA_LIMITS, REPLICA_TIMES, type ReplicaTimes } from '../../../../node/server/replica/limits.ts';
 import { Proposer, type ProposalPort } from '../../../../node/server/replica/proposer.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/system-runtime.ts';
-import { SYSTEM } from '../../../../src/auth.ts';
-import { Fault } from '../../../../src/errors.ts';
-import type { JobId, NodeId } from '../../../../src/ids.ts';
+import { SYSTEM } from '../../../../src/access/auth.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { decodeEntry } from '../../../../src/state/codec.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 
 const CANCEL: Command = { kind: 'cancel', job: 'j' as JobId, mode: 'any' };
 const OTHER = 'other' as NodeId;

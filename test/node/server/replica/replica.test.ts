@@ -9,16 +9,16 @@ import { REPLICA_LIMITS, REPLICA_TIMES } from '../../../../node/server/replica/l
 import { raftOptions } from '../../../../node/server/replica/options.ts';
 import { Reactions } from '../../../../node/server/reactions.ts';
 import { Replica } from '../../../../node/server/replica/replica.ts';
-import { hashSecret } from '../../../../node/server/service/token-service.ts';
+import { hashSecret } from '../../../../node/server/identity/token-service.ts';
 import { openLogStore } from '../../../../node/server/storage/log-store.ts';
 import { createSnapshotInbox } from '../../../../node/server/storage/snapshot-inbox.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/system-runtime.ts';
-import { SYSTEM } from '../../../../src/auth.ts';
-import type { NodeId, TokenId } from '../../../../src/ids.ts';
+import { SYSTEM } from '../../../../src/access/auth.ts';
+import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { encodeProposal } from '../../../../src/state/codec.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 

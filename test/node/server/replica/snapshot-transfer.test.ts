@@ -4,9 +4,9 @@ import { encodeSnapshotMeta } from '../../../../node/server/replica/control-mess
 import { REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
 import { SnapshotTransfer, type SnapshotTransferParts } from '../../../../node/server/replica/snapshot-transfer.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/system-runtime.ts';
-import { encodeVersioned } from '../../../../node/platform/versioned.ts';
-import type { NodeId } from '../../../../src/ids.ts';
-import { Fault } from '../../../../src/errors.ts';
+import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import { meta } from '../storage/log-builders.ts';
 
 const LEADER = 'leader' as NodeId;

@@ -7,11 +7,11 @@ import type { JobsAmong, StateDigest, StateStore } from '../../../../node/server
 import { createSnapshotInbox } from '../../../../node/server/storage/snapshot-inbox.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import type { Entry } from '../../../../raft/types.ts';
-import { SYSTEM } from '../../../../src/auth.ts';
+import { SYSTEM } from '../../../../src/access/auth.ts';
 import { isFinal } from '../../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { encodeEntry } from '../../../../src/state/codec.ts';
-import type { Command, Proposal } from '../../../../src/state/commands.ts';
+import type { Command, Proposal } from '../../../../src/state/proposal.ts';
 import { START } from '../../../src/builders.ts';
 import { randomRuns } from '../../../src/random-runs.ts';
 import { History, type Step, steps } from '../../../src/state/histories/history.ts';

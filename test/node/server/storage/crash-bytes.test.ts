@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { openLogStore } from '../../../../node/server/storage/log-store.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
-import type { StateRecord } from '../../../../src/state/tables.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { configuration, data, hardState, meta, range, request } from './log-builders.ts';
 import { contents, jobId, jobRecord, nodeRecord } from './state-builders.ts';
 import { crashCopy, memoryFolder } from './temp-folder.ts';

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { PersistRequest } from '../../../../raft/effects.ts';
 import type { Entry } from '../../../../raft/types.ts';
 import { blockKey } from '../../../../node/server/storage/log-layout.ts';
-import { openDatabase } from '../../../../node/platform/database.ts';
+import { openDatabase } from '../../../../node/platform/fs/database.ts';
 import { loadLog } from '../../../../node/server/storage/log-load.ts';
 import { createLogStore, openLogStore } from '../../../../node/server/storage/log-store.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../../raft/types.ts';
-import { openDatabase } from '../../../../node/platform/database.ts';
+import { openDatabase } from '../../../../node/platform/fs/database.ts';
 import { openLogStore } from '../../../../node/server/storage/log-store.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';
 import { configuration, data, hardState, meta, range, request } from './log-builders.ts';

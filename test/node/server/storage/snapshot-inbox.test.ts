@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { createSnapshotInbox } from '../../../../node/server/storage/snapshot-inbox.ts';
 import { removeOtherStates, switchState } from '../../../../node/server/storage/state-folder.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
-import type { StateRecord } from '../../../../src/state/tables.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { collect, contents, jobId, jobRecord, nodeRecord, PARENT, sorted } from './state-builders.ts';
 import { crashCopy, tempFolder } from './temp-folder.ts';
 

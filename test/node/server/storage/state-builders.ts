@@ -1,9 +1,9 @@
 import type { StateStore } from '../../../../node/server/storage/ports.ts';
-import type { GroupId, Incarnation, JobId, NodeId } from '../../../../src/ids.ts';
+import type { GroupId, Incarnation, JobId, NodeId } from '../../../../src/base/ids.ts';
 import type { FinalState, Job } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { StateRecord } from '../../../../src/state/tables.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 
 export function jobId(count: number): JobId {
   return `01900000-0000-7000-8000-${String(count).padStart(12, '0')}` as JobId;

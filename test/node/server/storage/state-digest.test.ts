@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { digestRows } from '../../../../node/server/storage/state-digest.ts';
 import type { Row } from '../../../../node/server/storage/state-database.ts';
 import { encodeRecord } from '../../../../src/state/codec.ts';
-import type { QueueRecord } from '../../../../src/state/records.ts';
+import type { QueueRecord } from '../../../../src/state/tables/records.ts';
 import { DEFAULT_QUEUE } from '../../../../src/jobs/queue-settings.ts';
-import type { NodeId } from '../../../../src/ids.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { job, jobId } from './state-builders.ts';
 
 const QUEUE: QueueRecord = { ...DEFAULT_QUEUE, index: 7 };

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import type { JobsAmong } from '../../../../node/server/storage/ports.ts';
 import { FINAL_STATES, isFinal, type Job } from '../../../../src/jobs/job.ts';
 import { keptUntil } from '../../../../src/jobs/retention.ts';
-import type { StateRecord } from '../../../../src/state/tables.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import {
   GROUP,
   INVOCATIONS,

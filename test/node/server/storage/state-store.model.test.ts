@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import { isFinal } from '../../../../src/jobs/job.ts';
-import type { StateRecord } from '../../../../src/state/tables.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { damage, damaged } from './damage.ts';
 import { collect, contents } from './state-builders.ts';
 import { AMONG, changes, isAmong, jobsOf, keptOf, recordsOf, type StateModel, takeChanges } from './state-model.ts';

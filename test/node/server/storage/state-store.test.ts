@@ -1,14 +1,14 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { GroupId } from '../../../../src/ids.ts';
+import type { GroupId } from '../../../../src/base/ids.ts';
 import { createGroup } from '../../../../src/jobs/group.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { seal } from '../../../../node/server/storage/sealed.ts';
 import { openStateDatabase, readJobRows } from '../../../../node/server/storage/state-database.ts';
 import { ensureIndex } from '../../../../node/server/storage/state-index.ts';
 import type { StateStore } from '../../../../node/server/storage/ports.ts';
-import type { StateRecord } from '../../../../src/state/tables.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import { collect, contents, job, jobId, jobRecord, nodeRecord } from './state-builders.ts';
 import { AMONG, isAmong, jobsOf, takeChanges } from './state-model.ts';

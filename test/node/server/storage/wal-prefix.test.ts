@@ -1,7 +1,7 @@
 import { mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { openDatabase } from '../../../../node/platform/database.ts';
+import { openDatabase } from '../../../../node/platform/fs/database.ts';
 import { trimToPrefix } from '../../../../node/server/storage/wal-prefix.ts';
 import { newFolder, tempFolder } from './temp-folder.ts';
 

@@ -1,9 +1,9 @@
-import type { Incarnation } from '../../../../src/ids.ts';
+import type { Incarnation } from '../../../../src/base/ids.ts';
 import { attemptOf } from '../../../../src/jobs/lifecycle.ts';
 import { followOn } from '../../../../src/scheduling/follow-on.ts';
 import { nextForHosted } from '../../../../src/scheduling/next-for-hosted.ts';
 import { scheduleWithPreemption } from '../../../../src/scheduling/place.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { ended, ending, started } from '../../builders.ts';
 import { type Draw, numberOf, pick, type StepKind, type World } from './world.ts';
 

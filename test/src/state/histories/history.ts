@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { type Principal, SYSTEM } from '../../../../src/auth.ts';
+import { type Principal, SYSTEM } from '../../../../src/access/auth.ts';
 import { apply } from '../../../../src/state/apply.ts';
-import { levelOf } from '../../../../src/state/cluster-level.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import { decodeEntry, decodeRecord, encodeEntry, encodeRecord } from '../../../../src/state/codec.ts';
-import type { Command, EntryPayload, Proposal } from '../../../../src/state/commands.ts';
-import { ClusterState } from '../../../../src/state/state.ts';
-import type { StateRecord } from '../../../../src/state/tables.ts';
+import type { Command, EntryPayload, Proposal } from '../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { LOCAL, picture, setQueue } from '../../builders.ts';
 import { ATTEMPT_STEPS } from './attempt-steps.ts';
 import { CLUSTER_STEPS } from './cluster-steps.ts';

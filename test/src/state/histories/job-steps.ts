@@ -1,6 +1,6 @@
 import type { FinalJob } from '../../../../src/jobs/job.ts';
-import { levelOf } from '../../../../src/state/cluster-level.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { STORED_BYTES } from '../../../../src/state/commands/ended.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
 import { RETRY_WITH_DEPENDENCIES } from '../../../../src/state/commands/retry.ts';

@@ -1,13 +1,13 @@
-import { assert } from '../../../../src/errors.ts';
-import type { JobId } from '../../../../src/ids.ts';
+import { assert } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
 import { FINAL_STATES, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
 import { isOpenTo, maxAttemptsOf } from '../../../../src/matching/feasibility.ts';
 import { projectAbove } from '../../../../src/projects/project-settings.ts';
 import { NOTHING_STORED, plus, storedBy, type StoredBytes } from '../../../../src/projects/stored-bytes.ts';
-import type { ChangeEvent } from '../../../../src/state/change-event.ts';
+import type { ChangeEvent } from '../../../../src/state/tables/change-event.ts';
 import { add, fits } from '../../../../src/resources/resources.ts';
-import { jobTotals } from '../../../../src/state/queries.ts';
-import { isLive } from '../../../../src/state/state.ts';
+import { jobTotals } from '../../../../src/state/tables/queries.ts';
+import { isLive } from '../../../../src/state/tables/state.ts';
 import type { TestReplica } from '../../builders.ts';
 
 /** What a cluster promises about jobs over a whole history, and not only about one state. */

@@ -1,11 +1,11 @@
-import { assert } from '../../../../src/errors.ts';
-import type { Incarnation, NodeId } from '../../../../src/ids.ts';
+import { assert } from '../../../../src/base/errors.ts';
+import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import { attemptOf } from '../../../../src/jobs/lifecycle.ts';
 import { dueOf } from '../../../../src/schedules/schedule.ts';
 import { scheduleWithPreemption } from '../../../../src/scheduling/place.ts';
-import type { Command } from '../../../../src/state/commands.ts';
-import { nextDue } from '../../../../src/state/queries.ts';
-import { isLive } from '../../../../src/state/state.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { nextDue } from '../../../../src/state/tables/queries.ts';
+import { isLive } from '../../../../src/state/tables/state.ts';
 import { amounts, ended, ending, register } from '../../builders.ts';
 import { restartWaits, setBack } from './time-steps.ts';
 import { numberOf, type StepKind, type World } from './world.ts';

@@ -1,5 +1,5 @@
 import { OVERLAPS, type Schedule } from '../../../../src/schedules/schedule.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import { createSchedule, fireSchedule, jobId, planSchedule } from '../../builders.ts';
 import { type Draw, pick, SPECS, type StepKind, type World } from './world.ts';
 

@@ -1,9 +1,9 @@
-import type { GroupId, Incarnation, NodeId } from '../../../../src/ids.ts';
+import type { GroupId, Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import { type FinalJob, type Job, type LiveJob } from '../../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { Command } from '../../../../src/state/commands.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
 import type { PurgedJob } from '../../../../src/state/commands/purge.ts';
-import { isLive } from '../../../../src/state/state.ts';
+import { isLive } from '../../../../src/state/tables/state.ts';
 import { groupId, jobId, submit, TestReplica } from '../../builders.ts';
 
 /** Numbers that were drawn first and mean something only against the state of the moment. */

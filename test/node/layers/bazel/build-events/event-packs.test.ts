@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { EventPacks } from '../../../../../node/layers/bazel/build-events/event-packs.ts';
 import { GRPC_LIMITS } from '../../../../../node/layers/grpc/limits.ts';
 import type { EventPack } from '../../../../../src/invocations/invocation.ts';
-import { LIMITS } from '../../../../../src/limits.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
 
 function useStore() {
   const blobs = new Map<string, Uint8Array>();

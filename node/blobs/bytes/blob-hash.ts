@@ -1,0 +1,52 @@
+import { createHash, hash } from 'node:crypto';
+import type { Digest, DigestFunction } from '../../../src/content/cas/digest.ts';
+
+/** Hashes a blob incrementally. */
+export interface BlobHash {
+  update(bytes: Uint8Array): void;
+  /** Finishes the hash. @returns lower-case hexadecimal digits */
+  digest(): string;
+}
+
+export async function blobHash(digestFunction: DigestFunction): Promise<BlobHash> {
+  return await HASHERS[digestFunction]();
+}
+
+/** Hashes bytes that are in memory; one hasher is reused for all calls. */
+export async function digester(digestFunction: DigestFunction): Promise<(bytes: Uint8Array) => Digest> {
+  const hasher = (shortHashers[digestFunction] ??= SHORT_HASHERS[digestFunction]());
+  const hashOf = await hasher;
+  return (bytes) => ({ function: digestFunction, hash: hashOf(bytes), size: bytes.length });
+}
+
+const shortHashers: Partial<Record<DigestFunction, Promise<(bytes: Uint8Array) => string>>> = {};
+
+const SHORT_HASHERS: Readonly<Record<DigestFunction, () => Promise<(bytes: Uint8Array) => string>>> = {
+  async sha256() {
+    return (bytes) => hash('sha256', bytes);
+  },
+  async sha512() {
+    return (bytes) => hash('sha512', bytes);
+  },
+  async blake3() {
+    const { createBLAKE3 } = await import('hash-wasm');
+    const hasher = await createBLAKE3();
+    return (bytes) => hasher.init().update(bytes).digest('hex');
+  },
+};
+
+const HASHERS: Readonly<Record<DigestFunction, () => Promise<BlobHash>>> = {
+  sha256: async () => nodeHash('sha256'),
+  sha512: async () => nodeHash('sha512'),
+  /** Node.js has no BLAKE3, so this module is loaded when the first such blob arrives. */
+  async blake3() {
+    const { createBLAKE3 } = await import('hash-wasm');
+    const hasher = await createBLAKE3();
+    return { update: (bytes) => void hasher.update(bytes), digest: () => hasher.digest('hex') };
+  },
+};
+
+function nodeHash(name: string): BlobHash {
+  const hasher = createHash(name);
+  return { update: (bytes) => void hasher.update(bytes), digest: () => hasher.digest('hex') };
+}

@@ -1,0 +1,164 @@
+import { constants, type Dirent, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
+import { type Room, roomNow, roomOf } from '../../platform/fs/disk-room.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
+import { syncFolder } from '../../platform/fs/durable-file.ts';
+import type { Semaphore } from '../../platform/async/semaphore.ts';
+
+/** The file operations of the blob store. All of them throw Fault `diskFull`, `diskFailed`. */
+export interface Disk {
+  /** Creates a file for writing; it must not exist. */
+  create(path: string): Promise<OpenFile>;
+  /** Opens an existing file for writing at its end. */
+  append(path: string): Promise<OpenFile>;
+  /**
+   * Writes a small file synchronously and without syncing. That takes some ten microseconds, and many times as long
+   * when each step runs on another thread.
+   * @param by a temporary path on the same file system, so that the file appears complete
+   */
+  writeSmall(path: string, bytes: Uint8Array, by: string): void;
+  /** Opens a file for reading; null when it does not exist. */
+  open(path: string): Promise<OpenFile | null>;
+  /** Null when the file does not exist. */
+  size(path: string): Promise<number | null>;
+  rename(from: string, to: string): Promise<void>;
+  /**
+   * Creates a hard link. False where the file system does not support it, for example across devices, and for a file
+   * that already has more than one link, since it may be written through the other.
+   */
+  link(from: string, to: string): Promise<boolean>;
+  /** Succeeds when the file does not exist. */
+  remove(path: string): Promise<void>;
+  makeFolder(path: string): Promise<void>;
+  /** Removes an empty folder. */
+  removeFolder(path: string): Promise<void>;
+  /** Makes creations, renames and removals in this folder durable. */
+  syncFolder(path: string): Promise<void>;
+  /** Empty when the folder does not exist. */
+  list(path: string): Promise<readonly Dirent[]>;
+  /** The space on the file system that holds the folder. */
+  room(path: string): Promise<Room>;
+  /** The same, synchronously: some microseconds instead of many times that through another thread. */
+  roomNow(path: string): Room;
+}
+
+export interface OpenFile {
+  /** In bytes. */
+  readonly size: number;
+  /** @param position by default after the bytes that were written last */
+  write(bytes: Uint8Array, position?: number): Promise<void>;
+  /** Returns fewer bytes than requested at the end of the file. */
+  read(length: number, at: number): Promise<Uint8Array<ArrayBuffer>>;
+  sync(): Promise<void>;
+  close(): Promise<void>;
+}
+
+const FOLDER_MODE = 0o700;
+const FILE_MODE = 0o600;
+/**
+ * Where a job's output was, there may be a FIFO by now; without O_NONBLOCK a thread would wait for its writer forever.
+ */
+const READ_ONLY = constants.O_RDONLY | constants.O_NONBLOCK;
+
+/** @param semaphore limits the number of concurrent operations */
+export function systemDisk(semaphore: Semaphore): Disk {
+  const through = async <Result>(doing: string, work: () => Promise<Result>): Promise<Result> => {
+    try {
+      return await semaphore.run(work);
+    } catch (error) {
+      throw storageError(error, doing);
+    }
+  };
+  const ifThere = async <Result>(doing: string, work: () => Promise<Result>): Promise<Result | null> =>
+    await through(doing, async () => {
+      try {
+        return await work();
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+        throw error;
+      }
+    });
+  return {
+    create: (path) =>
+      through(`writing ${path}`, async () => openFile(await open(path, 'wx', FILE_MODE), { size: 0, path, through })),
+    append: (path) =>
+      through(`writing ${path}`, async () => {
+        const handle = await open(path, constants.O_WRONLY | constants.O_APPEND);
+        return openFile(handle, { size: (await handle.stat()).size, path, through });
+      }),
+    writeSmall(path, bytes, by) {
+      try {
+        writeFileSync(by, bytes, { flag: 'wx', mode: FILE_MODE });
+        renameSync(by, path);
+      } catch (error) {
+        rmSync(by, { force: true });
+        throw storageError(error, `writing ${path}`);
+      }
+    },
+    open: (path) =>
+      ifThere(`reading ${path}`, async () => {
+        const handle = await open(path, READ_ONLY);
+        return openFile(handle, { size: (await handle.stat()).size, path, through });
+      }),
+    size: (path) => ifThere(`looking for ${path}`, async () => (await stat(path)).size),
+    rename: (from, to) => through(`placing ${to}`, () => rename(from, to)),
+    link: (from, to) =>
+      through(`placing ${to}`, async () => {
+        try {
+          if ((await lstat(from)).nlink > 1) return false;
+          await link(from, to);
+          return true;
+        } catch (error) {
+          if (CANNOT_LINK.has((error as NodeJS.ErrnoException).code ?? '')) return false;
+          throw error;
+        }
+      }),
+    remove: (path) => through(`removing ${path}`, () => rm(path, { force: true })),
+    makeFolder: (path) =>
+      through(`making ${path}`, async () => {
+        await mkdir(path, { recursive: true, mode: FOLDER_MODE });
+      }),
+    removeFolder: (path) => through(`removing ${path}`, () => rmdir(path)),
+    syncFolder: (path) => through(`syncing ${path}`, () => syncFolder(path)),
+    list: async (path) =>
+      (await ifThere(`listing ${path}`, async () => await readdir(path, { withFileTypes: true }))) ?? [],
+    room: (path) => through(`looking at the disk of ${path}`, async () => roomOf(await statfs(path))),
+    roomNow(path) {
+      try {
+        return roomNow(path);
+      } catch (error) {
+        throw storageError(error, `looking at the disk of ${path}`);
+      }
+    },
+  };
+}
+
+const CANNOT_LINK = new Set(['EXDEV', 'EPERM', 'EMLINK', 'ENOTSUP', 'EOPNOTSUPP']);
+
+interface FileParts {
+  readonly size: number;
+  readonly path: string;
+  through<Result>(doing: string, work: () => Promise<Result>): Promise<Result>;
+}
+
+function openFile(handle: FileHandle, { size, path, through }: FileParts): OpenFile {
+  return {
+    size,
+    write: (bytes, position) =>
+      through(`writing ${path}`, async () => {
+        for (let at = 0; at < bytes.length;) {
+          const place = position === undefined ? null : position + at;
+          at += (await handle.write(bytes, at, bytes.length - at, place)).bytesWritten;
+        }
+      }),
+    read: (length, at) =>
+      through(`reading ${path}`, async () => {
+        // Not from Node's buffer pool, because the whole ArrayBuffer is transferred to another thread.
+        const buffer = new Uint8Array(new ArrayBuffer(length));
+        const { bytesRead } = await handle.read(buffer, 0, length, at);
+        return bytesRead === length ? buffer : buffer.slice(0, bytesRead);
+      }),
+    sync: () => through(`syncing ${path}`, () => handle.datasync()),
+    close: () => handle.close(),
+  };
+}

@@ -1,0 +1,186 @@
+import { LIMITS } from '../../../src/base/limits.ts';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** Internal limits of the blob store and its replication. Tests use other values for some. */
+export const BLOB_LIMITS = {
+  /** Maximum bytes of one blob; the only limit here that users see, besides those of uploads. */
+  blobBytes: LIMITS.blobBytes,
+  /** Bytes that are read, hashed and passed on at a time. */
+  chunkBytes: 256 * KIB,
+  /** Blobs up to this size are stored in the index. Above it, a file costs less CPU time. */
+  inlineBytes: 8 * KIB,
+  /**
+   * Blobs up to this size are sent between members in one message of a shared stream, larger ones in a stream of their
+   * own.
+   */
+  shortBytes: 256 * KIB,
+  /**
+   * Blobs are synced in steps of this size, so that a sync of the consensus log never waits for many unsynced bytes.
+   */
+  syncEveryBytes: MIB,
+  /**
+   * Concurrent disk operations. They run on the thread pool that also syncs the consensus log, which has four threads
+   * per process.
+   */
+  diskOperations: 2,
+  /** While a blob of unknown size is written, space is reserved in steps of this size. */
+  spaceStepBytes: 8 * MIB,
+  /** This fraction of the disk stays free, up to `reservedBytes`: a node stops when it cannot write its log. */
+  reservedPart: 0.05,
+  reservedBytes: 512 * MIB,
+  /** When there is no room, at least this fraction of the capacity is evicted at once. */
+  evictedPart: 1 / 64,
+  /** Blobs per batch when space is freed. */
+  evictionBatch: 256,
+  /** After an attempt that evicted nothing, the next one waits this long. */
+  evictionPauseMs: 1000,
+  /** Memory for cached folders of trees. */
+  folderBytes: 24 * MIB,
+  /**
+   * Memory for the marks of blobs that jobs need. Less memory means more false positives, which keeps more unneeded
+   * blobs.
+   */
+  neededMarksBytes: 8 * MIB,
+  /** Maximum number of folders in the trees of unfinished jobs; beyond it nothing is evicted. */
+  neededFolders: 4_000_000,
+  /** Folders that jobs need and that were missing are looked up again after this time. */
+  neededAgainMs: 10_000,
+  /** A use of a blob is recorded only when the last recorded use is at least this old. */
+  touchEveryMs: 60_000,
+  /** Uses that are recorded in one write. */
+  usesAtOnce: 4096,
+  /** A put waits at most this long for another put of the same blob to finish. */
+  sharedPutMs: 5000,
+  /** Unfinished uploads, and how long one is kept when it is not used. */
+  uploads: LIMITS.blobUploads,
+  uploadIdleMs: LIMITS.blobUploadIdleMs,
+  /** A call for an upload waits at most this long for another one to finish. */
+  uploadWaitMs: 2000,
+  /** Content of other registries that one node fetches at the same time, and how long one fetch may take. */
+  mirrorFetches: LIMITS.mirrorFetches,
+  mirrorFetchMs: 60 * 60_000,
+  /**
+   * Members that are asked to fetch something before this node does it, and how long one that could not reach a registry
+   * is not asked again.
+   */
+  mirrorMembers: 2,
+  mirrorAvoidMs: 5 * 60_000,
+  /** Another registry is not waited for any longer when it sends nothing, and when it is asked for a tag. */
+  mirrorStallMs: 30_000,
+  mirrorTagMs: 5000,
+  /** Data that was written this long ago counts as synced by the operating system: Linux does so within 35 s. */
+  unsyncedMs: 120_000,
+  /** Damaged files that are kept for an operator to inspect. */
+  damagedFiles: 16,
+  /** The folder check yields to other work after this many files. */
+  checkedFiles: 256,
+
+  /** Maximum action results on one node. */
+  results: 1_000_000,
+
+  scrubBytesPerSecond: 8 * MIB,
+  /** Minimum time between the starts of two scrubbing rounds. */
+  scrubEveryMs: 24 * 60 * 60 * 1000,
+  scrubPauseMs: 60_000,
+
+  /** A member that is disconnected for this long no longer counts as a holder, and its blobs are copied elsewhere. */
+  goneAfterMs: 20_000,
+  /** A leaving node hands over for this long before it reports how many blobs are left, and then continues. */
+  handOverMs: 15_000,
+  /**
+   * A node that was asked to hand over does not count as a holder for this long, in case it does not leave after all.
+   */
+  leavingMs: 10 * 60_000,
+  /** A request fails when the member sends nothing for this long. */
+  stallMs: 10_000,
+  /** While it fetches a copy, a member reports progress at this interval. */
+  progressMs: 1000,
+  /** The result that no member has a blob is cached for this long. */
+  missMs: 2000,
+  misses: 10_000,
+  /**
+   * A blob that was reported as present to a client is kept for this long, so that the client can submit the job that
+   * needs it.
+   */
+  foundMs: 60_000,
+  /**
+   * A blob that was reported as present to another member is kept for this long, since that member may remove its own
+   * copy.
+   */
+  keepMs: 15 * 60_000,
+
+  /**
+   * Blobs of at least this size are fetched in pieces, from all members that have some (docs/adr/0042-large-blobs-in-pieces.md).
+   */
+  piecedBytes: 16 * MIB,
+  pieceBytes: MIB,
+  /** Blobs that would have more pieces have larger ones. */
+  pieces: 256,
+  /**
+   * Pieces of one blob that a member receives at a time, and that it sends at a time. While members can send more than
+   * others can receive, new pieces spread faster.
+   */
+  piecesReceived: 3,
+  piecesSent: 4,
+  /**
+   * A member gets the first pieces that it lacks before all others, because readers need them in their order. With fewer,
+   * the members that fetch a blob would have less for each other.
+   */
+  piecesAhead: 16,
+  /**
+   * A piece that takes this many times as long as others, and at least `pieceOverdueMs`, is requested from another member
+   * that has it.
+   */
+  pieceOverdue: 4,
+  pieceOverdueMs: 1000,
+  /** A member that lacks a source for its next piece asks again after this time. */
+  pieceRetryMs: 100,
+  /** While it receives pieces, a member reports at least this often which ones it has. */
+  pieceReportMs: 2000,
+  /** A member that has not reported for this long is no longer receiving. */
+  receiverGoneMs: 10_000,
+  /**
+   * A node that reads a large blob asks at this interval whether others need it too, and waits at most `readerAskMs` for
+   * the first answer.
+   */
+  readerReportMs: 500,
+  readerAskMs: 100,
+  /** The member that assigns the pieces must answer within this time, or another one is asked. */
+  assignMs: 3000,
+  /** Members that are asked to assign pieces before a node does it for itself. */
+  assigners: 3,
+  /** A member that failed to send or to assign a piece is not asked again for this long. */
+  avoidMs: 10_000,
+  /** A fetch in pieces fails when no member sends anything for this long. */
+  pieceStallMs: 20_000,
+  /** How often the members are asked which of them have a complete copy of a blob that is being distributed. */
+  copiesCheckMs: 10_000,
+  /** Blobs whose distribution one member remembers. */
+  distributions: 1000,
+  /** After its pieces did not make up the blob, it is read from single members for this long. */
+  mismatchMs: 10 * 60_000,
+  /** A read keeps a copy on this node only if the blob takes at most this part of the capacity. */
+  keptPart: 1 / 4,
+  /** Blobs that are fetched at a time for a caller that needs several. */
+  fetchesAtOnce: 3,
+
+  /** Concurrent repair copies, and their total rate. */
+  repairsAtOnce: 2,
+  repairBytesPerSecond: 32 * MIB,
+  /** A repair copy waits at most this long for client puts and reads to finish. */
+  repairPatienceMs: 2000,
+  /** Blobs whose holders are queried together. */
+  reviewBatch: 512,
+  reviewEveryMs: 10 * 60_000,
+  /** Delay after a change of the members, since more changes may follow. */
+  reviewDelayMs: 500,
+  retryMs: 5000,
+  /** Maximum number of blobs in the list of known misplaced copies, which are reviewed first. */
+  noted: 10_000,
+  /** A surplus copy is removed when it was not used for this long. */
+  surplusAfterMs: 10 * 60_000,
+} as const;
+
+export type BlobLimits = { readonly [Name in keyof typeof BLOB_LIMITS]: number };

@@ -1,0 +1,240 @@
+import type { Logger } from 'pino';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { rankHolders } from '../../../src/content/cas/placement.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { type ByteRange, cutRange, verified } from '../bytes/blob-bytes.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { LocalStore, OpenBlob } from '../local/local-store.ts';
+import { MissCache } from '../peers/miss-cache.ts';
+import type { Peers, RemoteBlob } from '../peers/peers.ts';
+import type { OtherReaders } from '../pieces/other-readers.ts';
+import type { PieceFetches } from '../pieces/piece-fetches.ts';
+import { isDamage } from '../local/stored-blobs.ts';
+
+export interface RemoteBlobsDependencies {
+  readonly local: Pick<LocalStore, 'openIfHere' | 'put'>;
+  readonly peers: Pick<Peers, 'read'>;
+  readonly holders: Pick<Holders, 'reachable' | 'unreachable'>;
+  readonly pieces: Pick<PieceFetches, 'fetch' | 'isFetchable' | 'isReadable' | 'read'>;
+  readonly readers: Pick<OtherReaders, 'watch'>;
+  readonly logger: Logger;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+}
+
+export interface RemoteBlobsOptions {
+  /** The number of nodes that should have each blob. */
+  readonly copies: number;
+  readonly limits: BlobLimits;
+}
+
+interface Found {
+  readonly blob: RemoteBlob;
+  readonly candidates: NodeId[];
+}
+
+/** The blobs of other members. */
+export class RemoteBlobs {
+  readonly #parts: RemoteBlobsDependencies;
+  readonly #options: RemoteBlobsOptions;
+  readonly #misses: MissCache;
+
+  constructor(dependencies: RemoteBlobsDependencies, options: RemoteBlobsOptions) {
+    this.#parts = dependencies;
+    this.#options = options;
+    this.#misses = new MissCache({ forMs: options.limits.missMs, size: options.limits.misses });
+  }
+
+  /** A new member may have blobs that were missing. */
+  membersChanged(): void {
+    this.#misses.clear();
+  }
+
+  /** The blob exists now. */
+  added(name: BlobName): void {
+    this.#misses.remove(name);
+  }
+
+  /** @throws as `ClusterStore.read` */
+  async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+    const found = await this.#find(name, range, this.#candidates(name));
+    if (found === null) this.throwMissing(name);
+    const { size } = found.blob;
+    const part = cutRange(range, size);
+    const isWhole = part.start === 0 && part.end === size;
+    if (!isWhole) return { size, stream: this.#follow(name, part, found) };
+    const isLarge = this.#parts.pieces.isReadable(name, size);
+    const stream = isLarge ? this.#readLarge(name, size, found) : this.#follow(name, part, found);
+    return { size, stream: verified(stream, name, async () => {}) };
+  }
+
+  /** Null when no member has the blob. @throws Fault as `ClusterStore.read` */
+  async stat(name: BlobName): Promise<{ readonly size: number } | null> {
+    const found = await this.#find(name, { start: 0, end: 0 }, this.#candidates(name));
+    if (found === null) {
+      this.#expectReachable(name);
+      return null;
+    }
+    found.blob.close();
+    return { size: found.blob.size };
+  }
+
+  /** Copies a blob from other members to this node. @returns whether it was found */
+  async fetch(name: BlobName): Promise<boolean> {
+    const { local, logger } = this.#parts;
+    for (let damaged = 0; ;) {
+      const found = await this.#find(name, WHOLE, this.#candidates(name));
+      if (found === null) return false;
+      const { size } = found.blob;
+      if (await this.#fetchPieces(name, found.blob)) return true;
+      try {
+        await local.put(name, this.#follow(name, { start: 0, end: size }, found), { size, keepUntil: null });
+        return true;
+      } catch (error) {
+        // The member has set its damaged copy aside, so another one is asked next.
+        if (!isDamage(error) || (damaged += 1) > this.#options.copies) throw error;
+        logger.warn({ blob: formatName(name), err: error }, 'a blob was damaged when it arrived and is fetched again');
+      }
+    }
+  }
+
+  /** @returns false when the blob must be read from a single member */
+  async #fetchPieces(name: BlobName, { size, close }: RemoteBlob): Promise<boolean> {
+    const { pieces, logger } = this.#parts;
+    if (!pieces.isFetchable(name, size)) return false;
+    close();
+    try {
+      await pieces.fetch(name, size);
+      return true;
+    } catch (error) {
+      logger.info({ blob: formatName(name), err: error }, 'a blob could not be fetched in pieces');
+      return false;
+    }
+  }
+
+  /** The members that should have the blob first, then all others. */
+  #candidates(name: BlobName): NodeId[] {
+    return [...rankHolders(name, this.#parts.holders.reachable())];
+  }
+
+  /** @throws Rejection `notFound`; Fault `blobUnavailable` while members that may have the blob are unreachable */
+  throwMissing(name: BlobName): never {
+    this.#expectReachable(name);
+    throw new Rejection('notFound', `no member has the blob ${formatName(name)}`);
+  }
+
+  /** All copies of a blob can be on unreachable members if there are at least as many of these as copies. */
+  #expectReachable(name: BlobName): void {
+    const unreachable = this.#parts.holders.unreachable();
+    if (unreachable < this.#options.copies) return;
+    const detail = `no reachable member has the blob ${formatName(name)}, and ${unreachable} members cannot be reached`;
+    throw new Fault('blobUnavailable', detail);
+  }
+
+  /** @param candidates the members that have not been asked yet; this call removes those that it asks */
+  async #find(name: BlobName, range: ByteRange, candidates: NodeId[]): Promise<Found | null> {
+    const { peers, clock } = this.#parts;
+    if (candidates.length === 0 || this.#misses.has(name, clock())) return null;
+    let trouble: Fault | null = null;
+    for (let from = candidates.shift(); from !== undefined; from = candidates.shift()) {
+      try {
+        return { blob: await peers.read(from, name, range), candidates };
+      } catch (error) {
+        if (error instanceof Fault) trouble = error;
+        else if (!isNotFound(error)) throw error;
+      }
+    }
+    // A member that could not be asked may have the blob.
+    if (trouble !== null)
+      throw new Fault('peerUnreachable', `not all members could be asked for the blob: ${trouble.message}`);
+    this.#misses.add(name, clock());
+    return null;
+  }
+
+  /**
+   * Continues at another member when the sender fails; members that were asked before are asked once more at the end.
+   */
+  async *#follow(
+    name: BlobName,
+    { start, end }: ByteRange,
+    first: Found,
+  ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    let { blob, candidates }: Found = first;
+    let at = start;
+    for (let rounds = 0; ;) {
+      try {
+        for await (const chunk of blob.stream) {
+          at += chunk.length;
+          yield chunk;
+        }
+        if (at >= end) return;
+        throw new Fault('peerUnreachable', 'a member sent fewer bytes of a blob than announced');
+      } catch (error) {
+        // After the last byte, the sender reports that its copy is damaged.
+        if (at >= end || !(error instanceof Fault || isNotFound(error))) throw error;
+        this.#parts.logger.info(
+          { blob: formatName(name), at, err: error },
+          'reading a blob failed at one member and continues at another',
+        );
+        if (candidates.length === 0 && (rounds += 1) <= 1) candidates = this.#candidates(name);
+        const next = await this.#find(name, { start: at, end }, candidates);
+        if (next === null) throw error;
+        ({ blob, candidates } = next);
+      }
+    }
+  }
+
+  /**
+   * A single reader gets the blob from one member, without a copy on this node. Several readers, on whichever nodes, get
+   * it in pieces.
+   */
+  async *#readLarge(name: BlobName, size: number, found: Found): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    const watch = await this.#parts.readers.watch(name, size);
+    let at = 0;
+    try {
+      if (watch.hasOthers) found.blob.close();
+      else {
+        for await (const chunk of this.#follow(name, { start: 0, end: size }, found)) {
+          at += chunk.length;
+          yield chunk;
+          // Fetching starts from the beginning, which is not worth it any more in the second half.
+          if (watch.hasOthers && at < size / 2) break;
+        }
+      }
+    } finally {
+      watch.stop();
+    }
+    if (at < size) yield* this.#inPieces(name, size, at);
+  }
+
+  /** Reads a blob while this node fetches it, and continues at a single member if that fails. */
+  async *#inPieces(name: BlobName, size: number, start: number): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    const { local, pieces, logger } = this.#parts;
+    let at = start;
+    try {
+      for await (const chunk of pieces.read(name, size, start)) {
+        at += chunk.length;
+        yield chunk;
+      }
+      return;
+    } catch (error) {
+      // The file of a fetch that fails may be gone before it is opened here, while members still have the blob.
+      if (!(error instanceof Fault || isNotFound(error))) throw error;
+      logger.info({ blob: formatName(name), at, err: error }, 'a blob is no longer read in pieces');
+    }
+    const rest = { start: at, end: size };
+    const here = await local.openIfHere(name, rest);
+    if (here !== null) return yield* here.stream;
+    const found = await this.#find(name, rest, this.#candidates(name));
+    if (found === null) this.throwMissing(name);
+    yield* this.#follow(name, rest, found);
+  }
+}
+
+const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
+
+function isNotFound(error: unknown): boolean {
+  return error instanceof Rejection && error.code === 'notFound';
+}

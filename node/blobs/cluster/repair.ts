@@ -1,0 +1,346 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { wantedHolders } from '../../../src/content/cas/placement.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { IndexedBlob } from '../local/blob-index.ts';
+import type { Holding } from '../peers/bulk-messages.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { LocalStore } from '../local/local-store.ts';
+import { RateLimiter } from './rate-limiter.ts';
+import type { Peers } from '../peers/peers.ts';
+import { Semaphore } from '../../platform/async/semaphore.ts';
+
+export interface RepairDependencies {
+  readonly self: NodeId;
+  readonly local: LocalStore;
+  readonly peers: Peers;
+  readonly holders: Holders;
+  readonly logger: Logger;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+  /** The number of client puts and reads in progress. */
+  readonly active: () => number;
+  /** Copies a blob to this node; false when no member has it. */
+  readonly fetch: (name: BlobName) => Promise<boolean>;
+}
+
+export interface RepairOptions {
+  readonly copies: number;
+  readonly limits: BlobLimits;
+}
+
+/**
+ * Ensures that each blob on this node has its copies where they should be: it asks the responsible members in batches
+ * and offers the blob to those that lack it. It stores no results, because the members' own indexes are the source of
+ * truth.
+ */
+export class Repair {
+  readonly #parts: RepairDependencies;
+  readonly #options: RepairOptions;
+  readonly #rate: RateLimiter;
+  readonly #atOnce: Semaphore;
+  readonly #noted = new Map<string, BlobName>();
+  readonly #lost = new Map<string, BlobName>();
+  #all: 'wanted' | 'done' = 'wanted';
+  #seen = '';
+  #wake: () => void = () => {};
+  #isWoken = false;
+  #stopped = false;
+  #repaired = 0;
+  #restored = 0;
+  #removed = 0;
+  #missing = 0;
+
+  constructor(dependencies: RepairDependencies, options: RepairOptions) {
+    this.#parts = dependencies;
+    this.#options = options;
+    this.#rate = new RateLimiter(options.limits.repairBytesPerSecond, dependencies.clock, (ms) => sleep(ms));
+    this.#atOnce = new Semaphore(options.limits.repairsAtOnce);
+  }
+
+  get figures() {
+    return {
+      repaired: this.#repaired,
+      restored: this.#restored,
+      surplusRemoved: this.#removed,
+      copiesMissing: this.#missing,
+    };
+  }
+
+  /** The members may have changed; if so, all blobs are reviewed. */
+  membersChanged(): void {
+    this.#wakeUp();
+  }
+
+  /** Schedules an early review of a blob whose copies are not where they should be. */
+  note(name: BlobName): void {
+    if (this.#noted.size >= this.#options.limits.noted) this.#all = 'wanted';
+    else this.#noted.set(formatName(name), name);
+    this.#wakeUp();
+  }
+
+  /** Reports a blob of this node that is missing or damaged. */
+  lost(name: BlobName): void {
+    this.#lost.set(formatName(name), name);
+    this.#wakeUp();
+  }
+
+  /** Runs until `stop` is called. */
+  async run(): Promise<void> {
+    const { limits } = this.#options;
+    let pause = 0;
+    let lookedAt = Number.NEGATIVE_INFINITY;
+    while (!this.#stopped) {
+      await this.#rest(pause);
+      if (this.#isStopped()) return;
+      await sleep(limits.reviewDelayMs);
+      const { clock, holders, logger } = this.#parts;
+      const members = holders.fingerprint(clock());
+      const isDue = members !== this.#seen || clock() - lookedAt >= limits.reviewEveryMs;
+      if (isDue) this.#all = 'wanted';
+      this.#seen = members;
+      try {
+        const isAllWell = await this.#look();
+        if (isDue) lookedAt = clock();
+        pause = this.#pauseAfter(isAllWell);
+      } catch (error) {
+        if (!this.#isStopped())
+          logger.warn({ err: error }, 'a review of the copies of blobs failed; it will be repeated');
+        pause = limits.retryMs;
+      }
+    }
+  }
+
+  /**
+   * For a leaving node, which is no longer a holder: gives its blobs to the members that are.
+   * @param until when to stop, by the monotonic clock
+   * @returns the number of blobs that are not where they should be
+   */
+  async handOver(until: number): Promise<number> {
+    const { local, holders, clock } = this.#parts;
+    if (holders.all(clock()).length === 0) return local.index.blobs;
+    let left = 0;
+    let looked = 0;
+    for (let after: BlobName | null = null; ;) {
+      const batch: readonly IndexedBlob[] = await local.index.listAfter(after, this.#options.limits.reviewBatch);
+      if (batch.length === 0) return left;
+      if (clock() > until) return left + Math.max(0, local.index.blobs - looked);
+      after = batch.at(-1)?.name ?? null;
+      looked += batch.length;
+      left += (await this.#review(batch)).length;
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#wakeUp();
+  }
+
+  #wakeUp(): void {
+    this.#isWoken = true;
+    this.#wake();
+  }
+
+  #isStopped(): boolean {
+    return this.#stopped;
+  }
+
+  #pauseAfter(isAllWell: boolean): number {
+    const { limits } = this.#options;
+    const { clock, holders } = this.#parts;
+    const gone = holders.nextGoneAt(clock());
+    const next = isAllWell ? limits.reviewEveryMs : limits.retryMs;
+    return gone === null ? next : Math.min(next, gone - clock() + 1);
+  }
+
+  async #rest(ms: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#wake = resolve;
+    const timer = setTimeout(resolve, ms);
+    if (!this.#isWoken) await promise;
+    clearTimeout(timer);
+    this.#isWoken = false;
+  }
+
+  /** @returns whether nothing is left to do */
+  async #look(): Promise<boolean> {
+    const { local } = this.#parts;
+    const lost = await this.#bringBack();
+    if (this.#all === 'wanted') {
+      this.#all = 'done';
+      this.#noted.clear();
+      return (await this.#lookAtAll()) && lost;
+    }
+    const names = [...this.#noted.values()];
+    this.#noted.clear();
+    const rows = await local.index.rows(names);
+    const blobs = names.flatMap((name, at) => {
+      const row = rows[at] ?? null;
+      return row === null ? [] : [{ name, ...row }];
+    });
+    const incomplete = await this.#review(blobs);
+    for (const name of incomplete) this.#noted.set(formatName(name), name);
+    this.#missing = incomplete.length;
+    return incomplete.length === 0 && lost;
+  }
+
+  async #lookAtAll(): Promise<boolean> {
+    const { local } = this.#parts;
+    let missing = 0;
+    let after: BlobName | null = null;
+    while (!this.#isStopped()) {
+      const batch: readonly IndexedBlob[] = await local.index.listAfter(after, this.#options.limits.reviewBatch);
+      if (batch.length === 0) break;
+      after = batch.at(-1)?.name ?? null;
+      missing += (await this.#review(batch)).length;
+    }
+    this.#missing = missing;
+    if (missing > 0) this.#all = 'wanted';
+    return missing === 0;
+  }
+
+  /** @returns the blobs that still lack a copy although one could be made */
+  async #review(blobs: readonly IndexedBlob[]): Promise<readonly BlobName[]> {
+    const { self, holders, clock } = this.#parts;
+    const all = holders.all(clock());
+    const wanted = blobs.map((blob) => ({ blob, at: wantedHolders(blob.name, all, this.#options.copies) }));
+    const answers = await this.#ask(wanted);
+    const incomplete = new Set<BlobName>();
+    const work = wanted.map(async ({ blob, at }) => {
+      const others = at.filter((id) => id !== self);
+      const holdings = others.map((id) => answers.get(id)?.get(blob.name) ?? 'unknown');
+      if (holdings.includes('unknown')) incomplete.add(blob.name);
+      for (const [position, id] of others.entries()) {
+        if (holdings[position] !== 'none') continue;
+        if (!(await this.#give(id, blob))) incomplete.add(blob.name);
+      }
+      if (!at.includes(self) && others.length > 0 && !incomplete.has(blob.name))
+        await this.#removeSurplus(blob, others);
+    });
+    await Promise.all(work);
+    return [...incomplete];
+  }
+
+  /**
+   * The answer of each member for the blobs that it should hold. Members that cannot be asked are missing from the
+   * result.
+   */
+  async #ask(
+    wanted: readonly { readonly blob: IndexedBlob; readonly at: readonly NodeId[] }[],
+  ): Promise<ReadonlyMap<NodeId, ReadonlyMap<BlobName, Holding>>> {
+    const { self, peers, logger } = this.#parts;
+    const names = new Map<NodeId, BlobName[]>();
+    for (const { blob, at } of wanted) {
+      for (const id of at) {
+        if (id === self) continue;
+        const list = names.get(id) ?? [];
+        list.push(blob.name);
+        names.set(id, list);
+      }
+    }
+    const answers = new Map<NodeId, Map<BlobName, Holding>>();
+    const asking = [...names].map(async ([id, asked]) => {
+      try {
+        const found = await peers.have(id, asked, 0);
+        answers.set(id, new Map(asked.map((name, at) => [name, found[at] ?? 'none'])));
+      } catch (error) {
+        logger.debug({ at: id, err: error }, 'a member did not report which blobs it has');
+      }
+    });
+    await Promise.all(asking);
+    return answers;
+  }
+
+  async #give(at: NodeId, { name, size, lastUse }: IndexedBlob): Promise<boolean> {
+    const { peers, logger, now } = this.#parts;
+    return await this.#atOnce.run(async () => {
+      if (this.#isStopped()) return false;
+      await this.#inIdle();
+      await this.#rate.take(size);
+      try {
+        await peers.take(at, name, size, lastUse > now() ? lastUse : null);
+        this.#repaired += 1;
+        return true;
+      } catch (error) {
+        logger.info(
+          { blob: formatName(name), at, err: error },
+          'a copy of a blob could not be made; it will be tried again',
+        );
+        return false;
+      }
+    });
+  }
+
+  /** Client requests have priority, up to a maximum delay. */
+  async #inIdle(): Promise<void> {
+    const { clock, active } = this.#parts;
+    const until = clock() + this.#options.limits.repairPatienceMs;
+    while (active() > 0 && clock() < until && !this.#isStopped()) await sleep(10);
+  }
+
+  /** Removes a copy that this node need not hold, after the holders have confirmed that theirs stay. */
+  async #removeSurplus({ name, lastUse }: IndexedBlob, others: readonly NodeId[]): Promise<void> {
+    const { local, now } = this.#parts;
+    const idleMs = now() - lastUse;
+    // A negative value means that the blob must be kept until later and was not used since; the other holders keep it.
+    if (idleMs >= 0 && idleMs < this.#options.limits.surplusAfterMs) return;
+    const [isSure] = await this.#areSure([name], others);
+    if (isSure === true && (await local.remove(name))) this.#removed += 1;
+  }
+
+  async #areSure(names: readonly BlobName[], others: readonly NodeId[]): Promise<readonly boolean[]> {
+    const { peers } = this.#parts;
+    const { keepMs } = this.#options.limits;
+    const answers = await Promise.all(others.map((id) => peers.have(id, names, keepMs).catch(() => null)));
+    return names.map((_, at) => answers.every((found) => found?.[at] === 'here'));
+  }
+
+  /** Whether each blob may be evicted: each other member that should hold it has a copy or no room for one. */
+  async mayEvict(names: readonly BlobName[]): Promise<readonly boolean[]> {
+    const { self, holders, peers, clock } = this.#parts;
+    const all = holders.all(clock());
+    const wanted = names.map((name) => wantedHolders(name, all, this.#options.copies).filter((id) => id !== self));
+    const asked = [...new Set(wanted.flat())];
+    const answers = new Map(
+      await Promise.all(
+        asked.map(async (id) => {
+          const theirs = names.filter((_, at) => wanted[at]?.includes(id));
+          const found = await peers.have(id, theirs, this.#options.limits.keepMs).catch(() => []);
+          return [id, new Map(theirs.map((name, at) => [name, found[at] ?? null]))] as const;
+        }),
+      ),
+    );
+    return names.map((name, at) =>
+      (wanted[at] ?? []).every((id) => {
+        const holding = answers.get(id)?.get(name) ?? null;
+        return holding === 'here' || holding === 'full';
+      }),
+    );
+  }
+
+  /** @returns whether no lost blob is left that could be restored */
+  async #bringBack(): Promise<boolean> {
+    const { self, local, holders, clock, fetch, logger } = this.#parts;
+    const all = holders.all(clock());
+    for (const [key, name] of this.#lost) {
+      if (!wantedHolders(name, all, this.#options.copies).includes(self)) {
+        this.#lost.delete(key);
+        continue;
+      }
+      try {
+        const isStoredAgain = (await local.stat(name)) !== null;
+        if (isStoredAgain || (await fetch(name))) this.#restored += 1;
+        else if (holders.reachable().length < all.length - 1 || all.length === 1) continue;
+        else logger.error({ blob: key }, 'a blob is lost: no member has a copy');
+        this.#lost.delete(key);
+      } catch (error) {
+        logger.warn({ blob: key, err: error }, 'a lost blob could not be restored; it will be tried again');
+      }
+    }
+    return this.#lost.size === 0;
+  }
+}

@@ -1,0 +1,112 @@
+import { dirname, join } from 'node:path';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { type ByteRange, readFile, receive } from '../bytes/blob-bytes.ts';
+import type { BlobLayout } from './blob-layout.ts';
+import type { Disk } from '../bytes/disk.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { Reservation } from '../bytes/space.ts';
+
+export interface BlobFilesDependencies {
+  readonly layout: BlobLayout;
+  readonly disk: Disk;
+}
+
+/**
+ * The files of blobs. A file gets its final name once it is complete, and never changes after that. Throws Fault
+ * `diskFull`, `diskFailed`.
+ */
+export class BlobFiles {
+  readonly #layout: BlobLayout;
+  readonly #disk: Disk;
+  readonly #limits: BlobLimits;
+  /** Directories that are known to exist durably. */
+  readonly #shards = new Set<string>();
+
+  constructor({ layout, disk }: BlobFilesDependencies, limits: BlobLimits) {
+    this.#layout = layout;
+    this.#disk = disk;
+    this.#limits = limits;
+  }
+
+  /** Null when there is no such file. */
+  async size(name: BlobName): Promise<number | null> {
+    return await this.#disk.size(this.#layout.pathOf(name));
+  }
+
+  /** The bytes are not checked. The file is opened when the first bytes are requested. @throws as `readFile` */
+  read(name: BlobName, range: ByteRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    return readFile({ disk: this.#disk, path: this.#layout.pathOf(name) }, range, this.#limits);
+  }
+
+  /** Passes a temporary path on the same file system; a file that is still there afterwards is removed. */
+  async withTemporary<Result>(work: (path: string) => Promise<Result>): Promise<Result> {
+    const path = this.#layout.newIncoming();
+    try {
+      return await work(path);
+    } finally {
+      await this.#disk.remove(path).catch(() => {});
+    }
+  }
+
+  /** Syncs the bytes, but not the directory entry. @returns the size in bytes @throws as `receive` */
+  async receive(
+    name: BlobName,
+    source: AsyncIterable<Uint8Array>,
+    { path, reservation }: { readonly path: string; readonly reservation: Reservation },
+  ): Promise<number> {
+    return await receive({ disk: this.#disk, path, reservation }, name, source, this.#limits);
+  }
+
+  /** Durable afterwards, provided that the bytes were already synced. */
+  async moveIn(name: BlobName, path: string): Promise<void> {
+    await this.#makeShard(name);
+    await this.#disk.rename(path, this.#layout.pathOf(name));
+    await this.#disk.syncFolder(this.#layout.shardOf(name));
+  }
+
+  /** Not durable until `sync` is called. */
+  async writeSmall(name: BlobName, bytes: Uint8Array): Promise<void> {
+    await this.#makeShard(name);
+    this.#disk.writeSmall(this.#layout.pathOf(name), bytes, this.#layout.newIncoming());
+  }
+
+  async sync(name: BlobName): Promise<void> {
+    await this.syncFile(this.#layout.pathOf(name));
+    await this.#disk.syncFolder(this.#layout.shardOf(name));
+  }
+
+  /** The process that wrote the file may not have synced it. */
+  async syncFile(path: string): Promise<void> {
+    const file = await this.#disk.open(path);
+    if (file === null) throw new Fault('diskFailed', `${path} was removed before it could be synced`);
+    try {
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  async remove(name: BlobName): Promise<void> {
+    await this.#disk.remove(this.#layout.pathOf(name));
+  }
+
+  /** Moves a damaged file to the folder `damaged`, where an operator can inspect it. */
+  async setAside(name: BlobName): Promise<void> {
+    const { damaged } = this.#layout;
+    const kept = await this.#disk.list(damaged);
+    const path = this.#layout.pathOf(name);
+    if (kept.length >= this.#limits.damagedFiles) await this.#disk.remove(path);
+    else await this.#disk.rename(path, join(damaged, name.hash)).catch(() => this.#disk.remove(path));
+    await this.#disk.syncFolder(dirname(path));
+  }
+
+  async #makeShard(name: BlobName): Promise<void> {
+    const shard = this.#layout.shardOf(name);
+    if (this.#shards.has(shard)) return;
+    await this.#disk.makeFolder(shard);
+    // The parent directory may be new too.
+    for (const folder of [dirname(shard), this.#layout.folder]) await this.#disk.syncFolder(folder);
+    this.#shards.add(shard);
+  }
+}

@@ -1,0 +1,351 @@
+import { randomBytes } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { type Database, openDatabase, repairDatabase } from '../../platform/fs/database.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
+import { blobKey, blobsOf, bytesKey, endOf, LETTERS, noteKey, readName, readUseKey, useKey } from './blob-keys.ts';
+import { WriteGroups } from './write-groups.ts';
+
+/** The index entry of a blob on this node's disk. */
+export interface BlobRow {
+  readonly size: number;
+  /**
+   * Milliseconds since the epoch; a blob that must be kept until some time has that future time here. The lowest value
+   * is evicted first.
+   */
+  readonly lastUse: number;
+  /** The bytes are stored in the index and not in a file. */
+  readonly inline: boolean;
+}
+
+export interface IndexedBlob extends BlobRow {
+  readonly name: BlobName;
+}
+
+interface Totals {
+  readonly blobs: number;
+  readonly bytes: number;
+}
+
+type Operation =
+  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly type: 'del'; readonly key: Uint8Array };
+
+interface Change {
+  readonly operations: readonly Operation[];
+  readonly added: Totals;
+  readonly sync: boolean;
+}
+
+const OPTIONS = {
+  keys: 'view',
+  compression: 'none',
+  // Every compaction writes inline blobs again; a large buffer makes compactions rarer.
+  writeBufferBytes: 16 * 1024 * 1024,
+  cacheBytes: 16 * 1024 * 1024,
+} as const;
+/** The first byte of a row says where the bytes of the blob are stored. */
+const ROW_VERSIONS = { file: 1, inline: 2 } as const;
+const NOTHING = new Uint8Array(0);
+const NO_BLOBS: Totals = { blobs: 0, bytes: 0 };
+/** Up to this many rows are read synchronously, which takes some microseconds each; more are read on other threads. */
+const FEW = 64;
+
+/**
+ * The blobs on this node by name and by last use, and the bytes of small blobs. Rows of files can be rebuilt from the
+ * folders, except for their last use, so they are not synced: after a crash, the folder check restores lost rows.
+ * Changes are written in the order in which they are requested.
+ */
+export class BlobIndex {
+  /** A new id when the index was recreated, which tells other members that blobs stored here may be gone. */
+  readonly storeId: string;
+  readonly #location: string;
+  #database: Database<Uint8Array>;
+  #totals: Totals;
+  readonly #writes = new WriteGroups<Change>((changes) => this.#write(changes));
+  #broken = false;
+  #isClosed = false;
+  #reopening: Promise<void> | null = null;
+
+  /**
+   * An unreadable index is repaired as far as possible, or replaced by an empty one.
+   * @throws Fault `diskFull`, `diskFailed`
+   */
+  static async open(location: string): Promise<BlobIndex> {
+    const opened = await openDatabase<Uint8Array>(location, OPTIONS).catch((error: unknown) => {
+      if (error instanceof Fault && error.code !== 'diskFull') return null;
+      throw error;
+    });
+    if (opened !== null) return await BlobIndex.#read(location, opened);
+    return await BlobIndex.#read(location, (await openRepaired(location)) ?? (await openEmpty(location)));
+  }
+
+  static async #read(location: string, database: Database<Uint8Array>): Promise<BlobIndex> {
+    const stored = await database.get(noteKey('store'));
+    const storeId = stored === undefined ? randomBytes(9).toString('base64url') : Buffer.from(stored).toString();
+    if (stored === undefined) await database.put(noteKey('store'), Buffer.from(storeId));
+    return new BlobIndex({ location, database, storeId, totals: decodeTotals(await database.get(noteKey('totals'))) });
+  }
+
+  private constructor(opened: {
+    readonly location: string;
+    readonly database: Database<Uint8Array>;
+    readonly storeId: string;
+    readonly totals: Totals;
+  }) {
+    this.#location = opened.location;
+    this.#database = opened.database;
+    this.storeId = opened.storeId;
+    this.#totals = opened.totals;
+  }
+
+  get blobs(): number {
+    return this.#totals.blobs;
+  }
+
+  get bytes(): number {
+    return this.#totals.bytes;
+  }
+
+  /** Null for each name that is not in the index. @throws Fault `diskFailed`, `corrupt` */
+  async rows(names: readonly BlobName[]): Promise<(BlobRow | null)[]> {
+    const keys = names.map(blobKey);
+    const values = await this.#reading(() =>
+      keys.length > FEW ? this.#database.getMany(keys) : keys.map((key) => this.#database.getSync(key)),
+    );
+    return values.map((value) => (value === undefined ? null : decodeRow(value)));
+  }
+
+  async row(name: BlobName): Promise<BlobRow | null> {
+    const value = await this.#reading(() => this.#database.getSync(blobKey(name)));
+    return value === undefined ? null : decodeRow(value);
+  }
+
+  /** The bytes of an inline blob; null when there are none. @throws Fault `diskFailed` */
+  async bytesOf(name: BlobName): Promise<Uint8Array<ArrayBuffer> | null> {
+    const value = await this.#reading(() => this.#database.getSync(bytesKey(name)));
+    return value === undefined ? null : new Uint8Array(value);
+  }
+
+  /** @param before the row that `row` returned. The caller must serialise changes of the same blob. */
+  async set(name: BlobName, row: BlobRow, before: BlobRow | null): Promise<void> {
+    const operations = putRow(name, row);
+    if (before !== null && before.lastUse !== row.lastUse) {
+      operations.unshift({ type: 'del', key: useKey(name, before.lastUse) });
+    }
+    const added = before === null ? { blobs: 1, bytes: row.size } : { blobs: 0, bytes: row.size - before.size };
+    await this.#change(operations, added);
+  }
+
+  /** Adds a new blob together with its bytes. @param sync whether to wait until they are durable */
+  async add(name: BlobName, bytes: Uint8Array, { lastUse, sync }: { lastUse: number; sync: boolean }): Promise<void> {
+    const row = { size: bytes.length, lastUse, inline: true };
+    const operations = [...putRow(name, row), { type: 'put', key: bytesKey(name), value: bytes } as const];
+    await this.#change(operations, { blobs: 1, bytes: bytes.length }, sync);
+  }
+
+  /** Makes an inline blob durable that was added without `sync`. */
+  async sync(name: BlobName, row: BlobRow): Promise<void> {
+    const value = await this.bytesOf(name);
+    if (value === null) return;
+    // The value must be written again: syncing a later write is not enough, since LevelDB may have closed the log file
+    // that holds the first one.
+    await this.#change([...putRow(name, row), { type: 'put', key: bytesKey(name), value }], NO_BLOBS, true);
+  }
+
+  /** Records one use of many blobs in a single write. The caller must prevent other changes to them meanwhile. */
+  async touch(used: readonly IndexedBlob[], lastUse: number): Promise<void> {
+    const operations = used.flatMap(({ name, ...row }): Operation[] => [
+      { type: 'del', key: useKey(name, row.lastUse) },
+      ...putRow(name, { ...row, lastUse }),
+    ]);
+    if (operations.length > 0) await this.#change(operations, NO_BLOBS);
+  }
+
+  async remove(name: BlobName, row: BlobRow): Promise<void> {
+    await this.#change(
+      [
+        { type: 'del', key: blobKey(name) },
+        { type: 'del', key: useKey(name, row.lastUse) },
+        ...(row.inline ? [{ type: 'del' as const, key: bytesKey(name) }] : []),
+      ],
+      { blobs: -1, bytes: -row.size },
+    );
+  }
+
+  /** Least recently used first. @param after the last blob of the previous batch; null starts at the beginning */
+  async leastUsed(limit: number, after: { name: BlobName; lastUse: number } | null): Promise<readonly IndexedBlob[]> {
+    const from = after === null ? { gte: Buffer.of(LETTERS.use) } : { gt: useKey(after.name, after.lastUse) };
+    const keys = await this.#reading(() =>
+      this.#database.keys({ ...from, lt: Buffer.of(LETTERS.use + 1), limit }).all(),
+    );
+    const used = keys.map(readUseKey).filter((key) => key !== null);
+    const rows = await this.rows(used.map(({ name }) => name));
+    return used.flatMap(({ name, lastUse }, at) => {
+      const row = rows[at] ?? null;
+      return row === null ? [] : [{ name, ...row, lastUse }];
+    });
+  }
+
+  /** Ordered by name. @param after null starts at the beginning */
+  async listAfter(after: BlobName | null, limit: number): Promise<readonly IndexedBlob[]> {
+    const from = after === null ? { gte: Buffer.of(LETTERS.blob) } : { gt: blobKey(after) };
+    return await this.#indexed({ ...from, lt: Buffer.of(LETTERS.blob + 1), limit });
+  }
+
+  /** The blobs whose hash starts with these digits. @param digits an even number of hexadecimal digits */
+  async listByPrefix(digestFunction: DigestFunction, digits: string): Promise<readonly IndexedBlob[]> {
+    const prefix = blobsOf(digestFunction, digits);
+    return await this.#indexed({ gte: prefix, lt: endOf(prefix) });
+  }
+
+  /**
+   * The first blob whose hash comes after all those that start with these digits. @param digits null: the first of all
+   */
+  async firstAfter(digestFunction: DigestFunction, digits: string | null): Promise<BlobName | null> {
+    const ofFunction = blobsOf(digestFunction, '');
+    const from = digits === null ? ofFunction : endOf(blobsOf(digestFunction, digits));
+    const keys = await this.#reading(() => this.#database.keys({ gte: from, lt: endOf(ofFunction), limit: 1 }).all());
+    return keys[0] === undefined ? null : readName(keys[0].subarray(1));
+  }
+
+  async note(name: string): Promise<string | null> {
+    const value = await this.#reading(() => this.#database.get(noteKey(name)));
+    return value === undefined ? null : Buffer.from(value).toString();
+  }
+
+  async setNote(name: string, text: string): Promise<void> {
+    const put: Operation = { type: 'put', key: noteKey(name), value: Buffer.from(text) };
+    await this.#change([put], NO_BLOBS);
+  }
+
+  async close(): Promise<void> {
+    await this.#writes.settled();
+    this.#isClosed = true;
+    await this.#reopening?.catch(() => undefined);
+    await this.#database.close();
+  }
+
+  async #indexed(range: object): Promise<readonly IndexedBlob[]> {
+    const entries = await this.#reading(() => this.#database.iterator(range).all());
+    return entries.flatMap(([key, value]) => {
+      const name = readName(key.subarray(1));
+      return name === null ? [] : [{ name, ...decodeRow(value) }];
+    });
+  }
+
+  async #reading<Result>(read: () => Result | Promise<Result>): Promise<Result> {
+    try {
+      if (this.#broken) await this.#reopen();
+      return await read();
+    } catch (error) {
+      throw storageError(error, 'reading the index of the blobs');
+    }
+  }
+
+  async #change(operations: readonly Operation[], added: Totals, sync = false): Promise<void> {
+    await this.#writes.add({ operations, added, sync });
+  }
+
+  async #write(changes: readonly Change[]): Promise<void> {
+    try {
+      if (this.#broken) await this.#reopen();
+      const totals = changes.reduce(
+        (sum, { added }) => ({ blobs: sum.blobs + added.blobs, bytes: sum.bytes + added.bytes }),
+        this.#totals,
+      );
+      const counted: Operation = { type: 'put', key: noteKey('totals'), value: encodeTotals(totals) };
+      const operations = [...changes.flatMap((change) => change.operations), counted];
+      await this.#database.batch(operations, { sync: changes.some((change) => change.sync) });
+      this.#totals = totals;
+    } catch (error) {
+      this.#broken = true;
+      throw storageError(error, 'writing the index of the blobs');
+    }
+  }
+
+  /** After a failed write, for example on a full disk, LevelDB accepts no more writes until it is opened again. */
+  async #reopen(): Promise<void> {
+    // A write that arrives after the end fails too, which must not open the database again.
+    if (this.#isClosed) return;
+    await (this.#reopening ??= this.#openAgain().finally(() => (this.#reopening = null)));
+  }
+
+  async #openAgain(): Promise<void> {
+    await this.#database.close();
+    this.#database = await openDatabase<Uint8Array>(this.#location, OPTIONS);
+    // The failed write may have reached the disk.
+    this.#totals = decodeTotals(await this.#database.get(noteKey('totals')));
+    this.#broken = false;
+  }
+}
+
+/** Whatever can be recovered, under a new store id. Null when nothing can be. */
+async function openRepaired(location: string): Promise<Database<Uint8Array> | null> {
+  let database: Database<Uint8Array> | null = null;
+  try {
+    await repairDatabase(location);
+    database = await openDatabase<Uint8Array>(location, OPTIONS);
+    await database.batch([
+      { type: 'del', key: noteKey('store') },
+      { type: 'put', key: noteKey('totals'), value: encodeTotals(await countBlobs(database)) },
+    ]);
+    return database;
+  } catch (error) {
+    await database?.close();
+    if (error instanceof Fault && error.code === 'diskFull') throw error;
+    return null;
+  }
+}
+
+async function openEmpty(location: string): Promise<Database<Uint8Array>> {
+  await rm(location, { recursive: true, force: true });
+  return await openDatabase<Uint8Array>(location, OPTIONS);
+}
+
+async function countBlobs(database: Database<Uint8Array>): Promise<Totals> {
+  const totals = { blobs: 0, bytes: 0 };
+  const rows = { gte: Buffer.of(LETTERS.blob), lt: Buffer.of(LETTERS.blob + 1) };
+  for await (const value of database.values(rows)) {
+    totals.blobs += 1;
+    totals.bytes += decodeRow(value).size;
+  }
+  return totals;
+}
+
+function putRow(name: BlobName, row: BlobRow): Operation[] {
+  return [
+    { type: 'put', key: blobKey(name), value: encodeRow(row) },
+    { type: 'put', key: useKey(name, row.lastUse), value: NOTHING },
+  ];
+}
+
+const ROW_BYTES = 1 + 8 + 8;
+
+function encodeRow({ size, lastUse, inline }: BlobRow): Uint8Array {
+  const bytes = Buffer.allocUnsafe(ROW_BYTES);
+  bytes.writeUInt8(inline ? ROW_VERSIONS.inline : ROW_VERSIONS.file, 0);
+  bytes.writeBigUInt64BE(BigInt(size), 1);
+  bytes.writeBigUInt64BE(BigInt(lastUse), 9);
+  return bytes;
+}
+
+/** @throws Fault `corrupt` */
+function decodeRow(value: Uint8Array): BlobRow {
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  const inline = bytes[0] === ROW_VERSIONS.inline;
+  if (bytes.length !== ROW_BYTES || (!inline && bytes[0] !== ROW_VERSIONS.file)) {
+    throw new Fault('corrupt', 'a row of the index of the blobs cannot be read');
+  }
+  return { size: Number(bytes.readBigUInt64BE(1)), lastUse: Number(bytes.readBigUInt64BE(9)), inline };
+}
+
+function encodeTotals({ blobs, bytes }: Totals): Uint8Array {
+  return Buffer.from(`${blobs} ${bytes}`);
+}
+
+function decodeTotals(value: Uint8Array | undefined): Totals {
+  const [blobs = 0, bytes = 0] = value === undefined ? [] : Buffer.from(value).toString().split(' ').map(Number);
+  return { blobs, bytes };
+}

@@ -1,0 +1,81 @@
+import { type BlobName, DIGEST_FUNCTIONS, type DigestFunction } from '../../../src/content/cas/digest.ts';
+
+/**
+ * Keys of the index (docs/adr/0021-blobs.md): a letter, then numbers in big endian, so that keys sort by number. A name
+ * is the code of its digest function followed by the bytes of its hash. The letters `p` and `o` were used by earlier
+ * versions.
+ */
+export const LETTERS = { blob: 0x62, bytes: 0x64, use: 0x75, note: 0x6e } as const;
+
+const USE_BYTES = 8;
+
+export function nameBytes({ function: digestFunction, hash }: BlobName): Buffer {
+  const { code, hashBytes } = DIGEST_FUNCTIONS[digestFunction];
+  const bytes = Buffer.allocUnsafe(1 + hashBytes);
+  bytes.writeUInt8(code, 0);
+  bytes.write(hash, 1, 'hex');
+  return bytes;
+}
+
+/** Null for an unknown digest function or too few bytes. */
+export function readName(bytes: Uint8Array): BlobName | null {
+  const found = FUNCTION_OF.get(bytes[0] ?? 0);
+  if (found === undefined) return null;
+  const { hashBytes } = DIGEST_FUNCTIONS[found];
+  if (bytes.length < 1 + hashBytes) return null;
+  const hash = Buffer.from(bytes.buffer, bytes.byteOffset + 1, hashBytes).toString('hex');
+  return { function: found, hash };
+}
+
+const FUNCTION_OF: ReadonlyMap<number, DigestFunction> = new Map(
+  Object.entries(DIGEST_FUNCTIONS).map(([name, { code }]) => [code, name as DigestFunction]),
+);
+
+export function blobKey(name: BlobName): Buffer {
+  return Buffer.concat([Buffer.of(LETTERS.blob), nameBytes(name)]);
+}
+
+/** The key of an inline blob's bytes. They are stored apart from the rows, which are scanned. */
+export function bytesKey(name: BlobName): Buffer {
+  return Buffer.concat([Buffer.of(LETTERS.bytes), nameBytes(name)]);
+}
+
+/**
+ * The key prefix of all blobs whose hash starts with these digits.
+ * @param digits an even number of hexadecimal digits
+ */
+export function blobsOf(digestFunction: DigestFunction, digits: string): Buffer {
+  return Buffer.concat([Buffer.of(LETTERS.blob, DIGEST_FUNCTIONS[digestFunction].code), Buffer.from(digits, 'hex')]);
+}
+
+/** Sorts blobs by last use. @param lastUse milliseconds since the epoch */
+export function useKey(name: BlobName, lastUse: number): Buffer {
+  const head = Buffer.allocUnsafe(1 + USE_BYTES);
+  head.writeUInt8(LETTERS.use, 0);
+  head.writeBigUInt64BE(BigInt(lastUse), 1);
+  return Buffer.concat([head, nameBytes(name)]);
+}
+
+/** The name and the time in a key made by `useKey`; null when it cannot be parsed. */
+export function readUseKey(key: Uint8Array): { readonly name: BlobName; readonly lastUse: number } | null {
+  const bytes = Buffer.from(key.buffer, key.byteOffset, key.byteLength);
+  const name = bytes.length < 1 + USE_BYTES ? null : readName(bytes.subarray(1 + USE_BYTES));
+  return name === null ? null : { name, lastUse: Number(bytes.readBigUInt64BE(1)) };
+}
+
+export function noteKey(name: string): Buffer {
+  return Buffer.concat([Buffer.of(LETTERS.note), Buffer.from(name)]);
+}
+
+/** The first key after all keys with this prefix. */
+export function endOf(prefix: Uint8Array): Buffer {
+  const end = Buffer.from(prefix);
+  for (let at = end.length - 1; at >= 0; at -= 1) {
+    const byte = end[at] ?? 0;
+    if (byte < 0xff) {
+      end[at] = byte + 1;
+      return end.subarray(0, at + 1);
+    }
+  }
+  return Buffer.from([0xff]);
+}

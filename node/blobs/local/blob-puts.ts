@@ -1,0 +1,222 @@
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { consume, gather, readFile, tooLarge } from '../bytes/blob-bytes.ts';
+import type { BlobFiles } from './blob-files.ts';
+import type { BlobIndex, BlobRow } from './blob-index.ts';
+import { compareUpload } from './compare-upload.ts';
+import type { Disk } from '../bytes/disk.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { PutOptions, Stored } from './local-store.ts';
+import type { NameLocks } from './name-locks.ts';
+import { SharedPuts } from './shared-puts.ts';
+import type { Reservation, Space } from '../bytes/space.ts';
+import type { StoredBlobs } from './stored-blobs.ts';
+import { Unsynced } from './unsynced.ts';
+
+export interface BlobPutsDependencies {
+  readonly stored: StoredBlobs;
+  readonly disk: Disk;
+  readonly index: BlobIndex;
+  readonly files: BlobFiles;
+  readonly locks: NameLocks;
+  readonly space: Space;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** Small blobs that are made durable together share a sync; each of the others needs an open file. */
+const SYNCED_AT_ONCE = 64;
+
+/** Adds blobs to the disk. */
+export class BlobPuts {
+  readonly #stored: StoredBlobs;
+  readonly #disk: Disk;
+  readonly #index: BlobIndex;
+  readonly #files: BlobFiles;
+  readonly #locks: NameLocks;
+  readonly #space: Space;
+  readonly #now: () => number;
+  readonly #limits: BlobLimits;
+  readonly #putting: SharedPuts;
+  readonly #unsynced: Unsynced;
+
+  constructor(dependencies: BlobPutsDependencies, limits: BlobLimits) {
+    const { stored, disk, index, files, locks, space, now } = dependencies;
+    this.#stored = stored;
+    this.#disk = disk;
+    this.#index = index;
+    this.#files = files;
+    this.#locks = locks;
+    this.#space = space;
+    this.#now = now;
+    this.#limits = limits;
+    this.#putting = new SharedPuts(limits.sharedPutMs);
+    this.#unsynced = new Unsynced({ now, forMs: limits.unsyncedMs });
+  }
+
+  /**
+   * Accepts the bytes once they are verified and durable (or as `acknowledge` says); on failure nothing is kept. The
+   * bytes of a blob that is already present are verified, and written again only if those on the disk are damaged.
+   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`; and the errors of `source`
+   */
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<Stored> {
+    const { size } = options;
+    if (size !== null && size > this.#limits.blobBytes) throw tooLarge(this.#limits);
+    if (this.#isHeld(options)) return await this.#putHeld(name, await gather(name, source, size ?? 0), options);
+    await this.#putting.waitForAnother(name);
+    const row = await this.#stored.findIntact(name);
+    const bytes = row === null ? source : await compareUpload(name, source, this.#stored.storedBytes(name, row));
+    if (bytes === null) return (await this.#useExisting(name, options)) ?? throwRemoved(name);
+    return await this.#putting.run(name, () => this.#stream(name, bytes, options, row));
+  }
+
+  /**
+   * Adopts a file of this node that is no longer written to. Large files are hard-linked instead of copied where the
+   * file system supports it.
+   * @throws as `put`; Rejection `notFound`
+   */
+  async adopt(name: BlobName, path: string, wanted: Omit<PutOptions, 'size'>): Promise<Stored> {
+    const size = await this.#disk.size(path);
+    if (size === null) throw new Rejection('notFound', `there is no file ${path}`);
+    const bytes = readFile({ disk: this.#disk, path }, { start: 0, end: size }, this.#limits);
+    const options = { ...wanted, size };
+    if (this.#isHeld(options) || (await this.#stored.find(name)) !== null) return await this.put(name, bytes, options);
+    return await this.#files.withTemporary(async (linked) => {
+      if (!(await this.#disk.link(path, linked))) return await this.put(name, bytes, options);
+      return await this.#reserved([size, 0], async () => {
+        await consume(name, bytes, this.#limits, async () => {});
+        await this.#files.syncFile(linked);
+        return await this.#placeFile(name, size, options, () => this.#files.moveIn(name, linked));
+      });
+    });
+  }
+
+  /** Moves a file in the folder `incoming` to its place. The caller has verified and synced its bytes. */
+  async addVerified(
+    name: BlobName,
+    { path, size }: { readonly path: string; readonly size: number },
+    options: Omit<PutOptions, 'size'>,
+  ): Promise<Stored> {
+    const row = await this.#stored.findIntact(name);
+    const isDamaged = row !== null && (await this.#stored.sizeOnDisk(name, row)) !== size;
+    if (isDamaged) await this.#stored.setAside(name);
+    else if (row?.inline === false) await this.#replace(name, path);
+    return await this.#placeFile(name, size, { ...options, size }, () => this.#files.moveIn(name, path));
+  }
+
+  /** Puts a verified file in the place of one that has the same size, but may be damaged. */
+  async #replace(name: BlobName, path: string): Promise<void> {
+    await this.#locks.run(name, async () => {
+      const row = await this.#index.row(name);
+      if (row?.inline === false) await this.#files.moveIn(name, path);
+    });
+  }
+
+  /** A caller that needs durability relies on blobs that may have been acknowledged before they were durable. */
+  async makeDurable(names: readonly BlobName[]): Promise<void> {
+    const unsynced = names.filter((name) => this.#unsynced.has(name));
+    for (let from = 0; from < unsynced.length; from += SYNCED_AT_ONCE) {
+      await Promise.all(unsynced.slice(from, from + SYNCED_AT_ONCE).map((name) => this.#sync(name)));
+    }
+  }
+
+  /**
+   * Whether all bytes are held in memory before they are written: for inline blobs and for those acknowledged early.
+   */
+  #isHeld({ size, acknowledge }: PutOptions): boolean {
+    const { inlineBytes, shortBytes } = this.#limits;
+    return size !== null && size <= (acknowledge === 'written' ? shortBytes : inlineBytes);
+  }
+
+  async #putHeld(name: BlobName, bytes: Uint8Array, options: PutOptions): Promise<Stored> {
+    const existing = (await this.#stored.findIntact(name)) === null ? null : await this.#useExisting(name, options);
+    if (existing !== null) return existing;
+    const isEarly = options.acknowledge === 'written';
+    return await this.#reserved([bytes.length], async () => {
+      if (bytes.length > this.#limits.inlineBytes) {
+        return await this.#placeFile(name, bytes.length, options, async () => {
+          await this.#files.writeSmall(name, bytes);
+          this.#unsynced.add(name);
+        });
+      }
+      return await this.#place(name, bytes.length, options, async (lastUse) => {
+        // Marked first, because others can read the row before this call learns that it is written.
+        if (isEarly) this.#unsynced.add(name);
+        await this.#index.add(name, bytes, { lastUse, sync: !isEarly });
+      });
+    });
+  }
+
+  /** @param damaged the row of the blob whose bytes are replaced; null when there is none */
+  async #stream(
+    name: BlobName,
+    source: AsyncIterable<Uint8Array>,
+    options: PutOptions,
+    damaged: BlobRow | null,
+  ): Promise<Stored> {
+    return await this.#reserved([options.size ?? 0], (reservation) =>
+      this.#files.withTemporary(async (path) => {
+        const size = await this.#files.receive(name, source, { path, reservation });
+        if (damaged !== null) await this.#stored.setAside(name);
+        return await this.#placeFile(name, size, options, () => this.#files.moveIn(name, path));
+      }),
+    );
+  }
+
+  async #reserved<Result>(
+    bytes: Parameters<Space['reserve']>,
+    work: (reservation: Reservation) => Promise<Result>,
+  ): Promise<Result> {
+    const reservation = await this.#space.reserve(...bytes);
+    try {
+      return await work(reservation);
+    } finally {
+      reservation.release();
+    }
+  }
+
+  /** @param put moves the file to its place */
+  async #placeFile(name: BlobName, size: number, options: PutOptions, put: () => Promise<void>): Promise<Stored> {
+    return await this.#place(name, size, options, async (lastUse) => {
+      await put();
+      await this.#index.set(name, { size, lastUse, inline: false }, null);
+    });
+  }
+
+  async #place(
+    name: BlobName,
+    size: number,
+    options: PutOptions,
+    add: (lastUse: number) => Promise<void>,
+  ): Promise<Stored> {
+    const isNew = await this.#locks.run(name, async () => {
+      if ((await this.#index.row(name)) !== null) return false;
+      await add(Math.max(this.#now(), options.keepUntil ?? 0));
+      return true;
+    });
+    if (isNew) return { size, existed: false };
+    return (await this.#useExisting(name, options)) ?? throwRemoved(name);
+  }
+
+  /** Null when the blob was removed in the meantime. */
+  async #useExisting(name: BlobName, { keepUntil, acknowledge }: PutOptions): Promise<Stored | null> {
+    if (acknowledge !== 'written') await this.makeDurable([name]);
+    const row = await this.#index.row(name);
+    if (row === null) return null;
+    const isUsed =
+      this.#stored.isNoted(row, Math.max(this.#now(), keepUntil ?? 0)) || (await this.#stored.use(name, keepUntil));
+    return isUsed ? { size: row.size, existed: true } : null;
+  }
+
+  async #sync(name: BlobName): Promise<void> {
+    await this.#locks.run(name, async () => {
+      const row = await this.#index.row(name);
+      if (row !== null) await (row.inline ? this.#index.sync(name, row) : this.#files.sync(name));
+      this.#unsynced.remove(name);
+    });
+  }
+}
+
+function throwRemoved(name: BlobName): never {
+  throw new Rejection('conflict', `the blob ${formatName(name)} was removed during this request; try again`);
+}

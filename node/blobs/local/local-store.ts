@@ -1,0 +1,283 @@
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { type ByteRange, cutRange, verified } from '../bytes/blob-bytes.ts';
+import { BlobFiles } from './blob-files.ts';
+import type { BlobIndex, BlobRow } from './blob-index.ts';
+import type { BlobLayout } from './blob-layout.ts';
+import { BlobPuts } from './blob-puts.ts';
+import type { Disk } from '../bytes/disk.ts';
+import { Eviction, type EvictionDependencies } from './eviction.ts';
+import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import { NameLocks } from './name-locks.ts';
+import { Pins } from './pins.ts';
+import { Space } from '../bytes/space.ts';
+import { StoredBlobs } from './stored-blobs.ts';
+
+export interface PutOptions {
+  /** The announced size in bytes; null when it is not known. */
+  readonly size: number | null;
+  /** Milliseconds since the epoch: until then, blobs without this are evicted first. Null for no such time. */
+  readonly keepUntil: number | null;
+  readonly acknowledge?: Acknowledge;
+}
+
+/**
+ * When a put is acknowledged: once the bytes are durable, or once they are `written`, for data that can be produced
+ * again. `written` affects only small blobs. If the disk loses one, the next reader notices and the blob counts as
+ * absent.
+ */
+export type Acknowledge = 'durable' | 'written';
+
+export interface Stored {
+  readonly size: number;
+  /** The blob was present before the put. */
+  readonly existed: boolean;
+}
+
+export interface OpenBlob {
+  /** The size of the whole blob, even when only a range is read. */
+  readonly size: number;
+  /** A blob that is read completely is verified; the stream fails at its end when the hash is wrong. */
+  readonly stream: AsyncIterable<Uint8Array<ArrayBuffer>>;
+}
+
+export interface LocalStoreDependencies {
+  readonly layout: BlobLayout;
+  readonly disk: Disk;
+  readonly index: BlobIndex;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+export interface LocalStoreOptions {
+  readonly capacityBytes: number;
+  readonly limits: BlobLimits;
+}
+
+/** Callbacks that decide whether a blob may be evicted and that are notified when one is lost. */
+export interface StoreHooks {
+  readonly needed: EvictionDependencies['needed'];
+  /** Whether the copies on other nodes allow the eviction. */
+  readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
+  readonly onLost: (name: BlobName, size: number) => void;
+}
+
+/** For a single node: no blob has to be on another one. */
+const ALONE: StoreHooks = {
+  needed: { mark: async () => true, has: () => false, forgetStale: () => false },
+  mayEvict: async (names) => names.map(() => true),
+  onLost: () => {},
+};
+
+/**
+ * The blobs on this node's disk. A blob gets its name only after all its bytes were verified, and never changes after
+ * that. Small blobs are stored in the index, the others in files.
+ */
+export class LocalStore {
+  readonly index: BlobIndex;
+  readonly layout: BlobLayout;
+  readonly space: Space;
+  readonly eviction: Eviction;
+  readonly disk: Disk;
+  readonly #now: () => number;
+  readonly #limits: BlobLimits;
+  readonly #files: BlobFiles;
+  readonly #locks = new NameLocks();
+  readonly #stored: StoredBlobs;
+  readonly #puts: BlobPuts;
+  readonly #pins: Pins;
+  #hooks = ALONE;
+
+  constructor({ layout, disk, index, now }: LocalStoreDependencies, { capacityBytes, limits }: LocalStoreOptions) {
+    this.layout = layout;
+    this.index = index;
+    this.disk = disk;
+    this.#now = now;
+    this.#limits = limits;
+    this.#files = new BlobFiles({ layout, disk }, limits);
+    this.#pins = new Pins(now);
+    const parts = { index, files: this.#files, locks: this.#locks, now };
+    this.#stored = new StoredBlobs({ ...parts, onLost: (name, size) => this.#hooks.onLost(name, size) }, limits);
+    this.eviction = new Eviction(
+      {
+        index,
+        now,
+        needed: {
+          mark: () => this.#hooks.needed.mark(),
+          has: (name) => this.#hooks.needed.has(name),
+          forgetStale: () => this.#hooks.needed.forgetStale(),
+        },
+        mayEvict: (names) => this.#hooks.mayEvict(names),
+        remove: (name) => this.remove(name),
+      },
+      limits,
+    );
+    this.space = new Space(
+      { disk, folder: layout.folder, used: () => index.bytes, evict: (bytes) => this.eviction.free(bytes) },
+      { capacityBytes, limits },
+    );
+    this.#puts = new BlobPuts({ ...parts, stored: this.#stored, disk, space: this.space }, limits);
+  }
+
+  setHooks(hooks: Partial<StoreHooks>): void {
+    this.#hooks = { ...ALONE, ...hooks };
+  }
+
+  /** Blobs found to be damaged since the start. */
+  get damaged(): number {
+    return this.#stored.damaged;
+  }
+
+  /** From now on the index is complete. */
+  foldersChecked(): void {
+    this.#stored.foldersChecked();
+  }
+
+  /** Null when the blob is not on this node. */
+  async stat(name: BlobName): Promise<{ readonly size: number } | null> {
+    const row = await this.#stored.find(name);
+    return row === null ? null : { size: row.size };
+  }
+
+  /** The size of each blob, null for those that are absent. Only the index is read once the folders are checked. */
+  async sizes(names: readonly BlobName[]): Promise<readonly (number | null)[]> {
+    return (await this.#stored.rows(names)).map((row) => row?.size ?? null);
+  }
+
+  /** Like `sizes`, and records a use of each blob that is present, because the caller relies on them. */
+  async useAll(names: readonly BlobName[], acknowledge: Acknowledge): Promise<readonly (number | null)[]> {
+    const { usesAtOnce } = this.#limits;
+    const now = this.#now();
+    const isStale = (row: BlobRow | null | undefined): row is BlobRow =>
+      row !== null && row !== undefined && !this.#stored.isNoted(row, now);
+    const rows = await this.#stored.rows(names);
+    const stale = names.filter((_, at) => isStale(rows[at]));
+    for (let from = 0; from < stale.length; from += usesAtOnce) {
+      const some = stale.slice(from, from + usesAtOnce);
+      await this.#locks.runAll(some, async () => {
+        const found = await this.index.rows(some);
+        const used = some.flatMap(({ function: by, hash }, at) => {
+          const row = found[at];
+          return isStale(row) ? [{ name: { function: by, hash }, ...row }] : [];
+        });
+        await this.index.touch(used, now);
+      });
+    }
+    if (acknowledge === 'durable') await this.#puts.makeDurable(names.filter((_, at) => rows[at] !== null));
+    return rows.map((row) => row?.size ?? null);
+  }
+
+  /**
+   * Accepts the bytes once they are verified and durable (or as `acknowledge` says); on failure nothing is kept. The
+   * bytes of a blob that is already present are verified, and written again only if those on the disk are damaged.
+   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`; and the errors of `source`
+   */
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<Stored> {
+    return await this.#puts.put(name, source, options);
+  }
+
+  /**
+   * Adopts a file of this node that is no longer written to. Large files are hard-linked instead of copied where the
+   * file system supports it.
+   * @throws as `put`; Rejection `notFound`
+   */
+  async adopt(name: BlobName, path: string, options: Omit<PutOptions, 'size'>): Promise<Stored> {
+    return await this.#puts.adopt(name, path, options);
+  }
+
+  /** Accepts a file in the folder `incoming` whose bytes the caller has verified and synced, without reading it. */
+  async addVerified(...file: Parameters<BlobPuts['addVerified']>): Promise<Stored> {
+    return await this.#puts.addVerified(...file);
+  }
+
+  /** @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed` */
+  async open(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+    const opened = await this.openIfHere(name, range);
+    if (opened !== null) return opened;
+    throw new Rejection('notFound', `there is no blob ${formatName(name)}`);
+  }
+
+  /** Like `open`, but returns null instead of throwing `notFound`. */
+  async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
+    const row = await this.#stored.find(name);
+    if (row === null || !(await this.#stored.isWhereItWas(name, row))) return null;
+    const { size } = row;
+    const { start, end } = cutRange(range, size);
+    if (!this.#stored.isNoted(row, this.#now())) await this.use(name, null);
+    if (size <= this.#limits.shortBytes) {
+      const bytes = await this.#stored.readSmall(name, row);
+      return bytes === null ? null : { size, stream: singleChunk(bytes.subarray(start, end)) };
+    }
+    const stream = this.#files.read(name, { start, end });
+    if (start > 0 || end < size) return { size, stream };
+    return { size, stream: verified(stream, name, () => this.setAside(name)) };
+  }
+
+  /** The unverified bytes as they are on the disk; null when the blob is absent. This does not count as a use. */
+  async readUnchecked(name: BlobName): Promise<AsyncIterable<Uint8Array> | null> {
+    const row = await this.index.row(name);
+    if (row === null || !(await this.#stored.isWhereItWas(name, row))) return null;
+    return this.#stored.bytesOf(name, row);
+  }
+
+  /** Records a use now, or until `keepUntil`. @returns false when the blob is absent */
+  async use(name: BlobName, keepUntil: number | null): Promise<boolean> {
+    return await this.#stored.use(name, keepUntil);
+  }
+
+  /**
+   * Checks the disk, and keeps the blob for `forMs`, because the caller may remove its own copy.
+   * @returns whether the blob is present
+   */
+  async pin(name: BlobName, forMs: number): Promise<boolean> {
+    return await this.#locks.run(name, async () => {
+      const row = await this.index.row(name);
+      if (row === null || (await this.#stored.sizeOnDisk(name, row)) !== row.size) return false;
+      this.#pins.add(name, forMs);
+      return true;
+    });
+  }
+
+  /** @returns false when another node relies on the blob or it is absent */
+  async remove(name: BlobName): Promise<boolean> {
+    return await this.#locks.run(name, async () => {
+      const row = await this.index.row(name);
+      if (row === null || this.#pins.has(name)) return false;
+      // The row goes first, so that the index never lists a blob without bytes.
+      await this.index.remove(name, row);
+      if (!row.inline) await this.#files.remove(name);
+      return true;
+    });
+  }
+
+  /** Moves the file of a blob from elsewhere on the same disk to its place. */
+  async moveIn(name: BlobName, path: string): Promise<void> {
+    await this.#locks.run(name, async () => {
+      await this.#files.moveIn(name, path);
+      await this.#stored.addFile(name);
+    });
+  }
+
+  /** Adds a file that is in its place but not in the index. For the folder check. */
+  async addToIndex(name: BlobName): Promise<void> {
+    await this.#locks.run(name, () => this.#stored.addFile(name));
+  }
+
+  /**
+   * Removes a blob from the index when its file is gone, so that it can be restored from elsewhere.
+   * @returns whether it was gone
+   */
+  async forgetIfGone(name: BlobName): Promise<boolean> {
+    return await this.#stored.forgetIfGone(name);
+  }
+
+  /** Moves a damaged blob out of the way and reports it to repair. */
+  async setAside(name: BlobName): Promise<void> {
+    await this.#stored.setAside(name);
+  }
+
+  async close(): Promise<void> {
+    await this.index.close();
+  }
+}

@@ -1,0 +1,101 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { formatName, parseName } from '../../../src/content/cas/digest.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { verified } from '../bytes/blob-bytes.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { LocalStore } from './local-store.ts';
+
+export interface ScrubberDependencies {
+  readonly store: LocalStore;
+  readonly logger: Logger;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+const BATCH = 64;
+const PLACE = 'scrub';
+
+/**
+ * Reads all blobs repeatedly and slowly, and sets damaged ones aside, because disks lose data. The position of a round
+ * is stored, so that it continues after a restart.
+ */
+export class Scrubber {
+  readonly #dependencies: ScrubberDependencies;
+  readonly #limits: BlobLimits;
+  readonly #stop = new AbortController();
+  #scrubbedBytes = 0;
+
+  constructor(dependencies: ScrubberDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+  }
+
+  /** Bytes read since the start. */
+  get scrubbedBytes(): number {
+    return this.#scrubbedBytes;
+  }
+
+  /** Runs until `stop` is called. */
+  async run(): Promise<void> {
+    while (!this.#stop.signal.aborted) {
+      try {
+        await this.#round();
+      } catch (error) {
+        if (this.#stop.signal.aborted) return;
+        this.#dependencies.logger.warn({ err: error }, 'a scrubbing round failed; it will continue later');
+      }
+      await this.#pause(this.#limits.scrubPauseMs);
+    }
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  async #round(): Promise<void> {
+    const { store, now } = this.#dependencies;
+    const place = readPlace(await store.index.note(PLACE));
+    if (place.at === null && now() - place.since < this.#limits.scrubEveryMs) return;
+    const since = place.at === null ? now() : place.since;
+    for (let at = place.at; ;) {
+      const batch = await store.index.listAfter(at, BATCH);
+      if (batch.length === 0) break;
+      for (const { name } of batch) {
+        if (this.#stop.signal.aborted) return;
+        await this.#scrub(name);
+        at = name;
+      }
+      await store.index.setNote(PLACE, `${since} ${at === null ? '' : formatName(at)}`);
+    }
+    await store.index.setNote(PLACE, `${since} `);
+  }
+
+  async #scrub(name: BlobName): Promise<void> {
+    const { store, logger } = this.#dependencies;
+    const bytes = await store.readUnchecked(name);
+    if (bytes === null) return;
+    try {
+      for await (const chunk of verified(bytes, name, async () => {})) {
+        this.#scrubbedBytes += chunk.length;
+        await this.#pause((chunk.length / this.#limits.scrubBytesPerSecond) * 1000);
+        if (this.#stop.signal.aborted) return;
+      }
+    } catch (error) {
+      if (!(error instanceof Fault)) throw error;
+      logger.error({ blob: formatName(name), err: error }, 'a blob on this disk is damaged and was set aside');
+      await store.setAside(name);
+    }
+  }
+
+  async #pause(ms: number): Promise<void> {
+    await sleep(ms, undefined, { signal: this.#stop.signal }).catch(() => {});
+  }
+}
+
+/** The start of the round in milliseconds since the epoch, and the last blob that was read; null between two rounds. */
+function readPlace(note: string | null): { readonly since: number; readonly at: BlobName | null } {
+  const [since = '0', at = ''] = (note ?? '').split(' ');
+  return { since: Number(since), at: at === '' ? null : parseName(at) };
+}

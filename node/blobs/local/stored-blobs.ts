@@ -1,0 +1,184 @@
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { gather } from '../bytes/blob-bytes.ts';
+import type { BlobFiles } from './blob-files.ts';
+import type { BlobIndex, BlobRow } from './blob-index.ts';
+import type { StoredBytes } from './compare-upload.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { NameLocks } from './name-locks.ts';
+
+export interface StoredBlobsDependencies {
+  readonly index: BlobIndex;
+  readonly files: BlobFiles;
+  readonly locks: NameLocks;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+  /** Called for a blob that was damaged or removed by hand. */
+  readonly onLost: (name: BlobName, size: number) => void;
+}
+
+/**
+ * The blobs that are on the disk: their rows in the index, and their bytes, which are in the index or in files. Finds out
+ * when the two differ.
+ */
+export class StoredBlobs {
+  readonly #index: BlobIndex;
+  readonly #files: BlobFiles;
+  readonly #locks: NameLocks;
+  readonly #now: () => number;
+  readonly #onLost: (name: BlobName, size: number) => void;
+  readonly #limits: BlobLimits;
+  /** Until the folders are checked, there may be blobs that the index does not contain. */
+  #checked = false;
+  #damaged = 0;
+
+  constructor({ index, files, locks, now, onLost }: StoredBlobsDependencies, limits: BlobLimits) {
+    this.#index = index;
+    this.#files = files;
+    this.#locks = locks;
+    this.#now = now;
+    this.#onLost = onLost;
+    this.#limits = limits;
+  }
+
+  /** Blobs found to be damaged since the start. */
+  get damaged(): number {
+    return this.#damaged;
+  }
+
+  /** From now on the index is complete. */
+  foldersChecked(): void {
+    this.#checked = true;
+  }
+
+  /** Records a use now, or until `keepUntil`. @returns false when the blob is absent */
+  async use(name: BlobName, keepUntil: number | null): Promise<boolean> {
+    const lastUse = Math.max(this.#now(), keepUntil ?? 0);
+    return await this.#locks.run(name, async () => {
+      const row = await this.#index.row(name);
+      if (row === null) return false;
+      if (!this.isNoted(row, lastUse)) await this.#index.set(name, { ...row, lastUse }, row);
+      return true;
+    });
+  }
+
+  /**
+   * Removes a blob from the index when its file is gone, so that it can be restored from elsewhere.
+   * @returns whether it was gone
+   */
+  async forgetIfGone(name: BlobName): Promise<boolean> {
+    const gone = await this.#locks.run(name, async () => {
+      const row = await this.#index.row(name);
+      if (row === null || row.inline || (await this.#files.size(name)) !== null) return null;
+      await this.#index.remove(name, row);
+      return row;
+    });
+    if (gone !== null) this.#onLost(name, gone.size);
+    return gone !== null;
+  }
+
+  /** Moves a damaged blob out of the way and reports it to repair. */
+  async setAside(name: BlobName): Promise<void> {
+    const gone = await this.#locks.run(name, async () => {
+      const row = await this.#index.row(name);
+      if (row === null) return null;
+      // The blob may have been removed while it was read, and stored again since.
+      if (row.size <= this.#limits.shortBytes && (await this.#readRight(name, row)) !== null) return null;
+      await this.#index.remove(name, row);
+      if (!row.inline) await this.#files.setAside(name);
+      return row;
+    });
+    if (gone === null) return;
+    this.#damaged += 1;
+    this.#onLost(name, gone.size);
+  }
+
+  /** Whether the row need not be written again for this use, in milliseconds since the epoch. */
+  isNoted(row: BlobRow, use: number): boolean {
+    return use - row.lastUse < this.#limits.touchEveryMs;
+  }
+
+  bytesOf(name: BlobName, { size, inline }: BlobRow): AsyncIterable<Uint8Array<ArrayBuffer>> {
+    return inline ? this.#inlineBytes(name) : this.#files.read(name, { start: 0, end: size });
+  }
+
+  async *#inlineBytes(name: BlobName): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    const bytes = await this.#index.bytesOf(name);
+    if (bytes !== null && bytes.length > 0) yield bytes;
+  }
+
+  /** Verified before the first byte is returned: an unsynced blob that the disk lost counts as never stored. */
+  async readSmall(name: BlobName, known: BlobRow): Promise<Uint8Array<ArrayBuffer> | null> {
+    for (let row: BlobRow | null = known; row !== null; row = await this.#index.row(name)) {
+      const bytes = await this.#readRight(name, row);
+      if (bytes !== null) return bytes;
+      await this.setAside(name);
+    }
+    return null;
+  }
+
+  /** The row of a blob, unless it is small and damaged. Reading a large one would take too long here. */
+  async findIntact(name: BlobName): Promise<BlobRow | null> {
+    const row = await this.find(name);
+    if (row === null || row.size > this.#limits.shortBytes) return row;
+    return (await this.readSmall(name, row)) === null ? null : row;
+  }
+
+  storedBytes(name: BlobName, row: BlobRow): StoredBytes {
+    if (row.inline) return { size: row.size, read: () => this.#inlineBytes(name) };
+    return { size: row.size, read: (range) => this.#files.read(name, range) };
+  }
+
+  /** Null when the bytes of a small blob do not match its hash. */
+  async #readRight(name: BlobName, row: BlobRow): Promise<Uint8Array<ArrayBuffer> | null> {
+    try {
+      return await gather(name, this.bytesOf(name, row), row.size);
+    } catch (error) {
+      if (isDamage(error)) return null;
+      throw error;
+    }
+  }
+
+  /** Null when the bytes are missing. */
+  async sizeOnDisk(name: BlobName, { inline }: BlobRow): Promise<number | null> {
+    return inline ? ((await this.#index.bytesOf(name))?.length ?? null) : await this.#files.size(name);
+  }
+
+  /** False when the file was removed by hand or has just been evicted. */
+  async isWhereItWas(name: BlobName, { inline }: BlobRow): Promise<boolean> {
+    if (inline || (await this.#files.size(name)) !== null) return true;
+    await this.forgetIfGone(name);
+    return false;
+  }
+
+  /** Null for each blob that is absent. */
+  async rows(names: readonly BlobName[]): Promise<readonly (BlobRow | null)[]> {
+    if (this.#checked) return await this.#index.rows(names);
+    return await Promise.all(names.map((name) => this.find(name)));
+  }
+
+  async find(name: BlobName): Promise<BlobRow | null> {
+    const row = await this.#index.row(name);
+    if (row !== null || this.#checked) return row;
+    return await this.#locks.run(name, () => this.addFile(name));
+  }
+
+  /** Adds a file that is in its place to the index, if it is not there. The caller holds the lock of the name. */
+  async addFile(name: BlobName): Promise<BlobRow | null> {
+    const known = await this.#index.row(name);
+    if (known !== null) return known;
+    const size = await this.#files.size(name);
+    if (size === null) return null;
+    const row = { size, lastUse: this.#now(), inline: false };
+    await this.#index.set(name, row, null);
+    return row;
+  }
+}
+
+/** Whether the error means that the stored bytes have changed. */
+export function isDamage(error: unknown): boolean {
+  return (
+    (error instanceof Fault && error.code === 'corrupt') ||
+    (error instanceof Rejection && error.code === 'hashMismatch')
+  );
+}

@@ -1,0 +1,31 @@
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
+
+/** A registry whose content this cluster may fetch and keep. */
+export interface MirroredRegistry {
+  /** As names of images begin: `docker.io`, `registry.example:5000`. */
+  readonly name: string;
+  readonly origin: string;
+}
+
+export interface MirroredContent {
+  readonly repository: MirroredRepository;
+  /** Registries serve the two under different paths. */
+  readonly kind: 'manifest' | 'blob';
+  readonly name: BlobName;
+}
+
+/**
+ * Fetches content of other registries into the cluster. The methods throw Rejection `notFound` and `forbidden` as the
+ * registry answers, `notSupported` for one that this node does not mirror; Fault `peerUnreachable`.
+ */
+export interface RegistryMirror {
+  /** The manifest that a tag has now, from the registry. */
+  resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName>;
+  /** Resolves once a member has the content. @throws Rejection `tooManyRequests`; Fault as `BlobStore.put` */
+  provide(content: MirroredContent): Promise<void>;
+}
+
+export type MirrorCall =
+  | { readonly method: 'resolveTag'; readonly repository: MirroredRepository; readonly tag: string }
+  | { readonly method: 'provide'; readonly content: MirroredContent };

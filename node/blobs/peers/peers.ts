@@ -1,0 +1,170 @@
+import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { ByteRange } from '../bytes/blob-bytes.ts';
+import { decodeHead, decodeHoldings, decodeProgress, encodeBulk, type Holding, NAMES_MAX } from './bulk-messages.ts';
+import type { PutOptions } from '../local/local-store.ts';
+import type { MirroredContent } from './mirror-port.ts';
+import type { Assignment, PiecesRequest } from '../pieces/distributions.ts';
+import { decodeAssignment, decodeResult, decodeShortBlob, encodeShort } from './short-messages.ts';
+
+/** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */
+export interface BulkOpener {
+  open(to: NodeId, body: Uint8Array, signal: AbortSignal, stallMs: number): AsyncIterable<Uint8Array>;
+  /** For short requests with short answers. */
+  request(to: NodeId, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+}
+
+export interface RemoteBlob {
+  readonly size: number;
+  readonly stream: AsyncIterable<Uint8Array<ArrayBuffer>>;
+  /** For a caller that does not read the stream. */
+  readonly close: () => void;
+}
+
+const NEVER = new AbortController().signal;
+
+/**
+ * Requests to other members. All methods throw the errors that the member returned, or Fault `peerUnreachable`,
+ * `timedOut`.
+ */
+export class Peers {
+  readonly #network: BulkOpener;
+  readonly #stallMs: number;
+
+  constructor(network: BulkOpener, stallMs: number) {
+    this.#network = network;
+    this.#stallMs = stallMs;
+  }
+
+  /** The caller must read the stream or close it. A large blob is sent only once the stream is read. */
+  async read(from: NodeId, name: BlobName, range: ByteRange): Promise<RemoteBlob> {
+    const request = encodeShort({ kind: 'read', name, ...range });
+    const answer = await this.#network.request(from, request, this.#stallMs).catch(nullIfTooShort);
+    if (answer === null) return await this.#readLong(from, name, range, NEVER);
+    const { size, bytes } = decodeShortBlob(answer);
+    return { size, stream: bytes === null ? this.readPiece(from, name, range, NEVER) : once(bytes), close: () => {} };
+  }
+
+  /** Unlike with `read`, the member may still be fetching the rest of the blob. */
+  async *readPiece(
+    from: NodeId,
+    name: BlobName,
+    range: ByteRange,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    yield* (await this.#readLong(from, name, range, signal)).stream;
+  }
+
+  async #readLong(from: NodeId, name: BlobName, { start, end }: ByteRange, signal: AbortSignal): Promise<RemoteBlob> {
+    const leave = new AbortController();
+    const request = encodeBulk({ kind: 'read', name, start, end });
+    const both = AbortSignal.any([leave.signal, signal]);
+    const chunks = this.#network.open(from, request, both, this.#stallMs)[Symbol.asyncIterator]();
+    const first = await chunks.next();
+    if (first.done === true) throw cutShort();
+    const close = (): void => leave.abort(new Fault('peerUnreachable', 'the reader closed the stream'));
+    return { size: decodeHead(first.value).size, stream: rest(chunks, close), close };
+  }
+
+  /** Which pieces of a blob this node should fetch from whom. */
+  async assignPieces(at: NodeId, request: PiecesRequest, timeoutMs: number): Promise<Assignment> {
+    return decodeAssignment(
+      await this.#network.request(at, encodeShort({ kind: 'assignPieces', ...request }), timeoutMs),
+    );
+  }
+
+  /** In the order of the names. @param keepMs how long the member must keep the blobs that it has */
+  async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<readonly Holding[]> {
+    return await this.#ask(at, names, (some) => ({ kind: 'have', names: some, keepMs }));
+  }
+
+  /** Like `have`, for a client that will rely on the blobs and knows their sizes. */
+  async use(at: NodeId, names: readonly WantedBlob[], keepMs: number): Promise<readonly Holding[]> {
+    return await this.#ask(at, names, (some) => {
+      return { kind: 'have', names: some, keepMs, sizes: some.map(({ size }) => size ?? null) };
+    });
+  }
+
+  async #ask<Name extends BlobName>(
+    at: NodeId,
+    names: readonly Name[],
+    requestFor: (some: readonly Name[]) => Parameters<typeof encodeBulk>[0],
+  ): Promise<readonly Holding[]> {
+    const found: Holding[] = [];
+    for (let from = 0; from < names.length; from += NAMES_MAX) {
+      const some = names.slice(from, from + NAMES_MAX);
+      const answer = await this.#last(at, encodeBulk(requestFor(some)), decodeHoldings);
+      found.push(...some.map((_, position) => answer[position] ?? 'none'));
+    }
+    return found;
+  }
+
+  /** Like `take`, for a small blob: the bytes are part of the request. */
+  async give(at: NodeId, name: BlobName, bytes: Uint8Array, options: Omit<PutOptions, 'size'>): Promise<void> {
+    const { keepUntil, acknowledge = 'durable' } = options;
+    const request = encodeShort({ kind: 'give', name, bytes, keepUntil, acknowledge });
+    const answer = await this.#network.request(at, request, this.#stallMs).catch(nullIfTooShort);
+    if (answer === null) await this.take(at, name, bytes.length, keepUntil);
+  }
+
+  /** Asks a member to fetch the blob from this node. Resolves once it is durable there. */
+  async take(at: NodeId, name: BlobName, size: number, keepUntil: number | null): Promise<void> {
+    const request = encodeBulk({ kind: 'take', name, size, keepUntil });
+    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw cutShort();
+  }
+
+  /** Asks a member to fetch content from another registry. Resolves once it is durable there. */
+  async mirror(at: NodeId, { repository, kind, name }: MirroredContent): Promise<void> {
+    const request = encodeBulk({ kind: 'mirror', repository, content: kind, name });
+    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw cutShort();
+  }
+
+  /** Null when the member has no such result. */
+  async readResult(from: NodeId, key: string): Promise<Uint8Array | null> {
+    return decodeResult(await this.#network.request(from, encodeShort({ kind: 'readResult', key }), this.#stallMs));
+  }
+
+  async giveResult(at: NodeId, key: string, bytes: Uint8Array): Promise<void> {
+    await this.#network.request(at, encodeShort({ kind: 'giveResult', key, bytes }), this.#stallMs);
+  }
+
+  async #last<Answer>(at: NodeId, request: Uint8Array, decode: (bytes: Uint8Array) => Answer): Promise<Answer> {
+    let last: Answer | null = null;
+    for await (const chunk of this.#network.open(at, request, NEVER, this.#stallMs)) last = decode(chunk);
+    if (last === null) throw cutShort();
+    return last;
+  }
+}
+
+/**
+ * The shared stream is overloaded, or an older member does not support it: the caller falls back to a stream of its
+ * own.
+ */
+function nullIfTooShort(error: unknown): null {
+  if (error instanceof Fault && (error.code === 'overloaded' || error.code === 'peerUnreachable')) return null;
+  throw error;
+}
+
+/** Copied into an ArrayBuffer of its own, which can be transferred to another thread. */
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  if (bytes.length > 0) yield new Uint8Array(bytes);
+}
+
+function cutShort(): Fault {
+  return new Fault('peerUnreachable', 'the answer of the member is incomplete');
+}
+
+/** Each chunk has an ArrayBuffer of its own, so it can be transferred to another thread. */
+async function* rest(
+  chunks: AsyncIterator<Uint8Array>,
+  close: () => void,
+): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  try {
+    for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {
+      yield next.value as Uint8Array<ArrayBuffer>;
+    }
+  } finally {
+    close();
+  }
+}

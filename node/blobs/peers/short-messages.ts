@@ -1,0 +1,118 @@
+import { z } from 'zod';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { count, nodeId } from '../../platform/messages/message-shapes.ts';
+import type { Acknowledge } from '../local/local-store.ts';
+import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import { blobNameText } from './bulk-messages.ts';
+import type { Transfer } from '../pieces/distribution.ts';
+import type { Assignment, PiecesRequest } from '../pieces/distributions.ts';
+
+/** Well above the pieces of one blob, and the members of a cluster. */
+const PIECES_MAX = 4096;
+
+/** Pairs of a piece and the member that sends it. */
+const transfers = z
+  .array(z.tuple([count, nodeId]).transform(([piece, from]): Transfer => ({ piece, from })))
+  .max(PIECES_MAX)
+  .readonly();
+
+const resultKey = z.string().regex(/^[0-9a-f]{64}$/);
+
+/** Messages between members that contain the bytes of a small blob (docs/adr/0029-small-blobs.md). */
+const request = z.discriminatedUnion('kind', [
+  /** `end` is exclusive. The answer is a `ShortBlob`. */
+  z.object({ kind: z.literal('read'), name: blobNameText, start: count, end: count }),
+  /** Asks the receiver to store the blob. The answer is empty and arrives when the blob is durable. */
+  z.object({
+    kind: z.literal('give'),
+    name: blobNameText,
+    bytes: z.instanceof(Uint8Array),
+    keepUntil: count.nullable(),
+    /** `written`: the answer arrives before the blob is durable. */
+    acknowledge: z.enum(['durable', 'written']).optional(),
+  }),
+  /** The cached result of an action (docs/adr/0032-actions.md). The answer is a `Result`. */
+  z.object({ kind: z.literal('readResult'), key: resultKey }),
+  z.object({ kind: z.literal('giveResult'), key: resultKey, bytes: z.instanceof(Uint8Array) }),
+  /**
+   * From a member that fetches a blob in pieces (docs/adr/0042-large-blobs-in-pieces.md): what it has, and how many further pieces it
+   * wants. The answer is an `Assignment`. Earlier versions answer `invalidRequest`.
+   */
+  z.object({
+    kind: z.literal('assignPieces'),
+    name: blobNameText,
+    pieceBytes: count,
+    have: z.instanceof(Uint8Array).refine(({ length }) => length > 0 && length <= PIECES_MAX),
+    underWay: transfers,
+    avoid: z.array(nodeId).max(PIECES_MAX).readonly(),
+    wanted: count.max(PIECES_MAX),
+  }),
+]);
+
+export type ShortRequest = z.output<typeof request>;
+
+const blob = z.object({ size: count, bytes: z.instanceof(Uint8Array).nullable() });
+/** `size` is that of the whole blob; `bytes` is null when they do not fit into a message. */
+export type ShortBlob = z.output<typeof blob>;
+
+type Sent =
+  | { readonly kind: 'read'; readonly name: BlobName; readonly start: number; readonly end: number }
+  | {
+      readonly kind: 'give';
+      readonly name: BlobName;
+      readonly bytes: Uint8Array;
+      /** Milliseconds since the epoch. */
+      readonly keepUntil: number | null;
+      readonly acknowledge?: Acknowledge;
+    }
+  | { readonly kind: 'readResult'; readonly key: string }
+  | { readonly kind: 'giveResult'; readonly key: string; readonly bytes: Uint8Array }
+  | ({ readonly kind: 'assignPieces' } & PiecesRequest);
+
+export function encodeShort(message: Sent): Uint8Array {
+  if (!('name' in message)) return encodeVersioned(message);
+  const named = { ...message, name: formatName(message.name) };
+  return encodeVersioned(named.kind === 'assignPieces' ? { ...named, underWay: named.underWay.map(pairOf) } : named);
+}
+
+function pairOf({ piece, from }: Transfer): readonly [number, NodeId] {
+  return [piece, from];
+}
+
+const assignment = z.object({ assigned: transfers, receivers: count });
+
+export function encodeAssignment({ assigned, receivers }: Assignment): Uint8Array {
+  return encodeVersioned({ assigned: assigned.map(pairOf), receivers });
+}
+
+/** @throws as `decodeAnswer` */
+export function decodeAssignment(bytes: Uint8Array): Assignment {
+  return decodeAnswer(assignment, bytes);
+}
+
+/** @throws as `decodeRequest` */
+export function decodeShort(bytes: Uint8Array): ShortRequest {
+  return decodeRequest(request, bytes);
+}
+
+export function encodeShortBlob(found: ShortBlob): Uint8Array {
+  return encodeVersioned(found);
+}
+
+/** @throws as `decodeAnswer` */
+export function decodeShortBlob(bytes: Uint8Array): ShortBlob {
+  return decodeAnswer(blob, bytes);
+}
+
+const result = z.object({ bytes: z.instanceof(Uint8Array).nullable() });
+
+/** @param bytes null when there is no result */
+export function encodeResult(bytes: Uint8Array | null): Uint8Array {
+  return encodeVersioned({ bytes });
+}
+
+/** @throws as `decodeAnswer` */
+export function decodeResult(bytes: Uint8Array): Uint8Array | null {
+  return decodeAnswer(result, bytes).bytes;
+}

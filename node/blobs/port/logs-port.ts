@@ -1,0 +1,32 @@
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import type { ArchivedLog } from '../../../src/state/proposal.ts';
+
+/** Packs logs of this machine into blobs, in the blob thread. */
+export interface LogPacks {
+  /**
+   * Packs as many logs as fit into one blob, in the given order. A larger log is packed only when it is requested
+   * alone.
+   * @param folder the folder in which the runner keeps its attempts
+   * @throws Fault `diskFull`, `diskFailed`; Rejection `hashMismatch` when a log is still being written; an Error when
+   *   one cannot be read
+   */
+  packLogs(folder: string, attempts: readonly AttemptKey[]): Promise<LogPack>;
+}
+
+export interface LogPack {
+  /** The blob as `sha256:…`; null when none of the attempts has output on this node. */
+  readonly blob: string | null;
+  /** In the order in which they are stored in the blob. */
+  readonly logs: readonly ArchivedLog[];
+  /** Not packed yet; request them again. */
+  readonly left: readonly AttemptKey[];
+  /** Too large to share a pack; request each of them alone. */
+  readonly large: readonly AttemptKey[];
+}
+
+/** The same call as a message from another thread. */
+export interface LogCall {
+  readonly method: 'packLogs';
+  readonly folder: string;
+  readonly attempts: readonly AttemptKey[];
+}

@@ -1,0 +1,105 @@
+import type { BlobName, Digest, DigestFunction } from '../../../src/content/cas/digest.ts';
+import type { Outputs } from '../../../src/jobs/job.ts';
+import type { Acknowledge } from '../local/local-store.ts';
+
+/** A tree and the folder in which it is placed; an empty path is the root. */
+export interface TreePart {
+  readonly root: BlobName;
+  readonly at: string;
+}
+
+/**
+ * How a job gets files. `shared`: read-only hard links to files that other jobs use, too. `own`: read-only copies, for a
+ * job that could change those although it is isolated from the others. `writable`: copies that it may change. `cache`: such
+ * copies that are older than all inputs.
+ */
+export type InputSharing = 'shared' | 'own' | 'writable' | 'cache';
+
+/** The locations of a job's outputs. */
+export interface OutputPlaces {
+  /** The work folder of the job; `patterns` select the files to keep. */
+  readonly work: string;
+  /** The folder that the job received as QUORATE_OUTPUTS; everything in it is kept. Null: only `patterns` count. */
+  readonly outputs: string | null;
+  /** Paths relative to the work folder, which include all their contents, or glob patterns such as `reports/*.xml`. */
+  readonly patterns: readonly string[];
+  /** How long to keep the outputs, in milliseconds since the epoch. */
+  readonly keepUntil: number;
+  /** The digest function for the names; SHA-256 by default. */
+  readonly digestFunction?: DigestFunction;
+  /** `written` does not wait until the outputs are durable, for outputs that can be produced again. */
+  readonly acknowledge: Acknowledge;
+  /** A tree that the cluster keeps anyway. What the outputs have in common with it is not stored again. */
+  readonly stored?: BlobName;
+}
+
+/** Copies the files of jobs between the blob store and the folders of the jobs, in the blob thread. */
+export interface JobTrees {
+  /**
+   * Creates a folder that contains these trees; it must not exist yet. Nothing is left after a failure or an abort.
+   * @param sharing `shared` by default
+   * @throws Rejection `notFound` for a blob that no member has, `invalidTree`, `tooLarge`; Fault, with `causedBy` if this
+   *   machine cannot write files
+   */
+  materialise(parts: readonly TreePart[], folder: string, signal: AbortSignal, sharing?: InputSharing): Promise<void>;
+  /**
+   * Stores a job's outputs as blobs.
+   * @returns null when there are none
+   * @throws Rejection `invalidTree`, `tooLarge`; Fault `diskFull`, `diskFailed`, with `causedBy` if this machine cannot
+   *   store files, and without if the blobs of this node have reached their limit
+   */
+  keep(places: OutputPlaces): Promise<Outputs | null>;
+  /**
+   * @param removable folders whose space counts as free
+   * @returns the bytes that these folders occupy
+   * @throws Fault `diskFull`, `diskFailed` while this machine cannot write inputs or store outputs
+   */
+  checkDisk(removable?: readonly string[]): Promise<number>;
+}
+
+export type KeepOptions = Pick<OutputPlaces, 'keepUntil' | 'acknowledge'>;
+
+/** The blobs of the cluster as `JobTrees` uses them, in the blob thread. */
+export interface TreeBlobs {
+  /** @throws Rejection `notFound` when no member has the blob; Fault while reading */
+  open(name: BlobName): Promise<{ readonly size: number; readonly stream: AsyncIterable<Uint8Array> }>;
+  put(digest: Digest, bytes: Uint8Array, options: KeepOptions): Promise<unknown>;
+  /** The verified bytes of a folder. Recently read or stored folders are cached. @throws as `readDirectory` */
+  readFolder(name: BlobName): Promise<Uint8Array>;
+  putFolder(digest: Digest, bytes: Uint8Array, options: KeepOptions): Promise<unknown>;
+  /** Stores a file that is no longer written to. */
+  putFile(digest: Digest, path: string, options: KeepOptions): Promise<unknown>;
+  /**
+   * @param removable bytes that count as free
+   * @throws Fault `diskFull`, `diskFailed` while this node cannot store blobs because of its disk
+   */
+  checkDisk(removable: number): Promise<void>;
+}
+
+export interface JobTreesOptions {
+  /** The folder that caches input files between jobs, on the same file system as the folders of the jobs. */
+  readonly filesFolder: string;
+  /** Maximum total size of the cached files. */
+  readonly filesBytes: number;
+  /** Maximum total size of the outputs of one job: what the blobs of this node may take. */
+  readonly outputBytes: number;
+}
+
+/** The same calls as messages from another thread. `abandon` aborts the `materialise` call with that id. */
+export type TreeCall =
+  | {
+      readonly method: 'materialise';
+      readonly parts: readonly TreePart[];
+      readonly folder: string;
+      readonly sharing: InputSharing;
+    }
+  | { readonly method: 'abandon'; readonly call: number }
+  | { readonly method: 'keep'; readonly places: OutputPlaces }
+  | { readonly method: 'checkDisk'; readonly removable: readonly string[] };
+
+export interface TreeResults {
+  readonly materialise: null;
+  readonly abandon: null;
+  readonly keep: Outputs | null;
+  readonly checkDisk: number;
+}

@@ -1,0 +1,66 @@
+import type { Logger } from 'pino';
+import { rankHolders } from '../../../src/content/cas/placement.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { ResultTable } from './result-table.ts';
+
+export interface ResultsDependencies {
+  readonly self: NodeId;
+  readonly table: ResultTable;
+  readonly peers: Pick<Peers, 'readResult' | 'giveResult'>;
+  readonly holders: Holders;
+  readonly logger: Logger;
+}
+
+/**
+ * The action cache of the cluster, with as many copies as blobs have, on the members that rank highest for the key. It
+ * is only a cache: a lost result costs one more execution, and a result that only the second holder has is not copied
+ * again.
+ */
+export class Results {
+  readonly #parts: ResultsDependencies;
+  readonly #copies: number;
+
+  constructor(dependencies: ResultsDependencies, options: { readonly copies: number }) {
+    this.#parts = dependencies;
+    this.#copies = options.copies;
+  }
+
+  /** @param key 64 hexadecimal digits. Never rejects: an unreadable result counts as missing */
+  async get(key: string): Promise<Uint8Array | null> {
+    const { self, table, peers, logger } = this.#parts;
+    try {
+      const here = await table.get(key);
+      if (here !== null) return here;
+    } catch (err) {
+      logger.warn({ err, key }, 'a result cannot be read');
+    }
+    // One more than the number of holders, since a new member may rank higher than the one that has the result.
+    for (const id of this.#ranked(key).slice(0, this.#copies + 1)) {
+      if (id === self) continue;
+      const found = await peers.readResult(id, key).catch(() => null);
+      if (found !== null) return found;
+    }
+    return null;
+  }
+
+  /** Resolves once every holder has answered. Failed copies are logged only. */
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const { self, table, peers, logger } = this.#parts;
+    const holders = this.#ranked(key).slice(0, this.#copies);
+    const given = holders.map(async (id) => {
+      if (id === self) await table.put(key, bytes);
+      else await peers.giveResult(id, key, bytes);
+    });
+    for (const result of await Promise.allSettled(given)) {
+      if (result.status === 'rejected')
+        logger.warn({ err: result.reason, key }, 'a holder did not accept a copy of a result');
+    }
+  }
+
+  #ranked(key: string): readonly NodeId[] {
+    const { self, holders } = this.#parts;
+    return rankHolders({ function: 'sha256', hash: key }, [self, ...holders.reachable()]);
+  }
+}

@@ -1,0 +1,19 @@
+import type { JobView } from '../../../../src/api/views/views.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { groupIdOf } from '../../flags/resolve-id.ts';
+import { UsageError } from '../../../client/usage-error.ts';
+
+/** The jobs of a group that have run, in the order of their ids, which is about that of their submission. */
+export async function jobsOfGroup(client: QuorateClient, group: string): Promise<readonly JobView[]> {
+  const { id } = await client.groups.get(await groupIdOf(client, group));
+  const found: JobView[] = [];
+  for await (const job of client.jobs.all({ group: id })) if (job.attempts.length > 0) found.push(job);
+  return found.reverse();
+}
+
+/** Exactly one of them says what is meant. @throws UsageError */
+export function expectJobOrGroup(command: string, id: string | undefined, group: string | undefined): void {
+  if ((id === undefined) !== (group === undefined)) return;
+  const what = id === undefined ? 'neither a job nor a group is named' : 'a job and --group exclude each other';
+  throw new UsageError(what, `quorate ${command} ID, or quorate ${command} --group ID`);
+}

@@ -1,0 +1,90 @@
+import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { ApiError } from '../../../../src/client/http/client-error.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+import { type Streams, useInJob } from './exec.ts';
+import { HOLD, holderOf, untilRunning } from '../../../client/held-job.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
+import type { ConnectionOptions } from '../../flags/options.ts';
+import { plain } from '../../../client/plain-text.ts';
+import { hintWhenItWaits } from './waiting-hint.ts';
+
+/**
+ * In an image, the runner process adds the words of its entrypoint and of its command as variables. Ctrl-C is for the
+ * command, but must not end this shell before it.
+ */
+const COMMAND = `[ "$#" -gt 0 ] || eval "set -- $QUORATE_COMMAND"
+eval "set -- $QUORATE_ENTRYPOINT"' "$@"'
+[ "$#" -gt 0 ] || set -- sh -c 'echo "quorate: the image has no command" >&2; exit 127'
+unset QUORATE_COMMAND QUORATE_ENTRYPOINT
+${HOLD}
+trap : INT QUIT
+"$@" 9>&-
+code=$?
+echo "$code" >&9
+exit "$code"`;
+
+/** A job ends at once after its command. */
+const END_MS = 2_000;
+
+/**
+ * Runs a command that its user talks to: the job holds a place on a machine, and the command is started in it with the
+ * streams or the terminal of this program. It ends when this program is gone.
+ */
+export async function runInteractive(
+  context: CommandContext,
+  client: QuorateClient,
+  spec: JobSpec,
+  {
+    options,
+    streams,
+    hintAfterMs,
+  }: { readonly options: ConnectionOptions; readonly streams: Streams; readonly hintAfterMs: number },
+): Promise<number> {
+  const { command } = spec;
+  const { id } = await client.jobs.submit(holderOf({ name: titleOf(spec), ...spec }));
+  const cancel = (): Promise<unknown> => client.jobs.cancel(id).catch(() => undefined);
+  const work = async (signal: AbortSignal): Promise<number> => {
+    const stopHint = hintWhenItWaits(context, client, id, { afterMs: hintAfterMs, signal });
+    const job = await untilRunning(client, id, signal).finally(stopHint);
+    if (isFinalView(job)) {
+      await reportEnd(context, job);
+      return exitCodeOfJob(job);
+    }
+    const started = ['sh', '-c', COMMAND, 'sh', ...command];
+    try {
+      const jobEnded = async (): Promise<number> => {
+        const job = await client.jobs.wait(id, { signal });
+        if (job.exitCode === null || job.reason !== null) await reportEnd(context, job);
+        return exitCodeOfJob(job);
+      };
+      const wanted = { command: started, role: 'job', streams, options, jobEnded } as const;
+      const exitCode = await useInJob(context, client, id, wanted);
+      const ended = await client.jobs.wait(id, { timeoutMs: END_MS, signal });
+      // Its command was not started in it.
+      if (!isFinalView(ended)) await cancel();
+      return exitCode;
+    } catch (error) {
+      // Nobody will use it.
+      if (error instanceof ApiError) await cancel();
+      throw error;
+    }
+  };
+  return untilInterrupted(context, work, async (exitCode) => {
+    await cancel();
+    return exitCode;
+  });
+}
+
+function reportEnd({ stderr }: CommandContext, job: JobView): Promise<void> {
+  return stderr.line(`quorate: job ${job.id} ${plain(describeEnd(job))}`);
+}
+
+function titleOf({ image, command }: JobSpec): string {
+  const imageName = typeof image === 'string' ? image : image?.name;
+  const title = command.length === 0 && imageName !== undefined ? imageName : command.join(' ');
+  return title.slice(0, LIMITS.nameLength).toWellFormed();
+}

@@ -1,0 +1,128 @@
+import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import { unreachable } from '../../../../src/base/errors.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+import { connect } from '../../flags/connect.ts';
+import { describeWait } from './describe-wait.ts';
+import { EXIT } from '../../../client/exit-codes.ts';
+import { formatCommand, formatCount, formatDuration, formatSize } from '../../../client/format.ts';
+import { describeEnd } from '../../../client/job-exit.ts';
+import type { ConnectionOptions } from '../../flags/options.ts';
+import { fields, table } from '../../terminal/table.ts';
+import { jobIdOf } from '../../flags/resolve-id.ts';
+
+export async function status(
+  context: CommandContext,
+  [id]: readonly [id: string],
+  options: ConnectionOptions,
+): Promise<number> {
+  const client = connect(context, options);
+  const job = await client.jobs.get(await jobIdOf(client, id));
+  await (options.json === true
+    ? context.stdout.json(job)
+    : context.stdout.line(describeJob(job, Date.now(), context.stdout.columns)));
+  return EXIT.done;
+}
+
+/** @param columns of the terminal; null for no limit */
+function describeJob(job: JobView, now: number, columns: number | null): string {
+  const { spec } = job;
+  const head = fields([
+    ['job', job.id],
+    ['state', isFinalView(job) ? describeEnd(job) : job.state],
+    ['why', whyNotEnded(job)],
+    ['name', spec.name ?? null],
+    ['command', formatCommand(spec.command)],
+    ['project', job.project],
+    ['queue', job.queue],
+    ['group', job.group],
+    ['schedule', job.schedule === null ? null : `${job.schedule.name}, ${job.schedule.due ?? 'by hand'}`],
+    ['labels', pairsOf(spec.labels)],
+    ['resources', spec.resources === undefined ? null : JSON.stringify(spec.resources)],
+    ['inputs', inputsOf(spec.inputs)],
+    ['outputs', outputsOf(job)],
+    ['caches', spec.caches === undefined ? null : spec.caches.map(({ key, path }) => `${path} (${key})`).join(', ')],
+    ['constraints', spec.constraints === undefined ? null : spec.constraints.join(', ')],
+    ['submitted', `${job.submittedAt} by ${job.submittedBy}, ${formatDuration(now - Date.parse(job.submittedAt))} ago`],
+    ['ended', job.finalAt],
+  ]);
+  if (job.attempts.length === 0) return head;
+  return `${head}\n\n${table(
+    HEADING,
+    job.attempts.map((attempt) => attemptRow(attempt, now)),
+    columns,
+    OPTIONAL,
+  )}`;
+}
+
+/** What a job that has not ended waits for. */
+function whyNotEnded(job: JobView): string | null {
+  switch (job.state) {
+    case 'waiting':
+      return job.waitsFor === null ? null : describeWait(job.waitsFor);
+    case 'queued':
+      return `no runner has been found yet (quorate explain ${job.id})`;
+    case 'assigned':
+      return job.reason ?? 'assigned to a runner that has not reported its start yet';
+    case 'running':
+    case 'succeeded':
+    case 'failed':
+    case 'timedOut':
+    case 'cancelled':
+    case 'lost':
+    case 'expired':
+      return null;
+    default:
+      return unreachable(job.state);
+  }
+}
+
+const HEADING = ['TRY', 'STATE', 'EXIT', 'STARTED', 'RAN', 'CPU', 'MEMORY', 'READ', 'WRITTEN', 'RUNNER', 'REASON'];
+/** The reason of the last attempt is the state of the job, too. */
+const OPTIONAL = ['READ', 'WRITTEN', 'CPU', 'MEMORY', 'STARTED', 'REASON', 'RAN'];
+
+function attemptRow(attempt: AttemptView, now: number): readonly string[] {
+  const { startedAt, endedAt, usage } = attempt;
+  const end = endedAt === null ? now : Date.parse(endedAt);
+  return [
+    String(attempt.attempt),
+    attempt.state,
+    attempt.exitCode === null ? (attempt.signal ?? '') : String(attempt.exitCode),
+    startedAt ?? '',
+    startedAt === null ? '' : formatDuration(end - Date.parse(startedAt)),
+    usage === null ? '' : formatDuration(usage.cpuUserMs + usage.cpuSystemMs),
+    sizeOrNothing(Math.max(usage?.memoryPeakBytes ?? 0, usage?.maxRssBytes ?? 0)),
+    sizeOrNothing(usage?.readBytes ?? 0),
+    sizeOrNothing(usage?.writtenBytes ?? 0),
+    attempt.runner,
+    attempt.reason ?? '',
+  ];
+}
+
+function sizeOrNothing(bytes: number): string {
+  return bytes === 0 ? '' : formatSize(bytes);
+}
+
+function inputsOf(inputs: JobView['spec']['inputs']): string | null {
+  if (inputs === undefined) return null;
+  const { rootDigest, outputsOf: jobs = [], folders = [] } = inputs;
+  const parts = [
+    ...(rootDigest === undefined ? [] : [rootDigest]),
+    ...jobs.map(({ job, at }) => `outputs of ${job}${at === undefined ? '' : ` in ${at}`}`),
+    ...folders.map((folder) => `folder ${folder}`),
+  ];
+  return parts.length === 0 ? null : parts.join(', ');
+}
+
+/** What the last attempt left, or else what is to be kept. */
+function outputsOf({ id, spec, attempts }: JobView): string | null {
+  const kept = attempts.at(-1)?.outputs ?? null;
+  if (kept === null) return spec.outputs === undefined ? null : spec.outputs.join(', ');
+  return `${formatCount(kept.entries, 'entry', 'entries')}, ${formatSize(kept.bytes)} (quorate get ${id})`;
+}
+
+function pairsOf(labels: Readonly<Record<string, string>> | undefined): string | null {
+  if (labels === undefined) return null;
+  return Object.entries(labels)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(' ');
+}

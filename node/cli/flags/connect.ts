@@ -1,0 +1,31 @@
+import { QuorateClient } from '../../../src/client/client.ts';
+import { findCluster, splitAddresses } from '../../../src/client/http/find-cluster.ts';
+import { plainValue } from '../../../src/base/plain-value.ts';
+import type { CommandContext } from '../terminal/command-context.ts';
+import { findLogin } from './logins.ts';
+import type { ConnectionOptions } from './options.ts';
+import { UsageError } from '../../client/usage-error.ts';
+
+/** The addresses of nodes that a command uses. */
+export function addressesOf({ env }: Pick<CommandContext, 'env'>, { url = [] }: ConnectionOptions): readonly string[] {
+  const given = splitAddresses(url.join(','));
+  return given.length === 0 ? findCluster({ process: { env } }).urls : given;
+}
+
+/** @throws UsageError when an address or the token cannot be one */
+export function connect({ env, stderr }: CommandContext, options: ConnectionOptions): QuorateClient {
+  const urls = addressesOf({ env }, options);
+  const onWarning = (message: string): void => {
+    // With --json, standard error contains nothing but an error in JSON. A failure is found when the stream is flushed.
+    if (options.json !== true) stderr.line(`quorate: warning: ${message}`).catch(() => undefined);
+  };
+  try {
+    const given = options.token === undefined ? findCluster({ process: { env } }).token : plainValue(options.token);
+    const token = given ?? findLogin(env, urls) ?? '';
+    if (!/^[\x21-\x7e]*$/.test(token)) throw new UsageError('the token holds characters that no token has');
+    return new QuorateClient({ urls, token: token === '' ? null : token, onWarning });
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw new UsageError(`not an address of a node: ${urls.join(', ')}`, 'write it as http://127.0.0.1:8750');
+  }
+}

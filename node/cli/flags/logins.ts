@@ -1,0 +1,73 @@
+import { readFileSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { baseUrl } from '../../../src/client/http/transport.ts';
+import { plainValue } from '../../../src/base/plain-value.ts';
+import type { CommandContext } from '../terminal/command-context.ts';
+
+/** A token that `quorate login` got. It is sent only to these addresses. */
+export interface Login {
+  readonly urls: readonly string[];
+  readonly token: string;
+  readonly expiresAt: string;
+}
+
+type Environment = CommandContext['env'];
+
+/** The token for these addresses; null if there is none, or it has expired. @throws TypeError when one is not a URL */
+export function findLogin(env: Environment, urls: readonly string[]): string | null {
+  const wanted = urls.map(baseUrl);
+  return readLogins(env).find((login) => wanted.every((url) => login.urls.includes(url)))?.token ?? null;
+}
+
+/** Replaces the token for these addresses. @returns the file that has it now; null if there is no home folder */
+export async function storeLogin(env: Environment, { urls, ...login }: Login): Promise<string | null> {
+  const file = fileOf(env);
+  if (file === null) return null;
+  const own = urls.map(baseUrl);
+  await writeLogins(file, [{ urls: own, ...login }, ...withoutAny(readLogins(env), own)]);
+  return file;
+}
+
+/** Those for any of these addresses. */
+export function loginsAt(env: Environment, urls: readonly string[]): readonly Login[] {
+  const known = readLogins(env);
+  const others = withoutAny(known, urls.map(baseUrl));
+  return known.filter((login) => !others.includes(login));
+}
+
+export async function forgetLogins(env: Environment, urls: readonly string[]): Promise<void> {
+  const file = fileOf(env);
+  if (file !== null) await writeLogins(file, withoutAny(readLogins(env), urls.map(baseUrl)));
+}
+
+function withoutAny(logins: readonly Login[], urls: readonly string[]): readonly Login[] {
+  return logins.filter((login) => !urls.some((url) => login.urls.includes(url)));
+}
+
+/** Only the user may read it. */
+async function writeLogins(file: string, logins: readonly Login[]): Promise<void> {
+  // Every command reads this file, and few write it.
+  const { writeDurably } = await import('../../platform/fs/durable-file.ts');
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await writeDurably(file, `${JSON.stringify(logins, null, 2)}\n`, 0o600);
+}
+
+/** Those that have not expired. A damaged file has none: the next login replaces it. */
+function readLogins(env: Environment): readonly Login[] {
+  const file = fileOf(env);
+  if (file === null) return [];
+  try {
+    const logins = JSON.parse(readFileSync(file, 'utf8')) as readonly Login[];
+    return logins.filter(({ urls, expiresAt }) => Array.isArray(urls) && Date.parse(expiresAt) > Date.now());
+  } catch {
+    return [];
+  }
+}
+
+function fileOf({ QUORATE_LOGIN_FILE: file, XDG_CONFIG_HOME: config, HOME: home }: Environment): string | null {
+  const given = plainValue(file ?? '');
+  if (given !== '') return given;
+  const folder = config || (home && join(home, '.config'));
+  return folder ? join(folder, 'quorate', 'logins.json') : null;
+}

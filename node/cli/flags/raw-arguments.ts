@@ -1,0 +1,43 @@
+import { isUtf8 } from 'node:buffer';
+import { readFileSync } from 'node:fs';
+import { UsageError } from '../../client/usage-error.ts';
+
+/** What Node puts in place of bytes that are not UTF-8. */
+const REPLACEMENT = '\uFFFD';
+
+/** @throws UsageError for an argument that Node has changed, because it is not UTF-8 */
+export function expectUtf8Arguments(args: readonly string[]): void {
+  if (!args.some((argument) => argument.includes(REPLACEMENT))) return;
+  const damaged = rawStrings('cmdline').find((argument) => !isUtf8(argument));
+  if (damaged !== undefined) refuse(`the argument ${JSON.stringify(damaged.toString('utf8'))}`);
+}
+
+/** @throws UsageError for a variable that Node has changed, because it is not UTF-8 */
+export function expectUtf8Variable(name: string, value: string | undefined): void {
+  if (value?.includes(REPLACEMENT) !== true) return;
+  const raw = rawStrings('environ').find((variable) => variable.toString('latin1').startsWith(`${name}=`));
+  if (raw !== undefined && !isUtf8(raw)) refuse(`the value of ${name}`);
+}
+
+function refuse(what: string): never {
+  throw new UsageError(
+    `${what} is not UTF-8, so the job would get another text`,
+    'pass other bytes in a file: --input',
+  );
+}
+
+/** As the system holds them; none where it does not show them. */
+function rawStrings(kind: 'cmdline' | 'environ'): readonly Buffer[] {
+  let rest: Buffer;
+  try {
+    rest = readFileSync(`/proc/self/${kind}`);
+  } catch {
+    return [];
+  }
+  const found: Buffer[] = [];
+  for (let end = rest.indexOf(0); end !== -1; end = rest.indexOf(0)) {
+    found.push(rest.subarray(0, end));
+    rest = rest.subarray(end + 1);
+  }
+  return found;
+}

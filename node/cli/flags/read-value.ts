@@ -1,0 +1,26 @@
+import { createInterface } from 'node:readline/promises';
+import { Writable } from 'node:stream';
+import type { CommandContext } from '../terminal/command-context.ts';
+import { readText } from '../../client/read-input.ts';
+
+/** What nobody is to see: from a terminal one line that is not shown, else the whole of standard input. */
+export async function readValue({ stdin, stderr }: CommandContext, prompt: string): Promise<string> {
+  if (stdin.isTTY !== true) return withoutLastNewline(await readText('-', stdin, 'bodyBytes'));
+  await stderr.write(prompt);
+  const hidden = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const terminal = createInterface({ input: stdin, output: hidden, terminal: true, historySize: 0 });
+  const interrupted = new AbortController();
+  terminal.on('SIGINT', () => interrupted.abort());
+  try {
+    return await terminal.question('', { signal: interrupted.signal });
+  } finally {
+    terminal.close();
+    await stderr.line('');
+  }
+}
+
+/** `echo` and editors add one to a word; a text of several lines, as a key, is to end with it. */
+function withoutLastNewline(text: string): string {
+  const line = text.replace(/\r?\n$/, '');
+  return line.includes('\n') ? text : line;
+}

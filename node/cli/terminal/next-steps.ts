@@ -1,0 +1,77 @@
+import { ERROR_GUIDE, type ErrorGuide } from '../../../src/base/error-guide.ts';
+import { type Fault, type FaultCode, Rejection, type RejectionCode } from '../../../src/base/errors.ts';
+
+/** A newer node may report a code that this version does not know. */
+const GUIDE: Readonly<Record<string, ErrorGuide>> = ERROR_GUIDE;
+
+/** Errors of the client itself, which no node reported. */
+const CLIENT_ERRORS: Readonly<Record<string, string>> = {
+  badAnswer: 'check that --url is the address of a Quorate node of this version',
+  outcomeUnknown: 'check whether the job exists before you submit it again: quorate jobs',
+};
+
+/** When a node cannot start, or this machine found the error, the remedy is another one than for a request. */
+const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>> = {
+  wrongCluster: 'use another folder with --data, or a join token of the cluster that the folder belongs to',
+  wrongVersion: 'use the newer version of quorate that wrote the folder',
+  joinRefused: ERROR_GUIDE.joinRefused.remedy,
+  tokenExpired: 'create another join token at a member: quorate token create --join',
+  tokenUsedUp: ERROR_GUIDE.tokenUsedUp.remedy,
+  peerUnreachable: 'check that a member is up and that this machine can reach its address in the token',
+  providerUnreachable: ERROR_GUIDE.providerUnreachable.remedy,
+  memberRemoved:
+    'to use the machine again, create a token at a member (quorate token create --join), then here: quorate rejoin --data FOLDER --join TOKEN',
+  diskFull: 'free space on the disk of the data folder',
+};
+
+/** What lists the things that a command names. */
+const LISTS: Readonly<Record<string, string>> = {
+  drain: 'quorate runners',
+  undrain: 'quorate runners',
+  cluster: 'quorate cluster status',
+  group: 'quorate group list',
+  schedule: 'quorate schedule list',
+  token: 'quorate token list',
+  secret: 'quorate secret list',
+  'identity-provider': 'quorate identity-provider list',
+  cache: 'quorate cache list',
+};
+const NAMES_JOBS: readonly string[] = [
+  'status',
+  'explain',
+  'wait',
+  'logs',
+  'get',
+  'cancel',
+  'retry',
+  'exec',
+  'shell',
+  'run',
+  'submit',
+  'batch',
+  'jobs',
+  'events',
+];
+
+/**
+ * @param code also one that this version does not know
+ * @param command the first word after `quorate`
+ */
+export function nextAfterAnswer(code: string, command: string | null): string | null {
+  if (code !== 'notFound' || command === null) return GUIDE[code]?.remedy ?? CLIENT_ERRORS[code] ?? null;
+  const list = NAMES_JOBS.includes(command) ? 'quorate jobs' : LISTS[command];
+  return list === undefined ? null : `list what there is: ${list}`;
+}
+
+export function nextOnThisMachine(error: Rejection | Fault): string | null {
+  const field = error instanceof Rejection ? error.details.field : undefined;
+  if (error.code === 'conflict' && field?.startsWith('--') === true) return nextAfterConflict(field);
+  return ON_THIS_MACHINE[error.code] ?? null;
+}
+
+/** @param flag of what another program uses, which is often a node that was started before */
+function nextAfterConflict(flag: string): string {
+  const running = 'use the node that is running there (quorate cluster status), or stop it';
+  if (flag === '--data') return `${running}; a second node needs its own folder: --data FOLDER`;
+  return `${running}; a second node needs its own folder and addresses: --data FOLDER ${flag} HOST:PORT, with port 0 for any free one`;
+}

@@ -1,0 +1,37 @@
+import { execFile } from 'node:child_process';
+import { Rejection } from '../../src/base/errors.ts';
+
+const OUTPUT_BYTES = 256 * 1024 * 1024;
+/** Git sets them for its hooks. They would direct commands for a temporary repository to that of the user. */
+const LOCATIONS = ['GIT_DIR', 'GIT_WORK_TREE', 'GIT_INDEX_FILE', 'GIT_OBJECT_DIRECTORY', 'GIT_COMMON_DIR'];
+
+export interface GitOptions {
+  readonly signal?: AbortSignal;
+  readonly input?: string;
+}
+
+/** Runs git in a folder and returns its output. @throws Rejection `invalidRequest` with the message of git */
+export function git(folder: string, args: readonly string[], { signal, input = '' }: GitOptions = {}): Promise<Buffer> {
+  const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
+  const env: NodeJS.ProcessEnv = { ...process.env, GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', LC_ALL: 'C' };
+  for (const name of LOCATIONS) delete env[name];
+  const options = { cwd: folder, env, signal, encoding: 'buffer', maxBuffer: OUTPUT_BYTES } as const;
+  const child = execFile('git', args, options, (error, stdout, stderr) => {
+    if (error === null) resolve(stdout);
+    else reject(new Rejection('invalidRequest', `git: ${stderr.toString().trim() || error.message}`));
+  });
+  // Git may end without reading; its exit code says why.
+  child.stdin?.on('error', () => undefined).end(input);
+  return promise;
+}
+
+/** Asks git for something that may not exist, such as a remote. Null: it does not, or there is no repository. */
+export async function askGit(folder: string, args: readonly string[]): Promise<string | null> {
+  const output = await git(folder, args).catch(() => null);
+  return output?.toString().replace(/\n$/, '') || null;
+}
+
+/** For commands that list paths with `-z`. */
+export async function gitPaths(folder: string, args: readonly string[]): Promise<readonly string[]> {
+  return (await git(folder, args)).toString().split('\0').slice(0, -1);
+}

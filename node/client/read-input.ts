@@ -1,0 +1,50 @@
+import { createReadStream } from 'node:fs';
+import { open } from 'node:fs/promises';
+import type { Readable } from 'node:stream';
+import { isUtf8 } from 'node:buffer';
+import { decodeText, findInvalidUtf8, refuseInvalidUtf8 } from '../../src/base/decode-text.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS, type LimitName } from '../../src/base/limits.ts';
+
+/** The bytes of a file, or of standard input for `-`. @throws the system's error when the file cannot be opened */
+export async function openInput(file: string, stdin: Readable): Promise<Readable> {
+  if (file === '-') return stdin;
+  // Opened first, so that a missing file is reported before anything is sent.
+  const handle = await open(file);
+  if ((await handle.stat()).isDirectory()) {
+    await handle.close();
+    throw Object.assign(new Error('is a folder'), { code: 'EISDIR', path: file });
+  }
+  return createReadStream(file, { fd: handle, highWaterMark: 256 * 1024 });
+}
+
+/** The text without its byte-order mark. @throws Rejection `tooLarge`, or `invalidRequest` when it is not text */
+export async function readText(file: string, stdin: Readable, limit: LimitName): Promise<string> {
+  return decodeText(await readWhole(file, stdin, limit), nameOf(file));
+}
+
+/** For data that must arrive with the same bytes. @throws Rejection `tooLarge`, or `invalidRequest` when it is not UTF-8 */
+export async function readExactText(file: string, stdin: Readable, limit: LimitName): Promise<string> {
+  const whole = await readWhole(file, stdin, limit);
+  const place = isUtf8(whole) ? null : findInvalidUtf8(whole);
+  return place === null ? whole.toString('utf8') : refuseInvalidUtf8(place, nameOf(file));
+}
+
+async function readWhole(file: string, stdin: Readable, limit: LimitName): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of await openInput(file, stdin)) {
+    const piece = chunk as Buffer;
+    bytes += piece.length;
+    if (bytes > LIMITS[limit]) {
+      const details = { limit: { name: limit, value: LIMITS[limit] } };
+      throw new Rejection('tooLarge', `${nameOf(file)} is larger than ${LIMITS[limit]} bytes`, details);
+    }
+    chunks.push(piece);
+  }
+  return Buffer.concat(chunks);
+}
+
+export function nameOf(file: string): string {
+  return file === '-' ? 'standard input' : file;
+}

@@ -1,0 +1,20 @@
+import { hash } from 'node:crypto';
+import { type BlobName, formatName, isEmptyBlob } from '../../src/content/cas/digest.ts';
+import type { CallOptions } from '../../src/client/http/calls.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { concat } from '../blobs/bytes/blob-bytes.ts';
+import { checked } from '../cli/commands/blobs/blob.ts';
+
+/** Blobs of the cluster that fit into memory. */
+
+/** @returns the name of the blob, as `sha256:…` */
+export async function putBlob({ blobs }: QuorateClient, bytes: Uint8Array<ArrayBuffer>): Promise<string> {
+  const name = { function: 'sha256', hash: hash('sha256', bytes) } as const;
+  await blobs.put(name.hash, () => bytes);
+  return formatName(name);
+}
+
+/** The bytes are checked against their hash. */
+export async function readBlob({ blobs }: QuorateClient, name: BlobName, call: CallOptions = {}): Promise<Uint8Array> {
+  return isEmptyBlob(name) ? new Uint8Array() : concat(checked(await blobs.get(name.hash, call), name.hash));
+}

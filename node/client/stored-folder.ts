@@ -1,0 +1,73 @@
+import { posix } from 'node:path';
+import type { BlobName } from '../../src/content/cas/digest.ts';
+import { type TreeEntry, TreeFolders, walkTree } from '../../src/content/cas/tree.ts';
+import type { CallOptions } from '../../src/client/http/calls.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { assert, Rejection } from '../../src/base/errors.ts';
+import { namesOfPath } from '../../src/jobs/caches.ts';
+import { LIMITS, type LimitName } from '../../src/base/limits.ts';
+import { checked } from '../cli/commands/blobs/blob.ts';
+import { readBlob } from './stored-content.ts';
+import { permissionsOf, writeTree } from './write-tree.ts';
+
+/** A folder of a tree in the cluster. */
+export class StoredFolder {
+  readonly #client: QuorateClient;
+  readonly #root: BlobName;
+  readonly #call: CallOptions;
+  readonly #folders: TreeFolders;
+
+  constructor(client: QuorateClient, root: BlobName, call: CallOptions = {}) {
+    this.#client = client;
+    this.#root = root;
+    this.#call = call;
+    this.#folders = new TreeFolders((name) => readBlob(client, name, call));
+  }
+
+  /** Null: the tree has no folder at this path. */
+  static async open(client: QuorateClient, root: BlobName, path: string): Promise<StoredFolder | null> {
+    const found = await new StoredFolder(client, root).#find(path);
+    return found === null ? null : new StoredFolder(client, found);
+  }
+
+  entries(): AsyncGenerator<TreeEntry, void> {
+    return walkTree(this.#root, this.#folders);
+  }
+
+  /** Of its files and symbolic links, sorted. */
+  async paths(): Promise<readonly string[]> {
+    const entries = await Array.fromAsync(this.entries());
+    return entries.flatMap(({ kind, path }) => (kind === 'directory' ? [] : [path])).toSorted();
+  }
+
+  /** Null: there is no such file. @throws Rejection `tooLarge` */
+  async read(path: string, limit: LimitName): Promise<Uint8Array | null> {
+    const folder = await this.#find(posix.dirname(path));
+    const files = folder === null ? [] : (await this.#folders.get(folder)).files;
+    const file = files.find(({ name }) => name === posix.basename(path));
+    if (file === undefined) return null;
+    if (file.digest.size <= LIMITS[limit]) return readBlob(this.#client, file.digest, this.#call);
+    throw new Rejection('tooLarge', `${path} has more than ${LIMITS[limit]} bytes (${limit})`);
+  }
+
+  /** @param folder an empty one */
+  writeTo(folder: string, onWritten: () => void = () => undefined): Promise<void> {
+    const read = async (entry: TreeEntry) => {
+      assert(entry.kind === 'file', 'only files are read');
+      const { digest, executable, mode } = entry;
+      const bytes = checked(await this.#client.blobs.get(digest.hash, this.#call), digest.hash);
+      return { bytes, mode: permissionsOf(executable, mode) };
+    };
+    return writeTree(folder, this.entries(), read, onWritten);
+  }
+
+  async #find(path: string): Promise<BlobName | null> {
+    let folder = this.#root;
+    for (const name of namesOfPath(path)) {
+      const next = (await this.#folders.get(folder)).directories.find((one) => one.name === name);
+      if (next === undefined) return null;
+      folder = next.digest;
+    }
+    return folder;
+  }
+}

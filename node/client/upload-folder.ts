@@ -1,0 +1,156 @@
+import { openAsBlob } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import { type Digest, formatName } from '../../src/content/cas/digest.ts';
+import type { CallOptions } from '../../src/client/http/calls.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import { type ScannedEntry, scanFolder, type ScanOptions } from '../blobs/trees/scan-folder.ts';
+import { type FolderFile, type FolderTree, treeOf } from '../blobs/trees/tree-of-folder.ts';
+import type { CommandContext } from '../cli/terminal/command-context.ts';
+import { undoneByInterrupt } from '../cli/terminal/interrupt.ts';
+import { Progress } from '../cli/terminal/progress.ts';
+import { UsageError } from './usage-error.ts';
+
+/** Requests at the same time. */
+const SENT_AT_ONCE = 16;
+/** Small blobs go together, up to about so many bytes. */
+const BATCH_BYTES = 1024 * 1024;
+/** Names of a request: well within a body's limit. */
+const NAMES_AT_ONCE = Math.min(5_000, LIMITS.blobNames);
+
+/** Something to be sent; its bytes are read when it is its turn. */
+interface Sent {
+  readonly digest: Digest;
+  readonly bytes: () => Promise<Uint8Array>;
+  /** For a blob that goes alone. */
+  readonly whole: () => Promise<Blob>;
+}
+
+/**
+ * Puts what of a folder the cluster does not have. @returns the name of the tree's root, as `sha256:…`
+ * @param left what a user reads who interrupts it
+ * @throws UsageError when it is no folder; Rejection `invalidTree`, `tooLarge`
+ */
+export async function uploadFolder(
+  context: CommandContext,
+  client: QuorateClient,
+  folder: string,
+  { ignore, left }: { readonly ignore: 'nothing' | 'git'; readonly left: string },
+): Promise<string> {
+  const isFolder = (await stat(folder).catch(() => null))?.isDirectory() ?? false;
+  if (!isFolder) throw new UsageError(`${folder} is no folder`);
+  return undoneByInterrupt(context, left, async (signal) => {
+    const tree = await readFolder(context, folder, { ignore, signal });
+    const progress = new Progress(context, { what: 'blobs sent', total: null });
+    try {
+      await sendMissing(client, tree, { signal, onSent: (sent, total) => progress.set(sent, { total }) });
+    } finally {
+      progress.stop();
+    }
+    signal.throwIfAborted();
+    return formatName(tree.root);
+  });
+}
+
+async function readFolder(context: CommandContext, folder: string, options: ScanOptions): Promise<FolderTree> {
+  const progress = new Progress(context, { what: 'files and folders read', total: null });
+  async function* counted(): AsyncGenerator<ScannedEntry, void> {
+    let found = 0;
+    for await (const entry of scanFolder(folder, options)) {
+      options.signal?.throwIfAborted();
+      progress.set((found += 1));
+      yield entry;
+    }
+  }
+  try {
+    return await treeOf(counted());
+  } finally {
+    progress.stop();
+  }
+}
+
+export interface SendOptions extends CallOptions {
+  readonly onSent?: (sent: number, total: number) => void;
+}
+
+/** Puts those blobs of one tree or several that the cluster does not have. */
+export async function sendMissing(
+  client: QuorateClient,
+  trees: Pick<FolderTree, 'files' | 'directories'>,
+  { onSent = () => undefined, ...call }: SendOptions = {},
+): Promise<void> {
+  const { files, directories } = await missingOf(client, trees, call);
+  let sent = 0;
+  const send = async (some: readonly Sent[]): Promise<void> => {
+    const [first] = some;
+    if (some.length === 1 && first !== undefined) await putAlone(client, first, call);
+    else await putTogether(client, some, call);
+    onSent((sent += some.length), files.length + directories.length);
+  };
+  await Readable.from(batchesOf(files)).forEach(send, { concurrency: SENT_AT_ONCE });
+  // Behind the files that they name.
+  for (const batch of batchesOf(directories)) await send(batch);
+}
+
+async function putAlone(client: QuorateClient, { digest, whole }: Sent, call: CallOptions): Promise<void> {
+  const blob = await whole();
+  await client.blobs.put(digest.hash, () => blob, call);
+}
+
+async function putTogether(client: QuorateClient, some: readonly Sent[], call: CallOptions): Promise<void> {
+  const blobs = await Promise.all(some.map(({ bytes }) => bytes()));
+  if (some.some(({ digest }, at) => blobs[at]?.length !== digest.size)) throw changed();
+  const names = await client.blobs.putAll(blobs, call);
+  if (some.some(({ digest }, at) => names[at] !== formatName(digest))) throw changed();
+}
+
+function changed(): Rejection {
+  return new Rejection('hashMismatch', 'a file changed while it was sent');
+}
+
+function* batchesOf(all: readonly Sent[]): Generator<readonly Sent[], void> {
+  let batch: Sent[] = [];
+  let bytes = 0;
+  for (const one of all) {
+    const { size } = one.digest;
+    if (size > LIMITS.batchedBlobBytes) {
+      yield [one];
+      continue;
+    }
+    if (bytes + size > BATCH_BYTES || batch.length === NAMES_AT_ONCE) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(one);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+async function missingOf(
+  client: QuorateClient,
+  { files, directories }: Pick<FolderTree, 'files' | 'directories'>,
+  call: CallOptions,
+) {
+  const digests = [...files.values(), ...directories.values()].map(({ digest }) => formatName(digest));
+  const missing = new Set<string>();
+  for (let from = 0; from < digests.length; from += NAMES_AT_ONCE) {
+    for (const name of await client.blobs.missing(digests.slice(from, from + NAMES_AT_ONCE), call)) missing.add(name);
+  }
+  const isMissing = ({ digest }: { readonly digest: Digest }): boolean => missing.has(formatName(digest));
+  return {
+    files: [...files.values()].filter(isMissing).map(sentFile),
+    directories: [...directories.values()].filter(isMissing).map(sentFolder),
+  };
+}
+
+function sentFile({ digest, source, bytes }: FolderFile): Sent {
+  return { digest, bytes: async () => bytes ?? (await readFile(source)), whole: () => openAsBlob(source) };
+}
+
+function sentFolder({ digest, bytes }: { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }): Sent {
+  return { digest, bytes: async () => bytes, whole: async () => new Blob([bytes]) };
+}

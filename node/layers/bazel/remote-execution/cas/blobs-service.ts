@@ -1,0 +1,137 @@
+import { status } from '@grpc/grpc-js';
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { Digest } from '../../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import { digestOf, functionOf, messageOf } from '../../translation/digests.ts';
+import {
+  type BatchReadBlobsResponse_ResponseSchema,
+  type BatchUpdateBlobsRequest_Request as Update,
+  type BatchUpdateBlobsResponse_ResponseSchema,
+  ChunkingFunction_Value as Chunking,
+  Compressor_Value as Compressor,
+  type ContentAddressableStorage,
+  type Directory,
+} from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
+import type { Compression } from '../../translation/resource-name.ts';
+import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
+import type { Handlers } from '../../../grpc/service.ts';
+import { statusOf } from '../../../grpc/status.ts';
+import { packed, unpacked } from './compression.ts';
+import { directoriesOf } from './directories.ts';
+import { mapConcurrently } from './map-concurrently.ts';
+import { spliceBlob } from './splice-blob.ts';
+import { splitBlob } from './split-blob.ts';
+import type { CasStore } from './store.ts';
+
+type Methods = typeof ContentAddressableStorage.method;
+
+/** The service ContentAddressableStorage. Blobs as streams are in byte-stream-service.ts. */
+export function blobsService(store: CasStore): Handlers<Methods> {
+  return {
+    async findMissingBlobs({ blobDigests, digestFunction }) {
+      const by = functionOf(digestFunction);
+      const missing = await store.missing(blobDigests.map((digest) => digestOf(digest, by, 'blob_digests')));
+      return { missingBlobDigests: missing.map(messageOf) };
+    },
+    async batchUpdateBlobs({ requests, digestFunction }) {
+      const by = functionOf(digestFunction);
+      // Compressed blobs count with their uncompressed size.
+      expectBatch(requests.reduce((sum, { data, digest }) => sum + Math.max(data.length, sizeIn(digest)), 0));
+      return {
+        responses: await mapConcurrently(requests, (request) =>
+          update(store, request, (of) => digestOf(of, by, 'digest')),
+        ),
+      };
+    },
+    async batchReadBlobs({ digests, acceptableCompressors, digestFunction }) {
+      const by = functionOf(digestFunction);
+      const wanted = digests.map((digest) => digestOf(digest, by, 'digests'));
+      expectBatch(wanted.reduce((sum, { size }) => sum + size, 0));
+      const compression = acceptableCompressors.includes(Compressor.ZSTD) ? 'zstd' : 'identity';
+      return { responses: await mapConcurrently(wanted, (digest) => read(store, digest, compression)) };
+    },
+    async *getTree({ rootDigest, digestFunction, pageSize }) {
+      const by = functionOf(digestFunction);
+      const root = digestOf(rootDigest, by, 'root_digest');
+      const page: Directory[] = [];
+      let bytes = 0;
+      for await (const { directory, size } of directoriesOf(store, root)) {
+        if (page.length > 0 && (bytes + size > GRPC_LIMITS.batchBytes || page.length === pageSize)) {
+          yield { directories: page.splice(0) };
+          bytes = 0;
+        }
+        page.push(directory);
+        bytes += size;
+      }
+      yield { directories: page };
+    },
+    async splitBlob({ blobDigest, digestFunction, chunkingFunction }) {
+      if (chunkingFunction !== Chunking.UNKNOWN && chunkingFunction !== Chunking.FAST_CDC_2020) {
+        throw new Rejection('notSupported', 'blobs are split only by FAST_CDC_2020');
+      }
+      const chunks = await splitBlob(store, digestOf(blobDigest, functionOf(digestFunction), 'blob_digest'));
+      return { chunkDigests: chunks.map(messageOf), chunkingFunction: Chunking.FAST_CDC_2020 };
+    },
+    async spliceBlob({ blobDigest, chunkDigests, digestFunction }) {
+      const by = functionOf(digestFunction);
+      const whole = blobDigest === undefined ? null : digestOf(blobDigest, by, 'blob_digest');
+      const chunks = chunkDigests.map((digest) => digestOf(digest, by, 'chunk_digests'));
+      return { blobDigest: messageOf(await spliceBlob(store, chunks, whole, by)) };
+    },
+  };
+}
+
+function sizeIn(digest: Update['digest']): number {
+  return Math.max(Number(digest?.sizeBytes ?? 0n), 0);
+}
+
+function expectBatch(bytes: number): void {
+  const { batchBytes } = GRPC_LIMITS;
+  if (bytes <= batchBytes) return;
+  const limit = { name: 'batchBytes', value: batchBytes };
+  throw new Rejection('tooLarge', `a batch has at most ${batchBytes} bytes; send larger blobs through ByteStream`, {
+    limit,
+  });
+}
+
+async function update(
+  store: CasStore,
+  { digest: message, data, compressor }: Update,
+  read: (message: Update['digest']) => Digest,
+): Promise<MessageInitShape<typeof BatchUpdateBlobsResponse_ResponseSchema>> {
+  const digest = message === undefined ? {} : { digest: message };
+  try {
+    const name = read(message);
+    const bytes = await unpacked(data, compressionOf(compressor), name.size);
+    await store.put(name, singleChunk(bytes));
+    return { ...digest, status: { code: status.OK } };
+  } catch (error) {
+    return { ...digest, status: statusMessage(error) };
+  }
+}
+
+async function read(
+  store: CasStore,
+  digest: Digest,
+  compression: Compression,
+): Promise<MessageInitShape<typeof BatchReadBlobsResponse_ResponseSchema>> {
+  try {
+    const data = await packed(await store.readWhole(digest), compression);
+    const compressor = compression === 'zstd' ? Compressor.ZSTD : Compressor.IDENTITY;
+    return { digest: messageOf(digest), data, compressor, status: { code: status.OK } };
+  } catch (error) {
+    return { digest: messageOf(digest), status: statusMessage(error) };
+  }
+}
+
+function statusMessage(error: unknown): { readonly code: number; readonly message: string } {
+  const { code, details } = statusOf(error);
+  return { code, message: details };
+}
+
+function compressionOf(compressor: Compressor): Compression {
+  if (compressor === Compressor.IDENTITY) return 'identity';
+  if (compressor === Compressor.ZSTD) return 'zstd';
+  throw new Rejection('notSupported', `the compression ${Compressor[compressor]} is not supported`);
+}

@@ -1,0 +1,124 @@
+import { status } from '@grpc/grpc-js';
+import type { Identity } from '../../../../../src/access/auth.ts';
+import type { ByteStream, WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import { parseLogStream } from '../../translation/log-stream.ts';
+import { parseBlobResource, parseUploadResource, type UploadResource } from '../../translation/resource-name.ts';
+import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
+import type { Handlers } from '../../../grpc/service.ts';
+import { CallStatus } from '../../../grpc/status.ts';
+import type { LogStreams } from './log-streams.ts';
+import { packedStream, unpackedStream } from './compression.ts';
+import { offsetOf, receiveUpload } from './receive-upload.ts';
+import type { CasStore } from './store.ts';
+import { Uploads } from './uploads.ts';
+
+/**
+ * The service ByteStream: blobs of any size, with resumable uploads, and the outputs of actions, which are read-only.
+ */
+export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<typeof ByteStream.method> {
+  const uploads = new Uploads(store, { idleMs: GRPC_LIMITS.uploadIdleMs, max: GRPC_LIMITS.uploads });
+  return {
+    async *read({ resourceName, readOffset, readLimit }, call) {
+      // Offsets refer to the uncompressed bytes, even for a compressed transfer.
+      const start = offsetToRead(readOffset);
+      const length = offsetOf(readLimit, 'read_limit');
+      const log = parseLogStream(resourceName);
+      if (log !== null) {
+        const range = { start, length: length === 0 ? null : length };
+        for await (const data of logs.read(log, range, call)) yield { data };
+        return;
+      }
+      const { digest, compression } = parseBlobResource(resourceName);
+      if (start > digest.size) throw outOfRange(`the blob has ${digest.size} bytes`);
+      // For a missing blob, continue, so that `read` reports it.
+      if (start === digest.size && start > 0 && (await store.missing([digest])).length === 0) return;
+      if (length > 0 && compression !== 'identity') {
+        throw new Rejection('invalidRequest', 'a compressed read cannot have a limit', { field: 'read_limit' });
+      }
+      const end = length === 0 ? digest.size : Math.min(digest.size, start + length);
+      for await (const data of packedStream(await store.read(digest, { start, end }), compression)) yield { data };
+    },
+    async write(requests, { identity }) {
+      const messages = requests[Symbol.asyncIterator]();
+      const first = await messages.next();
+      if (first.done === true) throw new Rejection('invalidRequest', 'the request stream was empty');
+      const resource = parseUploadResource(first.value.resourceName);
+      const { resourceName, data } = first.value;
+      if (isWhole(first.value) && uploads.find(keyOf(identity, resourceName)) === null) {
+        await store.put(resource.digest, unpackedStream(singleChunk(data), resource.compression));
+        return { committedSize: BigInt(data.length) };
+      }
+      if ((await store.missing([resource.digest])).length === 0) return { committedSize: wholeOf(resource) };
+      return { committedSize: await receive(uploads, resource, first.value, messages, identity) };
+    },
+    async queryWriteStatus({ resourceName }, { identity }) {
+      const resource = parseUploadResource(resourceName);
+      const upload = uploads.find(keyOf(identity, resourceName));
+      if (upload !== null) return { committedSize: BigInt(upload.received), complete: false };
+      const complete = (await store.missing([resource.digest])).length === 0;
+      return { committedSize: complete ? wholeOf(resource) : 0n, complete };
+    },
+  };
+}
+
+/**
+ * The committed size of a blob that already exists. For a compressed upload, whose size is unknown, the API requires
+ * -1.
+ */
+function wholeOf({ digest, compression }: UploadResource): bigint {
+  return compression === 'identity' ? BigInt(digest.size) : -1n;
+}
+
+/**
+ * The key contains the client, so that no other client can continue the upload. Several tokens can have the same name,
+ * and then the same `id`.
+ */
+function keyOf({ principal: { id, token } }: Identity, name: string): string {
+  return `${token ?? id} ${name}`;
+}
+
+/** Whether a single message contains the whole blob, as is usual. Such an upload need not be resumable. */
+function isWhole({ writeOffset, finishWrite }: WriteRequest): boolean {
+  return writeOffset === 0n && finishWrite;
+}
+
+/** @returns the offset at which the client ends, or the result of `wholeOf` */
+async function receive(
+  uploads: Uploads,
+  resource: UploadResource,
+  first: WriteRequest,
+  more: AsyncIterator<WriteRequest>,
+  identity: Identity,
+): Promise<bigint> {
+  const name = first.resourceName;
+  const key = keyOf(identity, name);
+  const known = uploads.find(key);
+  if (known === null && first.writeOffset !== 0n) {
+    throw new Rejection('invalidRequest', 'this node has no such upload: start at offset 0', { field: 'write_offset' });
+  }
+  const upload = known ?? uploads.begin(key, resource.digest);
+  const messages = async function* (): AsyncGenerator<WriteRequest, void> {
+    yield first;
+    for (let next = await more.next(); next.done !== true; next = await more.next()) {
+      const { resourceName } = next.value;
+      if (resourceName !== '' && resourceName !== name) {
+        throw new Rejection('invalidRequest', 'one call uploads one blob', { field: 'resource_name' });
+      }
+      yield next.value;
+    }
+  };
+  const end = await receiveUpload(upload, messages(), resource.compression);
+  return end === 'stored' ? wholeOf(resource) : BigInt(end);
+}
+
+function offsetToRead(value: bigint): number {
+  const offset = Number(value);
+  if (Number.isSafeInteger(offset) && offset >= 0) return offset;
+  throw outOfRange('read_offset is not within any blob');
+}
+
+function outOfRange(detail: string): CallStatus {
+  return new CallStatus(status.OUT_OF_RANGE, detail);
+}

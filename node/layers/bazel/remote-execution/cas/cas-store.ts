@@ -1,0 +1,91 @@
+import { type Digest, formatDigest, isEmptyBlob } from '../../../../../src/content/cas/digest.ts';
+import { Fault, Rejection } from '../../../../../src/base/errors.ts';
+import type { ByteRange } from '../../../../blobs/bytes/blob-bytes.ts';
+import type { BlobHost } from '../../../../blobs/blob-host.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
+import { type CasStore, nameOf } from './store.ts';
+
+/**
+ * The blobs of the cluster as the Remote Execution API defines them: a blob whose size differs from the digest does not
+ * exist.
+ */
+export function casStore(host: Pick<BlobHost, 'put' | 'read' | 'call' | 'folders'>): CasStore {
+  async function read(digest: Digest, range: ByteRange = WHOLE): Promise<AsyncIterable<Uint8Array>> {
+    const { size, stream } = await host.read(nameOf(digest), range).catch(rethrowUnavailable);
+    if (size === digest.size) return stream;
+    await leave(stream);
+    throw new Rejection('notFound', `there is no blob ${formatDigest(digest)}: it has another size`);
+  }
+
+  return {
+    readFolder: async (name) => await host.folders.read(name).catch(rethrowUnavailable),
+    async missing(digests) {
+      if (digests.length === 0) return [];
+      // The store returns the same objects, in order.
+      return (await host.call({ method: 'missing', names: digests, acknowledge: 'written' })) as readonly Digest[];
+    },
+    async put(digest, source) {
+      const bytes = exactly(digest, source);
+      if (isEmptyBlob(digest)) for await (const _ of bytes);
+      // Space is reserved for the bytes that arrive, not for the announced size.
+      else {
+        // Clients keep their copies and are told when a blob is missing, so `written` is sufficient.
+        await host.put(nameOf(digest), bytes, {
+          size: sizeToReserve(digest),
+          keepUntil: null,
+          acknowledge: 'written',
+        });
+      }
+    },
+    read,
+    async readWhole(digest) {
+      const { wholeBytes } = GRPC_LIMITS;
+      if (digest.size > wholeBytes) {
+        const limit = { name: 'wholeBytes', value: wholeBytes };
+        throw new Rejection('tooLarge', `${formatDigest(digest)} is too large to be read at once`, { limit });
+      }
+      return Buffer.concat(await Array.fromAsync(await read(digest)));
+    },
+  };
+}
+
+/**
+ * Clients expect that a blob is either missing or readable. They upload missing ones again, so none has to wait for the
+ * members that have it.
+ * @throws Rejection `notFound` instead of Fault `blobUnavailable`
+ */
+function rethrowUnavailable(error: unknown): never {
+  if (!(error instanceof Fault) || error.code !== 'blobUnavailable') throw error;
+  throw new Rejection('notFound', error.message);
+}
+
+/** @throws Rejection `tooLarge` */
+function sizeToReserve({ size }: Digest): number | null {
+  const { blobBytes, reservedBytes } = GRPC_LIMITS;
+  if (size <= blobBytes) return size <= reservedBytes ? size : null;
+  const limit = { name: 'blobBytes', value: blobBytes };
+  throw new Rejection('tooLarge', `a blob has at most ${blobBytes} bytes`, { limit });
+}
+
+/** Closes a stream, which would otherwise stay open at the member that sends it. */
+async function leave(stream: AsyncIterable<Uint8Array>): Promise<void> {
+  for await (const _ of stream) break;
+}
+
+const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
+
+/** @throws Rejection `hashMismatch` when the number of bytes differs from the digest */
+async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  let size = 0;
+  for await (const bytes of source) {
+    size += bytes.length;
+    if (size > digest.size) break;
+    yield bytes;
+  }
+  if (size !== digest.size) {
+    throw new Rejection(
+      'hashMismatch',
+      `received ${size > digest.size ? 'more' : 'fewer'} bytes than ${formatDigest(digest)} has`,
+    );
+  }
+}

@@ -1,0 +1,87 @@
+import { Rejection } from '../../../../../src/base/errors.ts';
+import type { WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
+import type { Compression } from '../../translation/resource-name.ts';
+import { unpackedStream } from './compression.ts';
+import type { Upload } from './uploads.ts';
+
+type Message = Pick<WriteRequest, 'writeOffset' | 'data' | 'finishWrite'>;
+
+/**
+ * Receives the messages of one call.
+ * @returns the offset at which the client ends; `stored` if the blob was complete before
+ * @throws Rejection `conflict` after an interruption, `invalidRequest`; the errors of the store
+ */
+export async function receiveUpload(
+  upload: Upload,
+  messages: AsyncIterable<Message>,
+  compression: Compression,
+): Promise<number | 'stored'> {
+  if (compression !== 'identity') return await receiveCompressed(upload, messages, compression);
+  for await (const { writeOffset, data, finishWrite } of messages) {
+    const offset = offsetOf(writeOffset, 'write_offset');
+    if ((await upload.push(offset, data)) === 'stored') return 'stored';
+    if (!finishWrite) continue;
+    await upload.finish();
+    return upload.received;
+  }
+  throw interrupted(upload);
+}
+
+/**
+ * The first offset of a call counts the bytes of the blob. Later ones add the compressed bytes that the call has sent,
+ * as the API requires. Each call is compressed by itself.
+ */
+async function receiveCompressed(
+  upload: Upload,
+  messages: AsyncIterable<Message>,
+  compression: Compression,
+): Promise<number | 'stored'> {
+  const call = { start: 0, sent: 0, isFinished: false };
+  const packed = async function* (): AsyncGenerator<Uint8Array, void> {
+    let isFirst = true;
+    for await (const { writeOffset, data, finishWrite } of messages) {
+      const offset = offsetOf(writeOffset, 'write_offset');
+      if (isFirst) call.start = offset;
+      else if (offset !== call.start + call.sent) throw gap(call.start + call.sent);
+      isFirst = false;
+      call.sent += data.length;
+      call.isFinished = finishWrite;
+      yield data;
+      if (finishWrite) return;
+    }
+    // The rest of a compressed block would be reported as invalid data.
+    throw interrupted(upload);
+  };
+  const unpacked = async function* (): AsyncGenerator<Uint8Array, void> {
+    try {
+      yield* unpackedStream(packed(), compression);
+    } catch (error) {
+      // The data is complete and wrong, so the upload cannot continue.
+      if (call.isFinished) upload.abort(error);
+      throw error;
+    }
+  };
+  let received = 0;
+  for await (const bytes of unpacked()) {
+    if ((await upload.push(call.start + received, bytes)) === 'stored') return 'stored';
+    received += bytes.length;
+  }
+  await upload.finish();
+  return call.start + call.sent;
+}
+
+/** @param field the name of the field for error messages @throws Rejection `invalidRequest` */
+export function offsetOf(value: bigint, field: string): number {
+  const offset = Number(value);
+  if (Number.isSafeInteger(offset) && offset >= 0) return offset;
+  throw new Rejection('invalidRequest', `${field} is not within any blob`, { field });
+}
+
+function gap(expected: number): Rejection {
+  return new Rejection('invalidRequest', `the upload continues at ${expected}`, { field: 'write_offset' });
+}
+
+/** The next call of the client continues the upload. */
+function interrupted({ received }: Upload): Rejection {
+  return new Rejection('conflict', `the upload stopped at ${received} bytes`);
+}

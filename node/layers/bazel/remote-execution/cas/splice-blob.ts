@@ -1,0 +1,34 @@
+import type { Digest, DigestFunction } from '../../../../../src/content/cas/digest.ts';
+import { blobHash } from '../../../../blobs/bytes/blob-hash.ts';
+import type { CasStore } from './store.ts';
+
+/**
+ * Concatenates existing blobs into a new one.
+ * @param whole the expected digest, or null to compute it
+ * @throws as `CasStore.put` when the chunks do not match the digest; Rejection `notFound` for a missing chunk
+ */
+export async function spliceBlob(
+  store: CasStore,
+  chunks: readonly Digest[],
+  whole: Digest | null,
+  by: DigestFunction,
+): Promise<Digest> {
+  if (whole !== null && (await store.missing([whole])).length === 0) return whole;
+  const digest = whole ?? (await digestOfChunks(store, chunks, by));
+  await store.put(digest, bytesOf(store, chunks));
+  return digest;
+}
+
+async function digestOfChunks(store: CasStore, chunks: readonly Digest[], by: DigestFunction): Promise<Digest> {
+  const hasher = await blobHash(by);
+  let size = 0;
+  for await (const bytes of bytesOf(store, chunks)) {
+    hasher.update(bytes);
+    size += bytes.length;
+  }
+  return { function: by, hash: hasher.digest(), size };
+}
+
+async function* bytesOf(store: CasStore, chunks: readonly Digest[]): AsyncGenerator<Uint8Array, void> {
+  for (const chunk of chunks) yield* await store.read(chunk);
+}

@@ -1,0 +1,23 @@
+import type { BlobName, Digest } from '../../../../../src/content/cas/digest.ts';
+import type { ByteRange } from '../../../../blobs/bytes/blob-bytes.ts';
+
+/** The blob store as the gRPC services use it. They run in the blob thread, so no bytes are copied between threads. */
+export interface CasStore {
+  /**
+   * The missing blobs, in order. Those that exist are kept for a while, because the client will not upload them again.
+   */
+  missing(digests: readonly Digest[]): Promise<readonly Digest[]>;
+  /** @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`; the errors of the source */
+  put(digest: Digest, source: AsyncIterable<Uint8Array>): Promise<void>;
+  /** @throws Rejection `notFound`, also when the size differs; `invalidRequest` for a range beyond the end */
+  read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
+  /** The whole blob, for small ones. @throws as `read`; Rejection `tooLarge` */
+  readWhole(digest: Digest): Promise<Uint8Array>;
+  /** The bytes of a folder of a tree; recently read ones are cached. @throws as `readWhole` */
+  readFolder(name: BlobName): Promise<Uint8Array>;
+}
+
+/** The name without the size, as the store uses it. */
+export function nameOf({ function: digestFunction, hash }: Digest): BlobName {
+  return { function: digestFunction, hash };
+}

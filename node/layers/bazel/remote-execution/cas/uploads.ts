@@ -1,0 +1,127 @@
+import type { Digest } from '../../../../../src/content/cas/digest.ts';
+import { Fault, Rejection } from '../../../../../src/base/errors.ts';
+import type { CasStore } from './store.ts';
+
+export interface UploadsOptions {
+  /** An upload without new data for this long is aborted. */
+  readonly idleMs: number;
+  readonly max: number;
+}
+
+/**
+ * Resumable uploads of blobs: an interrupted upload can continue in another call. Nothing is kept of an aborted one.
+ */
+export class Uploads {
+  readonly #store: Pick<CasStore, 'put'>;
+  readonly #options: UploadsOptions;
+  readonly #uploads = new Map<string, Upload>();
+
+  constructor(store: Pick<CasStore, 'put'>, options: UploadsOptions) {
+    this.#store = store;
+    this.#options = options;
+  }
+
+  /** Null when there is no such upload. */
+  find(name: string): Upload | null {
+    return this.#uploads.get(name) ?? null;
+  }
+
+  /** @throws Fault `overloaded` */
+  begin(name: string, digest: Digest): Upload {
+    if (this.#uploads.size >= this.#options.max) throw new Fault('overloaded', 'too many uploads are under way');
+    const upload = new Upload(this.#options.idleMs);
+    const done = this.#store.put(digest, upload.pieces());
+    upload.follow(done.finally(() => this.#uploads.delete(name)));
+    this.#uploads.set(name, upload);
+    return upload;
+  }
+}
+
+interface Piece {
+  readonly bytes: Uint8Array;
+  readonly taken: () => void;
+}
+
+/** A single upload: calls push pieces into it, and the store consumes them. */
+export class Upload {
+  readonly #idleMs: number;
+  #received = 0;
+  #waiting: Piece | null = null;
+  #finished = false;
+  #failure: { readonly error: unknown } | null = null;
+  #wake: () => void = () => {};
+  #done: Promise<void> = Promise.resolve();
+  #ended: Promise<'stored'> = new Promise(() => {});
+
+  constructor(idleMs: number) {
+    this.#idleMs = idleMs;
+  }
+
+  /** The number of bytes of the blob that were received. */
+  get received(): number {
+    return this.#received;
+  }
+
+  /** @param done settles when the store has the whole blob or has failed */
+  follow(done: Promise<void>): void {
+    this.#done = done;
+    this.#ended = done.then(() => 'stored');
+    this.#ended.catch(() => {});
+  }
+
+  /**
+   * Resolves once the store has consumed the bytes or has the whole blob. The latter happens when another call has sent
+   * the rest.
+   * @throws the error of the store; Rejection `invalidRequest` for a gap
+   */
+  async push(offset: number, bytes: Uint8Array): Promise<'taken' | 'stored'> {
+    if (this.#waiting !== null) throw new Rejection('conflict', 'another call is sending data for this upload');
+    if (offset > this.#received || offset < 0) {
+      const detail = `the upload continues at ${this.#received}, not at ${offset}`;
+      throw new Rejection('invalidRequest', detail, { field: 'write_offset' });
+    }
+    // After an interruption, the client may resend bytes.
+    const fresh = bytes.subarray(Math.min(this.#received - offset, bytes.length));
+    if (fresh.length === 0) return 'taken';
+    const { promise, resolve } = Promise.withResolvers<'taken'>();
+    this.#waiting = { bytes: fresh, taken: () => resolve('taken') };
+    this.#wake();
+    return await Promise.race([promise, this.#ended]);
+  }
+
+  /** Keeps nothing of what was received. */
+  abort(error: unknown): void {
+    this.#failure = { error };
+    this.#wake();
+  }
+
+  /** Resolves once the blob is stored. @throws the error of the store */
+  async finish(): Promise<void> {
+    this.#finished = true;
+    this.#wake();
+    await this.#done;
+  }
+
+  async *pieces(): AsyncGenerator<Uint8Array, void> {
+    for (;;) {
+      if (this.#failure !== null) throw this.#failure.error;
+      const piece = this.#waiting;
+      if (piece !== null) {
+        yield piece.bytes;
+        this.#received += piece.bytes.length;
+        this.#waiting = null;
+        piece.taken();
+      } else if (this.#finished) return;
+      else await this.#more();
+    }
+  }
+
+  async #more(): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve, reject) => {
+      this.#wake = resolve;
+      const over = new Fault('timedOut', 'the upload was aborted because no data arrived for too long');
+      timer = setTimeout(() => reject(over), this.#idleMs);
+    }).finally(() => clearTimeout(timer));
+  }
+}

@@ -1,0 +1,121 @@
+import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { createGzip } from 'node:zlib';
+import { ZipFile } from 'yazl';
+import { type Digest, parseName } from '../../../../src/content/cas/digest.ts';
+import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { pathPattern } from '../../../../src/jobs/path-pattern.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { BlobStore } from '../../../blobs/port/port.ts';
+import { readDirectory } from '../../../blobs/trees/read-directory.ts';
+import { FOLDERS } from './translation/script.ts';
+
+/** What a job wants to leave at GitLab. Its paths have no variables any more. */
+export interface ArtifactPlan {
+  readonly name: string;
+  readonly type: string;
+  readonly format: string;
+  readonly paths: readonly string[];
+  readonly exclude: readonly string[];
+  readonly untracked: boolean;
+  readonly when: 'on_success' | 'on_failure' | 'always';
+  readonly expireIn: string;
+}
+
+type Blobs = Pick<BlobStore, 'open'>;
+
+/** Equal files must give equal archives: GitLab recognizes by its hash what another node has uploaded already. */
+const MADE_AT = new Date(Date.UTC(1980, 0, 1));
+const PROJECT = `${FOLDERS.project}/`;
+const UNTRACKED = `${FOLDERS.untracked}/`;
+const LINK_MODE = 0o120777;
+
+/** The files and links of a job's outputs that belong to an artifact, relative to the project's folder. */
+export async function entriesOf(blobs: Blobs, rootDigest: string, plan: ArtifactPlan): Promise<readonly TreeEntry[]> {
+  // The folder of the project itself, such as `.`, is an empty path.
+  const isWanted = plan.paths.includes('') ? () => true : matcherOf(plan.paths);
+  const isExcluded = matcherOf(plan.exclude);
+  const found = new Map<string, TreeEntry>();
+  let bytes = 0;
+  for await (const entry of walkTree(parseName(rootDigest), new TreeFolders((name) => readDirectory(blobs, name)))) {
+    if (entry.kind === 'directory') continue;
+    const isOwn = entry.path.startsWith(PROJECT);
+    const path = entry.path.slice(isOwn ? PROJECT.length : UNTRACKED.length);
+    const belongs = isOwn ? isWanted(path) : plan.untracked && entry.path.startsWith(UNTRACKED);
+    if (!belongs || isExcluded(path) || found.has(path)) continue;
+    bytes += entry.kind === 'file' ? entry.digest.size : 0;
+    if (bytes > LIMITS.gitlabArtifactBytes) {
+      throw new Rejection('tooLarge', `more than ${LIMITS.gitlabArtifactBytes} bytes (gitlabArtifactBytes)`);
+    }
+    found.set(path, { ...entry, path });
+  }
+  return [...found.values()];
+}
+
+/** A pattern that matches a folder stands for all that is in it. */
+function matcherOf(patterns: readonly string[]): (path: string) => boolean {
+  const all = patterns.flatMap((pattern) => pathPattern(pattern) ?? []);
+  return (path) => {
+    for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1)) {
+      const part = path.slice(0, end);
+      if (all.some((matches) => matches(part))) return true;
+    }
+    return false;
+  };
+}
+
+/** The body of the request that uploads an artifact, made while it is sent. */
+export function uploadOf(blobs: Blobs, plan: ArtifactPlan, entries: readonly TreeEntry[]) {
+  const boundary = randomUUID();
+  const isZip = plan.format === 'zip' || plan.format === '';
+  const extension = isZip ? 'zip' : plan.format === 'gzip' ? 'gz' : 'raw';
+  const filename = `${plan.name.replaceAll(/[^\w.-]/g, '_') || 'artifacts'}.${extension}`;
+  const content = isZip ? zipOf(blobs, entries) : filesOf(blobs, entries, plan.format);
+  return {
+    contentType: `multipart/form-data; boundary=${boundary}`,
+    body: partOf(boundary, filename, content),
+  };
+}
+
+async function* partOf(boundary: string, filename: string, content: AsyncIterable<Uint8Array>) {
+  const head = `content-disposition: form-data; name="file"; filename="${filename}"`;
+  yield Buffer.from(`--${boundary}\r\n${head}\r\ncontent-type: application/octet-stream\r\n\r\n`);
+  yield* content;
+  yield Buffer.from(`\r\n--${boundary}--\r\n`);
+}
+
+function zipOf(blobs: Blobs, entries: readonly TreeEntry[]): AsyncIterable<Uint8Array> {
+  const zip = new ZipFile();
+  for (const entry of entries) {
+    const common = { mtime: MADE_AT, forceDosTimestamp: true };
+    if (entry.kind === 'symlink') {
+      zip.addBuffer(Buffer.from(entry.target), entry.path, { ...common, mode: LINK_MODE });
+    } else if (entry.kind === 'file') {
+      const mode = 0o100000 + (entry.mode ?? (entry.executable ? 0o755 : 0o644));
+      zip.addReadStreamLazy(entry.path, { ...common, mode, size: entry.digest.size }, (pass) => {
+        readFile(blobs, entry.digest).then(
+          (stream) => pass(null, stream),
+          (error: unknown) => zip.emit('error', error),
+        );
+      });
+    }
+  }
+  zip.end();
+  const output = zip.outputStream as Readable;
+  zip.on('error', (error: Error) => output.destroy(error));
+  return output;
+}
+
+/** Several reports are sent as one: the parts of a gzip file can follow each other. */
+async function* filesOf(blobs: Blobs, entries: readonly TreeEntry[], format: string): AsyncGenerator<Uint8Array, void> {
+  for (const entry of entries) {
+    if (entry.kind !== 'file') continue;
+    const stream = await readFile(blobs, entry.digest);
+    yield* (format === 'gzip' ? stream.pipe(createGzip()) : stream) as AsyncIterable<Uint8Array>;
+  }
+}
+
+async function readFile(blobs: Blobs, digest: Digest): Promise<Readable> {
+  return Readable.from((await blobs.open(digest)).stream, { objectMode: false });
+}

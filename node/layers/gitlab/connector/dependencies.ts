@@ -1,0 +1,167 @@
+import { createWriteStream } from 'node:fs';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { type Entry, openPromise, type ZipFile } from 'yauzl';
+import { formatName } from '../../../../src/content/cas/digest.ts';
+import { buildTree, type TreeEntry } from '../../../../src/content/cas/tree.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { blobHash, digester } from '../../../blobs/bytes/blob-hash.ts';
+import { bodyOf, discard, sendRequest } from '../../../blobs/mirror/web-request.ts';
+import type { BlobStore } from '../../../blobs/port/port.ts';
+import { DownloadBudget } from './download-budget.ts';
+import { GitlabTrouble, gitlabUrl } from './gitlab-client.ts';
+import type { Dependency, ReceivedJob } from './translation/received-job.ts';
+import { FOLDERS } from './translation/script.ts';
+
+export interface DownloadOptions {
+  readonly server: Pick<GitlabConnection, 'url' | 'ca'>;
+  readonly blobs: Pick<BlobStore, 'put'>;
+  /** For the archives while they are read. */
+  readonly folder: string;
+  readonly stallMs: number;
+  readonly signal: AbortSignal;
+  /** Of all artifacts together. */
+  readonly maxBytes: number;
+  readonly hasRoom: () => boolean;
+}
+
+const REDIRECTS = 3;
+const FILES_AT_ONCE = 8;
+/** Unfinished jobs keep what they need. This is for the time before the job is submitted. */
+const KEPT_MS = 60 * 60_000;
+/** Of one archive, however slowly it arrives. */
+const DOWNLOAD_MAX_MS = 60 * 60_000;
+const LINK_BYTES_MAX = 4096;
+const FILE_TYPE = 0o170000;
+const LINK = 0o120000;
+
+/**
+ * Stores the artifacts that a job gets from others as a tree.
+ * @returns its root digest; null: there are none
+ * @throws GitlabTrouble; Rejection when they cannot be used
+ */
+export async function fetchDependencies(job: ReceivedJob, options: DownloadOptions): Promise<string | null> {
+  const wanted = job.dependencies.filter(({ artifacts_file: file }) => Boolean(file));
+  if (wanted.length === 0) return null;
+  const entries = new Map<string, TreeEntry>();
+  await mkdir(options.folder, { recursive: true });
+  const folder = await mkdtemp(join(options.folder, 'artifacts-'));
+  const budget = new DownloadBudget(options.maxBytes, options.hasRoom);
+  try {
+    for (const dependency of wanted) {
+      const file = join(folder, String(dependency.id));
+      await download(dependency, file, budget, options);
+      for (const entry of await unpack(file, budget, options)) entries.set(entry.path, entry);
+      await rm(file);
+    }
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+  const { root, directories } = buildTree(entries.values(), await digester('sha256'));
+  for (const { digest, bytes } of directories.values()) {
+    await options.blobs.put(digest, oneChunk(bytes), { size: bytes.length, keepUntil: Date.now() + KEPT_MS });
+  }
+  return formatName(root);
+}
+
+/** GitLab may redirect to its object storage, which must not get the token. */
+async function download(
+  { id, name, token }: Dependency,
+  file: string,
+  budget: DownloadBudget,
+  { server, stallMs, signal: stopped }: DownloadOptions,
+): Promise<void> {
+  const signal = AbortSignal.any([stopped, AbortSignal.timeout(DOWNLOAD_MAX_MS)]);
+  const first = gitlabUrl(server, `jobs/${id}/artifacts`);
+  let url = first;
+  for (let redirects = 0; redirects <= REDIRECTS; redirects += 1) {
+    const isOwn = url.origin === first.origin;
+    const answer = await sendRequest(url, {
+      method: 'GET',
+      signal,
+      stallMs,
+      headers: isOwn ? { 'job-token': token } : {},
+      reach: isOwn ? 'anywhere' : 'public',
+      ...(isOwn && server.ca !== undefined && { ca: server.ca }),
+    }).catch(throwTrouble);
+    const { statusCode = 0, headers } = answer;
+    if (statusCode === 200) {
+      const bytes = budget.archive(bodyOf(answer, url, Infinity));
+      return await pipeline(Readable.from(bytes), createWriteStream(file), { signal }).catch(throwTrouble);
+    }
+    discard(answer);
+    if (statusCode === 429 || statusCode >= 500) throw new GitlabTrouble(`${url.host} answered with ${statusCode}`);
+    if (statusCode < 300 || statusCode >= 400 || headers.location === undefined) {
+      throw new Rejection('notFound', `the artifacts of ${name} cannot be fetched: ${url.host} answered ${statusCode}`);
+    }
+    url = new URL(headers.location, url);
+  }
+  throw new Rejection('notFound', `the artifacts of ${name} cannot be fetched: too many redirects`);
+}
+
+/** A server that does not answer, or not completely, may do so later. */
+function throwTrouble(cause: unknown): never {
+  if (cause instanceof Fault && cause.code === 'peerUnreachable') throw new GitlabTrouble(cause.message, 0, { cause });
+  throw cause;
+}
+
+/** Reads each file twice, because the store needs its hash first. */
+async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadOptions): Promise<readonly TreeEntry[]> {
+  const zip = await openPromise(file, { autoClose: false, lazyEntries: true }).catch(refuseArchive);
+  try {
+    const found = await entriesOf(zip, budget).catch(refuseArchive);
+    const store = async (entry: Entry): Promise<TreeEntry> => {
+      const path = `${FOLDERS.dependencies}/${entry.fileName.replace(/\/+$/, '')}`;
+      const mode = entry.externalFileAttributes >>> 16;
+      if (entry.fileName.endsWith('/')) return { kind: 'directory', path };
+      const open = async () => await zip.openReadStreamPromise(entry);
+      if ((mode & FILE_TYPE) === LINK) {
+        if (entry.uncompressedSize > LINK_BYTES_MAX)
+          throw new Rejection('invalidRequest', `the link ${path} is too long`);
+        return { kind: 'symlink', path, target: await text(await open()) };
+      }
+      const hasher = await blobHash('sha256');
+      for await (const bytes of (await open()) as AsyncIterable<Uint8Array>) hasher.update(bytes);
+      const digest = { function: 'sha256', hash: hasher.digest(), size: entry.uncompressedSize } as const;
+      await blobs.put(digest, await open(), { size: digest.size, keepUntil: Date.now() + KEPT_MS });
+      return { kind: 'file', path, digest, executable: (mode & 0o100) !== 0, mode: null };
+    };
+    return await Readable.from(found).map(store, { concurrency: FILES_AT_ONCE }).toArray();
+  } finally {
+    zip.close();
+  }
+}
+
+async function entriesOf(zip: ZipFile, budget: DownloadBudget): Promise<readonly Entry[]> {
+  const found: Entry[] = [];
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  zip.on('error', reject);
+  zip.on('end', resolve);
+  zip.on('entry', (entry: Entry) => {
+    found.push(entry);
+    try {
+      budget.unpack(entry.uncompressedSize);
+    } catch (error) {
+      return reject(error);
+    }
+    if (found.length <= LIMITS.treeEntries) zip.readEntry();
+    else reject(new Rejection('tooLarge', `the artifacts have more than ${LIMITS.treeEntries} files (treeEntries)`));
+  });
+  zip.readEntry();
+  await promise;
+  return found;
+}
+
+function refuseArchive(cause: unknown): never {
+  if (cause instanceof Rejection) throw cause;
+  throw new Rejection('invalidRequest', `the artifacts are no zip archive: ${(cause as Error).message}`);
+}
+
+async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes;
+}

@@ -1,0 +1,281 @@
+import { createHash } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
+import { v7 as uuidv7 } from 'uuid';
+import { SYSTEM } from '../../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import {
+  type GitlabConnection,
+  gitlabJobKey,
+  jobFactsName,
+  runnerTokenName,
+} from '../../../../src/gitlab/connection.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
+import { planOf } from '../../../../src/jobs/plan.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { whyInfeasible } from '../../../../src/matching/infeasible.ts';
+import { placeOne } from '../../../../src/scheduling/place.ts';
+import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/receive-gitlab-job.ts';
+import { identify } from '../../../../src/state/access/permissions.ts';
+import { VERSION } from '../../../platform/version.ts';
+import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
+import type { WorkContext } from '../../layers.ts';
+import { GITLAB_TIMES, type GitlabTimes } from './times.ts';
+import { GitlabClient, GitlabTrouble } from './gitlab-client.ts';
+import { JobCalls, JobGone } from './job-calls.ts';
+import { JobReport } from './job-report.ts';
+import { jobHandle } from './translation/received-job.ts';
+
+/** GitLab fails a job that needs a feature which its runner does not name, instead of running it wrongly. */
+const FEATURES = {
+  variables: true,
+  raw_variables: true,
+  image: true,
+  services: true,
+  artifacts: true,
+  artifacts_exclude: true,
+  upload_multiple_artifacts: true,
+  upload_raw_artifacts: true,
+  refspecs: true,
+  masking: true,
+  multi_build_steps: true,
+  return_exit_code: true,
+  trace_checksum: true,
+  trace_size: true,
+  cancelable: true,
+};
+
+/** The cluster stores less, but has to read the token of a job to refuse it. */
+const DESCRIPTION_MAX_BYTES = 16 * 1024 * 1024;
+
+/** GitLab fails jobs of which it hears nothing for an hour. */
+const STORE_MS = 30 * 60_000;
+
+/** @returns what stops it */
+export async function startWork(context: WorkContext): Promise<() => void> {
+  // Of a node that was killed.
+  await rm(context.folder, { recursive: true, force: true });
+  const runner = new GitlabRunner(context);
+  runner.start();
+  return () => runner.stop();
+}
+
+/**
+ * Makes the cluster a runner of the GitLab servers in its state. The leader asks them for jobs and reports on those that
+ * run. All that it needs is replicated, so the next leader continues.
+ */
+export class GitlabRunner {
+  readonly #context: WorkContext;
+  readonly #times: GitlabTimes;
+  readonly #running = new Set<string>();
+  #timer: NodeJS.Timeout | null = null;
+  /** Null while this node does not lead. */
+  #leading: AbortController | null = null;
+
+  constructor(context: WorkContext, times: GitlabTimes = GITLAB_TIMES) {
+    this.#context = context;
+    this.#times = times;
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#review(), this.#times.reviewMs);
+  }
+
+  stop(): void {
+    if (this.#timer !== null) clearInterval(this.#timer);
+    this.#timer = null;
+    this.#leading?.abort();
+    this.#leading = null;
+  }
+
+  #review(): void {
+    const { isLeader, state } = this.#context.replica;
+    if (!isLeader) {
+      this.#leading?.abort();
+      this.#leading = null;
+      return;
+    }
+    this.#leading ??= new AbortController();
+    const { signal } = this.#leading;
+    for (const name of state.gitlab.connections.keys()) this.#run(name, signal, () => this.#poll(name, signal));
+    for (const key of state.gitlab.jobs.keys()) this.#run(`job ${key}`, signal, () => this.#report(key, signal));
+  }
+
+  /** Starts what does not run yet. If it fails, the next review after a pause starts it again. */
+  #run(name: string, signal: AbortSignal, action: () => Promise<void>): void {
+    if (this.#running.has(name)) return;
+    this.#running.add(name);
+    const run = async (): Promise<void> => {
+      try {
+        // A new leader may not have applied what its predecessor has reported already.
+        await this.#context.replica.barrier();
+        await action();
+      } catch (err) {
+        if (signal.aborted) return;
+        this.#context.logger.warn({ err, name }, 'work for a GitLab server failed and is repeated');
+        await pause(this.#times.retryMs, undefined, { signal }).catch(() => undefined);
+      } finally {
+        this.#running.delete(name);
+      }
+    };
+    void run();
+  }
+
+  async #report(key: string, signal: AbortSignal): Promise<void> {
+    const { gitlab } = this.#context.replica.state;
+    const job = gitlab.jobs.get(key);
+    const connection = gitlab.connections.get(job?.connection ?? '');
+    if (job === undefined || connection === undefined) return;
+    await new JobReport(this.#context, { connection, job }, { times: this.#times, signal }).run();
+  }
+
+  /** Asks a server for jobs, until it is disconnected. */
+  async #poll(name: string, signal: AbortSignal): Promise<void> {
+    const { replica } = this.#context;
+    for (let failures = 0; ;) {
+      signal.throwIfAborted();
+      const connection = replica.state.gitlab.connections.get(name);
+      if (connection === undefined || connection.closing === true) {
+        return await pause(this.#times.intervalMs, undefined, { signal });
+      }
+      let pauseMs = this.#times.intervalMs;
+      try {
+        // A leader that is cut off could not store the job.
+        await replica.barrier();
+        const room = this.#roomFor(connection);
+        const hasReceived = room === 'free' && (await this.#request(connection, signal));
+        // While jobs keep arriving, the next one is requested as soon as there is room.
+        if (hasReceived || room === 'full') pauseMs = Math.min(pauseMs, this.#times.reviewMs);
+        if (room === 'free') await this.#note(connection, null);
+        failures = 0;
+      } catch (error) {
+        if (!(error instanceof GitlabTrouble)) throw error;
+        failures += 1;
+        await this.#note(connection, error.message);
+        pauseMs = Math.max(error.pauseMs, Math.min(this.#times.intervalMs * 2 ** failures, this.#times.retryMaxMs));
+      }
+      await pause(pauseMs, undefined, { signal });
+    }
+  }
+
+  /** @throws GitlabTrouble when the cluster could never run a job of the server, or may not submit it */
+  #roomFor({ name, maxJobs, template, owner }: GitlabConnection): 'free' | 'full' {
+    const { state } = this.#context.replica;
+    // The clock of the state stands still while nothing happens.
+    const asker = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
+    if ('code' in asker) {
+      throw new GitlabTrouble(`the token that connected it is not valid any more: connect it again (${asker.message})`);
+    }
+    const own = state.gitlab.jobsOf(name);
+    // One that is not submitted yet may need hours to get the artifacts of others.
+    const waits = own.some(({ job }) => {
+      const known = state.jobs.get(job);
+      return known?.state === 'queued' || known?.state === 'waiting';
+    });
+    if (waits || own.length >= maxJobs) return 'full';
+    const plan = planOf({ ...template, isolation: template.isolation ?? 'sandbox', command: ['true'] });
+    const infeasible = whyInfeasible(state.runners.values(), plan);
+    if (infeasible !== null) throw new GitlabTrouble(`no runner could run its jobs: ${infeasible.message}`);
+    return placeOne(state, plan, Math.random) === null ? 'full' : 'free';
+  }
+
+  /**
+   * Without `last_update` GitLab answers at once. A request that waits would keep the room for its job from others.
+   * @returns whether there was a new job
+   */
+  async #request(connection: GitlabConnection, signal: AbortSignal): Promise<boolean> {
+    const { self, sealer, replica } = this.#context;
+    const { name } = connection;
+    const token = this.#tokenOf(connection);
+    const client = new GitlabClient(connection, this.#times.stallMs);
+    const answer = await client.sendJson(
+      {
+        method: 'POST',
+        path: 'jobs/request',
+        headers: { 'runner-token': token },
+        signal,
+        maxBytes: DESCRIPTION_MAX_BYTES,
+      },
+      {
+        token,
+        system_id: `s_${createHash('sha256').update(self).digest('hex').slice(0, 12)}`,
+        info: {
+          name: 'quorate',
+          version: VERSION,
+          platform: process.platform,
+          architecture: process.arch,
+          executor: 'quorate',
+          shell: 'bash',
+          features: FEATURES,
+        },
+      },
+    );
+    if (answer.status === 204) return false;
+    if (answer.status === 403) throw new GitlabTrouble('it refuses the token of the runner', this.#times.retryMaxMs);
+    if (answer.status !== 201) throw new GitlabTrouble(`it answers with ${answer.status}`);
+    const content = answer.body.toString('utf8');
+    const handle = jobHandle.safeParse(parseJson(content));
+    if (!handle.success) throw new GitlabTrouble('its answer describes no job');
+    const { id } = handle.data;
+    // GitLab sends a job again that it thinks was lost.
+    if (replica.state.gitlab.jobs.has(gitlabJobKey({ connection: name, id }))) return false;
+    try {
+      if (answer.body.length > LIMITS.gitlabJobBytes) {
+        const limit = `${LIMITS.gitlabJobBytes} bytes (gitlabJobBytes)`;
+        throw new Rejection('tooLarge', `the server describes the job with more than ${limit}`);
+      }
+      const job = uuidv7() as JobId;
+      const sealed = sealer.seal(jobFactsName(job), content);
+      const command = { kind: 'receiveGitlabJob', connection: name, id, job, sealed } as const;
+      await this.#store(command);
+    } catch (error) {
+      if (!(error instanceof Rejection)) throw error;
+      const times = { ...this.#times, giveUpMs: this.#times.retryMaxMs };
+      const calls = new JobCalls(client, handle.data, { times, signal, onCancel: async () => {} });
+      await calls.refuse(error.message).catch((gone: unknown) => {
+        if (!(gone instanceof JobGone)) throw gone;
+      });
+    }
+    return true;
+  }
+
+  /**
+   * GitLab considers the job running from now on, so it is stored although there may be no leader at the moment, or
+   * another one. Storing it twice is the same as once.
+   */
+  async #store(command: ReceiveGitlabJobCommand): Promise<void> {
+    const deadline = performance.now() + STORE_MS;
+    for (;;) {
+      try {
+        return throwIfRefused(await this.#context.replica.propose(SYSTEM, [command]));
+      } catch (error) {
+        if (!(error instanceof Fault) || error.code === 'stopping' || performance.now() > deadline) throw error;
+        this.#context.logger.warn({ err: error, id: command.id }, 'a job of a GitLab server is not stored yet');
+        await pause(this.#times.reviewMs, undefined, { ref: false });
+      }
+    }
+  }
+
+  #tokenOf({ name, sealed }: GitlabConnection): string {
+    try {
+      return this.#context.sealer.open(runnerTokenName(name), sealed);
+    } catch (error) {
+      if (!(error instanceof Fault)) throw error;
+      throw new GitlabTrouble('its token cannot be read since the cluster was restored: connect it again');
+    }
+  }
+
+  async #note({ name, problem: known }: GitlabConnection, problem: string | null): Promise<void> {
+    const text = problem === null ? null : problem.slice(0, LIMITS.nameLength);
+    if (text === known) return;
+    await this.#context.replica.propose(SYSTEM, [{ kind: 'noteGitlabProblem', name, problem: text }]);
+  }
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}

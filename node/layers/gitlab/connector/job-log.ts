@@ -1,0 +1,119 @@
+import type { JobView } from '../../../../src/api/views/views.ts';
+import { SYSTEM } from '../../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { GitlabJob, LogStart } from '../../../../src/gitlab/connection.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
+import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
+import type { WorkContext } from '../../layers.ts';
+import { type JobCalls, JobGone } from './job-calls.ts';
+import type { GitlabTimes } from './times.ts';
+import { inBatches, LogLost, type Trace } from './trace.ts';
+
+const LOG_BATCH_BYTES = 256 * 1024;
+const LOST_LOG = 'The log was lost with the machine that ran the job';
+
+export interface JobLogOptions {
+  readonly trace: Trace;
+  readonly calls: JobCalls;
+  readonly times: GitlabTimes;
+  readonly signal: AbortSignal;
+}
+
+/** Sends what a job writes to GitLab, while it runs. */
+export class JobLog {
+  readonly #context: WorkContext;
+  readonly #job: GitlabJob;
+  readonly #options: JobLogOptions;
+  #log: LogStart;
+
+  constructor(context: WorkContext, job: GitlabJob, options: JobLogOptions) {
+    this.#context = context;
+    this.#job = job;
+    this.#options = options;
+    this.#log = job.log ?? { attempt: 1, start: 0 };
+  }
+
+  /** Sends the logs of all attempts, as far as GitLab lacks them, and returns once the job is final. */
+  async send(): Promise<void> {
+    const { core, logger } = this.#context;
+    const { trace, calls, times, signal } = this.#options;
+    for (;;) {
+      const { attempts, finalAt } = await viewOf(this.#context.core, this.#job.job);
+      if (finalAt !== null && Date.now() - Date.parse(finalAt) > times.giveUpMs) {
+        throw new JobGone('its end could not be reported for too long');
+      }
+      trace.restart(this.#log.start);
+      const current = attempts.find(({ attempt }) => attempt >= this.#log.attempt)?.attempt;
+      if (current === undefined) {
+        if (finalAt !== null) return;
+        await calls.keepAlive();
+        await core.waitForJob(this.#job.job, calls.intervalMs, signal);
+        continue;
+      }
+      try {
+        await this.#sendAttempt(current);
+        const next = await this.#attemptAfter(current);
+        if (next === null) return;
+        await this.#beginLog({ attempt: next, start: trace.end });
+      } catch (error) {
+        if (!(error instanceof LogLost) && !(error instanceof Fault)) throw error;
+        logger.debug({ err: error, job: this.#job.job }, 'the log of a GitLab job is read again');
+        // GitLab has lost what was before this attempt.
+        if (trace.known < this.#log.start) await this.#beginLog({ attempt: current, start: trace.known });
+        await calls.pause();
+        await calls.keepAlive();
+      }
+    }
+  }
+
+  async #sendAttempt(attempt: number): Promise<void> {
+    const { trace, calls } = this.#options;
+    try {
+      const batches = { maxBytes: LOG_BATCH_BYTES, pauseMs: () => calls.intervalMs };
+      for await (const bytes of inBatches(this.#readLog(attempt), batches)) {
+        if (bytes.length > 0) await trace.write(bytes);
+        else await calls.keepAlive();
+      }
+    } catch (error) {
+      if (!(error instanceof Fault) || error.code !== 'logUnavailable') throw error;
+      const { finalAt, attempts } = await viewOf(this.#context.core, this.#job.job);
+      // Its machine may come back.
+      if (finalAt === null && !attempts.some((other) => other.attempt > attempt)) throw error;
+      await trace.append(Buffer.from(`${LOST_LOG}\n`));
+    }
+  }
+
+  /** Waits for another attempt. @returns its number; null: the job is final */
+  async #attemptAfter(last: number): Promise<number | null> {
+    const { calls, signal } = this.#options;
+    for (;;) {
+      const { attempts, finalAt } = await this.#context.core.waitForJob(this.#job.job, calls.intervalMs, signal);
+      const next = attempts.find(({ attempt }) => attempt > last);
+      if (next !== undefined) return next.attempt;
+      if (finalAt !== null) return null;
+      await calls.keepAlive();
+    }
+  }
+
+  /** Stored before the first byte is sent, so that the next leader neither repeats nor omits any. */
+  async #beginLog(log: LogStart): Promise<void> {
+    const { connection, id } = this.#job;
+    const command = { kind: 'noteGitlabLog', connection, id, ...log } as const;
+    throwIfRefused(await this.#context.replica.propose(SYSTEM, [command]));
+    this.#log = log;
+  }
+
+  async *#readLog(attempt: number): AsyncGenerator<Uint8Array, void> {
+    const query = { stream: 'stdout', follow: true, tail: null, attempt } as const;
+    for await (const { data } of await this.#context.core.logs(this.#job.job, query, this.#options.signal)) yield data;
+  }
+}
+
+/** @throws JobGone when the job was purged */
+export async function viewOf(core: WorkContext['core'], id: JobId): Promise<JobView> {
+  try {
+    return await core.job(id, 'linearizable');
+  } catch (error) {
+    throw error instanceof Rejection ? new JobGone(error.message) : error;
+  }
+}

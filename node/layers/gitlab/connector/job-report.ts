@@ -1,0 +1,229 @@
+import { SYSTEM } from '../../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { type GitlabConnection, type GitlabJob, jobFactsName } from '../../../../src/gitlab/connection.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
+import type { WorkContext } from '../../layers.ts';
+import { type ArtifactPlan, entriesOf, uploadOf } from './artifacts.ts';
+import { fetchDependencies } from './dependencies.ts';
+import { hasRoom } from './download-budget.ts';
+import { GitlabClient } from './gitlab-client.ts';
+import { JobCalls, JobGone, type JobHandle } from './job-calls.ts';
+import { JobLog, viewOf } from './job-log.ts';
+import { CANCELLED, refused, type Result, resultOf, withKnownReason } from './job-result.ts';
+import type { GitlabTimes } from './times.ts';
+import { Trace } from './trace.ts';
+import { artifactPath, toJobSpec } from './translation/job-spec.ts';
+import { jobHandle, receivedJob } from './translation/received-job.ts';
+import { Variables } from './translation/variables.ts';
+
+/** What is kept of a job once it is submitted. */
+interface JobFacts extends JobHandle {
+  readonly artifacts: readonly ArtifactPlan[];
+  /** The reasons for failures that the server knows. */
+  readonly reasons: readonly string[];
+}
+
+/** To send artifacts, or to get those of other jobs. */
+const ARTIFACT_TRIES = 5;
+
+/**
+ * Takes a job of GitLab from where the replicated state says it is to its end: submits it, sends its log and its
+ * artifacts, and reports the result until the server accepts it. Any node can continue this at any time.
+ */
+export class JobReport {
+  readonly #context: WorkContext;
+  readonly #times: GitlabTimes;
+  readonly #connection: GitlabConnection;
+  readonly #job: GitlabJob;
+  readonly #signal: AbortSignal;
+  /** Lines that follow the output of the job in its log. */
+  readonly #notes: string[] = [];
+
+  constructor(
+    context: WorkContext,
+    { connection, job }: { readonly connection: GitlabConnection; readonly job: GitlabJob },
+    { times, signal }: { readonly times: GitlabTimes; readonly signal: AbortSignal },
+  ) {
+    this.#context = context;
+    this.#times = times;
+    this.#connection = connection;
+    this.#job = job;
+    this.#signal = signal;
+  }
+
+  /** @throws when this node cannot continue; the job stays in the state then */
+  async run(): Promise<void> {
+    try {
+      await this.#report(this.#open());
+    } catch (error) {
+      if (!(error instanceof JobGone)) throw error;
+      const { id, connection } = this.#job;
+      this.#context.logger.info({ gitlabJob: id, connection, reason: error.message }, 'a job of GitLab is given up');
+    }
+    await this.#end('forget');
+  }
+
+  /** @throws JobGone when it was encrypted for another cluster */
+  #open(): unknown {
+    try {
+      return JSON.parse(this.#context.sealer.open(jobFactsName(this.#job.job), this.#job.sealed));
+    } catch (error) {
+      if (error instanceof Fault) throw new JobGone('the cluster has another key since it was restored');
+      throw error;
+    }
+  }
+
+  async #report(stored: unknown): Promise<void> {
+    const client = new GitlabClient(this.#connection, this.#times.stallMs);
+    const options = { times: this.#times, signal: this.#signal, onCancel: async () => await this.#end('cancel') };
+    const calls = new JobCalls(client, jobHandle.parse(stored), options);
+    const trace = new Trace((start, bytes) => calls.sendLog(start, bytes));
+    await calls.update({ state: 'running' });
+    const facts = this.#job.project === null ? await this.#submit(stored, calls) : (stored as JobFacts);
+    const hasLog = 'artifacts' in facts;
+    const log = new JobLog(this.#context, this.#job, { trace, calls, times: this.#times, signal: this.#signal });
+    const sendLog = async (): Promise<void> => (hasLog ? await log.send() : trace.restart(0));
+    await sendLog();
+    const result = hasLog ? await this.#resultOf(facts, calls) : facts;
+    this.#notes.push(result.message);
+    await trace.write(this.#lastLines());
+    const { message: _, ...update } = result;
+    const giveUpAt = performance.now() + this.#times.giveUpMs;
+    for (;;) {
+      const sum = trace.sum;
+      const status = await calls.update({ ...update, ...(sum && { checksum: sum.checksum, output: sum }) });
+      if (status !== 202 && status !== 412) return;
+      if (performance.now() > giveUpAt) throw new JobGone('GitLab has not accepted its end for too long');
+      await calls.pause();
+      if (status === 202) continue;
+      trace.reset();
+      await sendLog();
+      await trace.write(this.#lastLines());
+    }
+  }
+
+  /** @returns why the cluster cannot run the job, if that is so */
+  async #submit(stored: unknown, calls: JobCalls): Promise<JobFacts | Result> {
+    const { sealer, blobs, folder } = this.#context;
+    const { job: id, connection, id: gitlabId } = this.#job;
+    const read = receivedJob.safeParse(stored);
+    if (!read.success) {
+      const [issue] = read.error.issues;
+      return refused(`the server describes the job in an unknown way (${issue?.path.join('.')}: ${issue?.message})`);
+    }
+    const job = read.data;
+    const { ca } = this.#connection;
+    const server = { url: this.#connection.url, ...(ca !== undefined && { ca }) };
+    const options = {
+      server,
+      blobs,
+      folder,
+      stallMs: this.#times.stallMs,
+      signal: this.#signal,
+      maxBytes: LIMITS.gitlabArtifactBytes,
+      hasRoom: () => hasRoom(folder),
+    };
+    try {
+      const artifacts = calls.isCancelled
+        ? null
+        : await calls.repeat(() => fetchDependencies(job, options), ARTIFACT_TRIES);
+      // That may have taken long.
+      if (artifacts !== null) await calls.update({ state: 'running' });
+      const reasons = job.features?.failure_reasons ?? [];
+      if (calls.isCancelled) return withKnownReason(CANCELLED, reasons);
+      const { spec, secrets } = toJobSpec(job, id, this.#connection, artifacts);
+      const variables = new Variables(job.variables);
+      const facts: JobFacts = {
+        id: job.id,
+        token: job.token,
+        artifacts: job.artifacts.map((one) => ({
+          name: variables.shown(one.name),
+          type: one.artifact_type || 'archive',
+          format: one.artifact_format || 'zip',
+          paths: one.paths.map((path) => artifactPath(path, variables)),
+          exclude: one.exclude.map((path) => artifactPath(path, variables)),
+          untracked: one.untracked,
+          when: one.when ?? 'on_success',
+          expireIn: one.expire_in,
+        })),
+        reasons,
+      };
+      const { project = 'default' } = spec;
+      await this.#propose({
+        kind: 'submitGitlabJob',
+        connection,
+        id: gitlabId,
+        spec,
+        sealed: sealer.seal(jobFactsName(id), JSON.stringify(facts)),
+        secrets: secrets.map(({ name, value }) => ({ name, sealed: sealer.seal({ project, name }, value) })),
+      });
+      return facts;
+    } catch (error) {
+      return refused(this.#reasonOf(error));
+    }
+  }
+
+  async #resultOf({ artifacts, reasons }: JobFacts, calls: JobCalls): Promise<Result> {
+    const job = await viewOf(this.#context.core, this.#job.job);
+    const result = resultOf(job);
+    const left = job.attempts.at(-1)?.outputs?.rootDigest ?? null;
+    const isWanted = ({ when }: ArtifactPlan): boolean =>
+      when === 'always' || (when === 'on_success') === (result.state === 'success');
+    let problem: string | null = null;
+    // Nobody needs what a cancelled job has left.
+    for (const plan of job.state === 'cancelled' ? [] : artifacts.filter(isWanted)) {
+      problem ??= await this.#upload(plan, left, calls);
+    }
+    const final: Result =
+      problem === null || result.state === 'failed'
+        ? result
+        : { state: 'failed', failure_reason: 'script_failure', exit_code: 1, message: `Job failed: ${problem}` };
+    return withKnownReason(final, reasons);
+  }
+
+  /** @returns null, or why the artifact is not at GitLab */
+  async #upload(plan: ArtifactPlan, left: string | null, calls: JobCalls): Promise<string | null> {
+    const { blobs } = this.#context;
+    try {
+      const entries = left === null ? [] : await entriesOf(blobs, left, plan);
+      if (entries.length === 0) {
+        this.#notes.push(`No files match the artifact ${[...plan.paths, plan.name].find((text) => text !== '') ?? ''}`);
+        return null;
+      }
+      const query = {
+        artifact_type: plan.type,
+        artifact_format: plan.format,
+        ...(plan.expireIn !== '' && { expire_in: plan.expireIn }),
+      };
+      const problem = await calls.upload(query, () => uploadOf(blobs, plan, entries), ARTIFACT_TRIES);
+      return problem === null ? null : `the artifacts cannot be uploaded: ${problem}`;
+    } catch (error) {
+      return `the artifacts cannot be uploaded: ${this.#reasonOf(error)}`;
+    }
+  }
+
+  /**
+   * Why a job fails that the cluster cannot handle, whatever is odd about it: it would fail again at the next node.
+   * @throws the error if the cause is this cluster, or GitLab wants to hear no more
+   */
+  #reasonOf(error: unknown): string {
+    if (error instanceof Fault || error instanceof JobGone || this.#signal.aborted) throw error;
+    if (!(error instanceof Rejection)) this.#context.logger.warn({ err: error }, 'a job of GitLab cannot be handled');
+    return (error as Error).message;
+  }
+
+  #lastLines(): Uint8Array {
+    return Buffer.from(`${this.#notes.join('\n')}\n`);
+  }
+
+  async #end(mode: 'cancel' | 'forget'): Promise<void> {
+    const { connection, id } = this.#job;
+    await this.#propose({ kind: 'endGitlabJob', connection, id, mode });
+  }
+
+  async #propose(command: Command): Promise<void> {
+    throwIfRefused(await this.#context.replica.propose(SYSTEM, [command]));
+  }
+}

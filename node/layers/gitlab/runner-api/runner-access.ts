@@ -1,0 +1,85 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import type { JobAttempt } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { TokenId } from '../../../../src/base/ids.ts';
+import type { LiveJob } from '../../../../src/jobs/job.ts';
+import type { RunnerTerms } from '../../../../src/matching/hosted-runner.ts';
+import { type ClusterState, isLive } from '../../../../src/state/tables/state.ts';
+import type { Core } from '../../../server/service/core.ts';
+import { plainRunnerToken } from '../../../server/identity/token-service.ts';
+import { RunnerAnswer } from './gitlab-protocol.ts';
+import { numberOf } from './translation/job-response.ts';
+
+export interface RunnerToken {
+  readonly id: TokenId;
+  readonly text: string;
+  readonly terms: RunnerTerms;
+  readonly expiresAt: number | null;
+}
+
+/** Runners before version 18 send their own token and that of a job in `PRIVATE-TOKEN`. */
+const HEADERS = { runner: ['runner-token', 'private-token'], job: ['job-token', 'private-token'] } as const;
+
+function tokenIn(kind: keyof typeof HEADERS, body: string | undefined, headers: IncomingHttpHeaders): string {
+  const text = body ?? HEADERS[kind].map((name) => headers[name]).find((value) => typeof value === 'string');
+  if (typeof text === 'string' && text !== '') return text;
+  throw new RunnerAnswer(403, 'Forbidden: a token is needed');
+}
+
+/** Whether the headers have a valid token, as far as this node knows. Only old runners have theirs in the body alone. */
+export function hasToken(core: Core, headers: IncomingHttpHeaders): boolean {
+  return ['runner-token', 'job-token', 'private-token'].some((name) => {
+    const text = headers[name];
+    return typeof text === 'string' && core.hosted.isToken(text);
+  });
+}
+
+/** @throws RunnerAnswer 403, Rejection `unauthenticated`, `tokenExpired` */
+export async function runnerToken(
+  core: Core,
+  inBody: string | undefined,
+  headers: IncomingHttpHeaders,
+): Promise<RunnerToken> {
+  const text = tokenIn('runner', inBody, headers);
+  const plain = plainRunnerToken(text);
+  if (plain === null) throw new RunnerAnswer(403, 'Forbidden: this is no token for runners');
+  const { principal } = await core.authenticate(plain);
+  const record = await core.read('stale', ({ tokens }) => tokens.get(principal.token ?? ('' as TokenId)));
+  if (record?.runners === undefined) throw new RunnerAnswer(403, 'Forbidden: this is no token for runners');
+  return { id: record.id, text, terms: record.runners, expiresAt: record.expiresAt };
+}
+
+/** The attempt whose token a request has. The number in its path must be that of the job. */
+export function attemptOf(core: Core, inBody: string | undefined, headers: IncomingHttpHeaders): JobAttempt {
+  const attempt = core.hosted.parseToken(tokenIn('job', inBody, headers));
+  if (attempt === null) throw new RunnerAnswer(403, 'Forbidden: this is no token of a job');
+  return attempt;
+}
+
+/**
+ * The job if the attempt is still the current one, at a hosted runner.
+ * @throws RunnerAnswer 403, at which the runner stops the job
+ */
+export async function currentJob(core: Core, attempt: JobAttempt, number: number): Promise<LiveJob> {
+  const find = (state: ClusterState): LiveJob | null => {
+    const job = state.jobs.get(attempt.id);
+    const isCurrent = job !== undefined && isLive(job) && job.current.attempt === attempt.attempt;
+    return isCurrent && numberOf(job) === number && state.runners.get(job.current.runner)?.hosted ? job : null;
+  };
+  // This node may not have applied yet that the job was assigned through another one.
+  const job = (await core.read('stale', find)) ?? (await core.read('linearizable', find));
+  if (job === null) throw new RunnerAnswer(403, 'Forbidden: the runner does not hold this job');
+  return job;
+}
+
+/** Whether the attempt has ended as its runner reported, and not because it was lost. */
+export async function hasEnded(core: Core, { id, attempt }: JobAttempt): Promise<boolean> {
+  try {
+    const { attempts } = await core.job(id, 'stale');
+    const ended = attempts.find((one) => one.attempt === attempt);
+    return ended !== undefined && !['assigned', 'running', 'lost'].includes(ended.state);
+  } catch (error) {
+    if (error instanceof Rejection && error.code === 'notFound') return false;
+    throw error;
+  }
+}

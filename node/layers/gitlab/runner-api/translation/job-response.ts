@@ -1,0 +1,155 @@
+import { clusterImage } from '../../../../../src/content/images/image-name.ts';
+import type { LiveJob } from '../../../../../src/jobs/job.ts';
+import type { JobSpec } from '../../../../../src/jobs/spec.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
+import { OUTPUTS_FOLDER, scriptOf, variable, type Variable } from './script.ts';
+
+export interface JobSurroundings {
+  /** The token of the attempt. */
+  readonly token: string;
+  /** The address of the cluster as the runner knows it. */
+  readonly url: string;
+  readonly secrets: Readonly<Record<string, string>>;
+  /** `escaped`: for runners that expand all variables. */
+  readonly variables: 'raw' | 'escaped';
+}
+
+const NO_COMMIT = '0'.repeat(40);
+/** Reasons that a runner may report. Others arrive as `unknown_failure`. */
+const FAILURE_REASONS = [
+  'unknown_failure',
+  'script_failure',
+  'runner_system_failure',
+  'job_execution_timeout',
+  'runner_configuration_error',
+  'job_canceled',
+];
+
+/** Fields of the spec that a gitlab-runner cannot carry out, with what to say about them. */
+const UNSUPPORTED: { readonly [Field in keyof JobSpec]?: (spec: JobSpec) => boolean } = {
+  caches: ({ caches }) => caches !== undefined,
+  limits: ({ limits }) => limits !== undefined,
+  idleTimeout: ({ idleTimeout }) => idleTimeout !== undefined,
+  baseEnv: ({ baseEnv }) => baseEnv === 'none',
+  network: ({ network }) => network === 'none',
+  command: ({ command }) => command.length === 0,
+};
+
+/** Why a gitlab-runner cannot run the job; null: it can. */
+export function whyUnsupported(spec: JobSpec): string | null {
+  const names = Object.entries(UNSUPPORTED).flatMap(([name, isUsed]) => (isUsed(spec) ? [name] : []));
+  if (names.length > 0) return `gitlab-runner cannot run a job with this in its spec: ${names.join(', ')}`;
+  const images = [
+    imageOf(spec),
+    ...(spec.services ?? []).map(({ image, credentials }) => ({ name: image, credentials })),
+  ];
+  for (const image of images) {
+    if (image === null) continue;
+    if (image.credentials !== undefined)
+      return 'gitlab-runner needs the credentials of registries in its own configuration';
+    if (clusterImage(image.name) !== null) {
+      return `gitlab-runner finds the image ${image.name} only with the address of its registry before the name`;
+    }
+  }
+  return null;
+}
+
+/** The number by which GitLab's protocol names a job. */
+export function numberOf({ sequence }: Pick<LiveJob, 'sequence'>): number {
+  return sequence;
+}
+
+/** A job as a coordinator of GitLab describes it to a runner. */
+export function toJobResponse(job: LiveJob, { token, url, secrets, variables }: JobSurroundings): object {
+  const { spec, plan, id, current } = job;
+  const number = numberOf(job);
+  const timeout = Math.ceil((plan.timeoutMs ?? LIMITS.timeoutMaxMs) / 1000);
+  const script = scriptOf(spec, [
+    variable('CI', 'true', { public: true }),
+    variable('CI_JOB_ID', String(number), { public: true }),
+    variable('CI_SERVER_URL', url, { public: true }),
+    ...Object.entries(spec.env ?? {}).map(([key, value]) => variable(key, value)),
+    ...Object.entries(secrets).map(([key, value]) => variable(key, value, { masked: true })),
+    variable('QUORATE_JOB_ID', id, { public: true }),
+    variable('QUORATE_ATTEMPT', String(current.attempt), { public: true }),
+    variable('QUORATE_URL', url, { public: true }),
+    variable('QUORATE_TOKEN', token, { masked: true }),
+    variable('CI_JOB_TOKEN', token, { masked: true }),
+    // Without a repository, runners stop at any other value.
+    variable('GIT_STRATEGY', 'empty', { public: true }),
+  ]);
+  // The runner's own variable would be hidden.
+  const set = script.variables.filter(({ key }) => key !== 'CI_JOB_STATUS');
+  return {
+    id: number,
+    token,
+    allow_git_fetch: true,
+    job_info: {
+      id: number,
+      name: spec.name ?? `job-${number}`,
+      stage: 'test',
+      project_id: 1,
+      project_name: plan.project,
+      project_full_path: plan.project,
+      time_in_queue_seconds: 0,
+      project_jobs_running_on_instance_runners_count: '0',
+    },
+    git_info: {
+      repo_url: '',
+      ref: 'main',
+      sha: NO_COMMIT,
+      before_sha: NO_COMMIT,
+      ref_type: 'branch',
+      refspecs: [],
+      depth: 0,
+    },
+    runner_info: { timeout, runner_session_url: null },
+    variables: variables === 'raw' ? set : set.map(escaped),
+    steps: [{ name: 'script', script: script.lines, timeout, when: 'on_success', allow_failure: false }],
+    image: imageResponse(spec),
+    services: (spec.services ?? []).map(({ image, alias, entrypoint, command, env }) => ({
+      name: image,
+      ...(alias !== undefined && { alias }),
+      ...(entrypoint && { entrypoint }),
+      ...(command && { command }),
+      ...(env && { variables: Object.entries(env).map(([key, value]) => variable(key, value)) }),
+    })),
+    artifacts: artifactsOf(spec),
+    cache: [],
+    credentials: [],
+    // The job itself stands for those whose files it gets.
+    dependencies:
+      spec.inputs === undefined
+        ? []
+        : [{ id: number, token, name: 'inputs', artifacts_file: { filename: 'inputs.zip', size: 1 } }],
+    hooks: [],
+    features: { trace_sections: true, failure_reasons: FAILURE_REASONS },
+  };
+}
+
+/** Also after a failure, as at other runners. What exactly is kept is decided when the files arrive. */
+function artifactsOf({ outputs }: JobSpec): object | null {
+  if (outputs === undefined) return null;
+  const archive = { artifact_type: 'archive', artifact_format: 'zip', expire_in: '1 week' };
+  return [{ name: 'outputs', untracked: false, paths: [...outputs, OUTPUTS_FOLDER], when: 'always', ...archive }];
+}
+
+function escaped(one: Variable): Variable {
+  return { ...one, raw: false, value: one.value.replaceAll('$', '$$$$') };
+}
+
+function imageOf({ image }: Pick<JobSpec, 'image'>) {
+  if (image === undefined) return null;
+  return typeof image === 'string' ? { name: image } : image;
+}
+
+function imageResponse(spec: JobSpec): object | null {
+  const image = imageOf(spec);
+  if (image === null) return null;
+  const { name, entrypoint, user } = { entrypoint: undefined, user: undefined, ...image };
+  return {
+    name,
+    ...(entrypoint && { entrypoint }),
+    ...(user !== undefined && { executor_opts: { docker: { user } } }),
+  };
+}

@@ -1,0 +1,73 @@
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { Config, KeyPath } from '../config/config.ts';
+import type { Findings } from './findings.ts';
+import { GLOBAL_DEFAULTS, type GlobalKeywords, inherits, type JobKeywords, needsOf } from './keywords.ts';
+import { type Variant, variantsOf } from './parallel.ts';
+
+/** A job as it is written, with the defaults that it inherits. */
+export interface Definition {
+  readonly name: string;
+  readonly kind: 'script' | 'trigger';
+  readonly stage: string;
+  readonly keywords: JobKeywords;
+  /** Where one of its keywords is written: in the job, in `default` or at the top level. */
+  pathOf(keyword: string): KeyPath;
+}
+
+export interface Instance extends Variant {
+  readonly definition: Definition;
+}
+
+/** All that a configuration defines, whatever the event is. */
+export interface Definitions {
+  readonly config: Config;
+  readonly globals: GlobalKeywords;
+  readonly stages: readonly string[];
+  readonly jobs: ReadonlyMap<string, Definition>;
+  /** By name, with `parallel` expanded. */
+  readonly instances: ReadonlyMap<string, Instance>;
+  /** The names of the instances of each definition. */
+  readonly groups: ReadonlyMap<string, readonly string[]>;
+}
+
+const DEFAULT_STAGES = ['build', 'test', 'deploy'];
+
+/** @throws InvalidConfig if there are too many jobs */
+export function readDefinitions(config: Config, findings: Findings): Definitions {
+  const globals = config.globals as GlobalKeywords;
+  const listed = (globals.stages ?? DEFAULT_STAGES).filter((stage) => !isEdgeStage(stage));
+  const jobs = new Map(config.jobs.entries().map(([name, job]) => [name, define(name, job, globals)]));
+  const instances = new Map<string, Instance>();
+  const groups = new Map<string, readonly string[]>();
+  for (const [name, definition] of jobs) {
+    const variants = findings.attempt([name, 'parallel'], () => variantsOf(name, definition.keywords.parallel)) ?? [];
+    // Of instances with the same name, GitLab keeps the last one.
+    for (const variant of variants) instances.set(variant.name, { ...variant, definition });
+    groups.set(name, [...new Set(variants.map((variant) => variant.name))]);
+    if (instances.size > LIMITS.pipelineJobs) {
+      findings.add([name], `the pipeline has more than ${LIMITS.pipelineJobs} jobs (pipelineJobs)`);
+      findings.throwIfAny();
+    }
+  }
+  return { config, globals, stages: ['.pre', ...new Set(listed), '.post'], jobs, instances, groups };
+}
+
+export function isEdgeStage(stage: string): boolean {
+  return stage === '.pre' || stage === '.post';
+}
+
+function define(name: string, own: JobKeywords, globals: GlobalKeywords): Definition {
+  const mirrorsPipeline = needsOf(own.needs).some(({ job }) => job === undefined);
+  const kind = own.trigger !== undefined || mirrorsPipeline ? 'trigger' : 'script';
+  const defaults = globals.default ?? {};
+  const deprecated = GLOBAL_DEFAULTS.filter((key) => key in globals).map((key) => [key, globals[key]] as const);
+  const inherited = [...deprecated, ...Object.entries(defaults)].filter(
+    ([key]) => inherits(own.inherit?.default, key) && (kind === 'script' || key === 'interruptible'),
+  );
+  const keywords = { ...Object.fromEntries(inherited), ...own };
+  const pathOf = (keyword: string): KeyPath => {
+    if (keyword in own || !(keyword in keywords)) return [name, keyword];
+    return keyword in defaults ? ['default', keyword] : [keyword];
+  };
+  return { name, kind, stage: own.stage ?? 'test', keywords, pathOf };
+}

@@ -1,0 +1,46 @@
+import { posix } from 'node:path';
+import type { JobView } from '../../../src/api/views/views.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { decodeText } from '../../../src/base/decode-text.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { StoredFolder } from '../../client/stored-folder.ts';
+import type { Variable } from '../plan/plan.ts';
+import { FOLDERS } from './job-script.ts';
+
+/** A folder that the last attempt of a job has left; null: it has none. */
+export async function outputFolder(
+  client: QuorateClient,
+  job: JobView | null,
+  path: string,
+): Promise<StoredFolder | null> {
+  const root = job?.attempts.at(-1)?.outputs?.rootDigest;
+  return root === undefined ? null : StoredFolder.open(client, parseName(root), path);
+}
+
+/** The variables in the dotenv reports of a job. @throws Rejection for a report that GitLab refuses */
+export async function readDotenv(client: QuorateClient, job: JobView): Promise<readonly Variable[]> {
+  const folder = await outputFolder(client, job, posix.join(FOLDERS.reports, 'dotenv'));
+  if (folder === null) return [];
+  const variables: Variable[] = [];
+  for (const path of await folder.paths()) {
+    const what = `the dotenv report ${path} of ${job.spec.name}`;
+    const bytes = await folder.read(path, 'pipelineDotenvBytes');
+    if (bytes !== null) variables.push(...parseDotenvReport(decodeText(bytes, what), what));
+    if (variables.length > LIMITS.envVariables) {
+      throw new Rejection('tooLarge', `${what} has more than ${LIMITS.envVariables} variables (envVariables)`);
+    }
+  }
+  return variables;
+}
+
+/** GitLab's format has neither quotes nor values of several lines. */
+export function parseDotenvReport(text: string, what: string): readonly Variable[] {
+  return text.split('\n').flatMap((line, at) => {
+    if (/^\s*(?:#|$)/.test(line)) return [];
+    const [, key, value = ''] = /^\s*(\w+)\s*=(.*)$/s.exec(line) ?? [];
+    if (key === undefined) throw new Rejection('invalidRequest', `line ${at + 1} of ${what} is not KEY=VALUE`);
+    return [{ key, value: value.trim() }];
+  });
+}

@@ -1,0 +1,133 @@
+import { isFinalView } from '../../../src/api/views/views.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import { assert, Rejection } from '../../../src/base/errors.ts';
+import { StoredFolder } from '../../client/stored-folder.ts';
+import { InvalidConfig } from '../config/problem.ts';
+import type { OtherSources, Repository } from '../config/repository.ts';
+import type { ScriptJob, TriggerJob, Variable } from '../plan/plan.ts';
+import { Variables } from '../expressions/variables.ts';
+import { planChild } from './child-pipeline.ts';
+import { outputFolder, readDotenv } from './job-outputs.ts';
+import { FOLDERS } from './job-script.ts';
+import { failureSpec, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
+import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
+import { storeRecord } from './record.ts';
+import type { StoredRun } from './stored-run.ts';
+
+/** What child pipelines need from the machine of the command. */
+export interface LocalSources {
+  readonly others: OtherSources;
+  /** For `compare_to`. */
+  readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
+  /** Those of `--variables-file`, for rules: the record does not have private values. */
+  readonly variables: readonly Variable[];
+}
+
+/** Submits the jobs of a run. Doing that twice has the same effect as doing it once. */
+export class JobStarter {
+  readonly #run: StoredRun;
+  readonly #local: LocalSources;
+  /** By the id of the job that has reported them. */
+  readonly #dotenv = new Map<string, readonly Variable[]>();
+
+  constructor(run: StoredRun, local: LocalSources) {
+    this.#run = run;
+    this.#local = local;
+  }
+
+  /** @param manual the variables of the person who plays it */
+  async start(
+    pipeline: PipelineState,
+    { planned: job, path }: JobState,
+    manual: readonly Variable[] = [],
+  ): Promise<void> {
+    const given = { ...pipeline.variables, pipeline: [...pipeline.variables.pipeline, ...manual] };
+    const common = { run: this.#run.record, job, path, given };
+    try {
+      const named = new Map(pipeline.jobs.map((one) => [one.planned.name, one]));
+      const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
+      const inputs = await this.#inputsFrom([...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign]);
+      const start = { ...common, ...inputs, now: Date.now() };
+      await (job.kind === 'script' ? this.#startScript({ ...start, job }) : this.#startChild({ ...start, job }, named));
+    } catch (error) {
+      await this.#run.submit(path, failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error)}`));
+    }
+  }
+
+  async #startScript(start: Start<ScriptJob>): Promise<void> {
+    try {
+      await this.#run.submit(start.path, scriptSpec(start, 'require'));
+    } catch (error) {
+      if (!isInfeasible(error) || start.job.tags.length === 0) throw error;
+      await this.#run.submit(start.path, scriptSpec(start, 'ignore'));
+    }
+  }
+
+  async #startChild(start: Start<TriggerJob>, jobs: ReadonlyMap<string, JobState>): Promise<void> {
+    const { client, record, group } = this.#run;
+    const { plan, variables } = await planChild(start, {
+      repository: await this.#repository(),
+      others: this.#local.others,
+      known: this.#local.variables,
+      changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
+      async readArtifact(job, path) {
+        const artifacts = await outputFolder(client, jobs.get(job)?.view ?? null, FOLDERS.artifacts);
+        return artifacts?.read(path, 'pipelineFileBytes') ?? null;
+      },
+    });
+    await this.#run.submit(
+      start.path,
+      triggerSpec(start, await storeRecord(client, group.project, { plan, variables })),
+    );
+  }
+
+  /** The files as they were uploaded: the working copy may have changed since. */
+  async #repository(): Promise<Repository> {
+    const folder = await StoredFolder.open(this.#run.client, parseName(this.#run.record.sources), FOLDERS.project);
+    assert(folder !== null, 'the sources have the folder of the project');
+    let paths: readonly string[] | undefined;
+    return {
+      paths: async () => (paths ??= (await folder.paths()).filter((path) => !path.startsWith('.git/'))),
+      read: (path) => folder.read(path, 'blobBytes'),
+    };
+  }
+
+  #fromOtherPipelines({ pipelineNeeds }: ScriptJob, variables: Variables): readonly JobState[] {
+    return pipelineNeeds.flatMap((need) => {
+      const [id, name] = [variables.expand(need.pipeline), variables.expand(need.job)];
+      const found = allPipelines(this.#run.state())
+        .find((one) => new Variables(one.variables.predefined).expand('$CI_PIPELINE_ID') === id)
+        ?.jobs.find(({ planned, status }) => planned.name === name && status === 'success');
+      if (found !== undefined) return [found];
+      if (need.optional) return [];
+      throw new Rejection('notFound', `needs: the pipeline ${id} has no job ${name} that has succeeded`);
+    });
+  }
+
+  async #inputsFrom(dependencies: readonly JobState[]): Promise<Pick<Start, 'artifactsFrom' | 'dotenv'>> {
+    const artifactsFrom = new Set<string>();
+    const dotenv: Variable[] = [];
+    for (const { planned, view } of dependencies) {
+      if (planned.kind !== 'script' || view === null || !isFinalView(view)) continue;
+      if (planned.artifacts !== null) artifactsFrom.add(view.id);
+      if (planned.reports['dotenv'] === undefined) continue;
+      const reported = this.#dotenv.get(view.id) ?? (await readDotenv(this.#run.client, view));
+      this.#dotenv.set(view.id, reported);
+      dotenv.push(...reported);
+    }
+    return { artifactsFrom: [...artifactsFrom], dotenv };
+  }
+}
+
+function isInfeasible(error: unknown): error is ApiError {
+  return error instanceof ApiError && error.code === 'infeasible';
+}
+
+/** @throws the error if the job is not its cause, so that another try or another token may succeed */
+function reasonOf(error: unknown): string {
+  if (isInfeasible(error)) return `${error.message}; see --no-images and --wait-for-runners`;
+  if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
+  if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
+  throw error;
+}

@@ -1,0 +1,120 @@
+import { hash } from 'node:crypto';
+import { isFinalView, type JobView } from '../../../src/api/views/views.ts';
+import { assert } from '../../../src/base/errors.ts';
+import { exitCodeOfJob } from '../../client/job-exit.ts';
+import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
+import type { PipelineRecord } from './record.ts';
+import { combine, type Outcome, outcomesOf, type Status } from './status.ts';
+
+/** The state of a pipeline is not stored. It follows from its plan and from its jobs in the cluster. */
+export interface PipelineState extends PipelineRecord {
+  readonly status: Status;
+  readonly isStopped: boolean;
+  readonly jobs: readonly JobState[];
+}
+
+export interface JobState extends Outcome {
+  readonly planned: PlannedJob;
+  /** The names of the trigger jobs above it, then its own. */
+  readonly path: readonly string[];
+  /** Null: it was not submitted. */
+  readonly view: JobView | null;
+  readonly child: PipelineState | null;
+}
+
+export interface Submitted {
+  readonly view: JobView;
+  readonly child: PipelineRecord | null;
+}
+
+export interface Facts {
+  /** By `keyOf` their path. */
+  readonly submitted: ReadonlyMap<string, Submitted>;
+  /** No further job may start. */
+  readonly isStopped: boolean;
+}
+
+export function stateOf(record: PipelineRecord, facts: Facts, above: readonly string[] = []): PipelineState {
+  const { plan, variables } = record;
+  const { isStopped } = facts;
+  const known = new Map<PlannedJob, JobState>();
+  for (const planned of plan.jobs) {
+    const path = [...above, planned.name];
+    const submitted = facts.submitted.get(keyOf(path));
+    if (submitted !== undefined) known.set(planned, submittedState(planned, path, submitted, facts));
+  }
+  const hasFailed = known.values().some(({ status, optional }) => status === 'failed' && !optional);
+  if (hasFailed && plan.onJobFailure === 'all' && !isStopped)
+    return stateOf(record, { ...facts, isStopped: true }, above);
+  const outcomes = outcomesOf(plan, (job) => known.get(job) ?? null);
+  const jobs = plan.jobs.map((planned): JobState => {
+    const outcome = outcomes.get(planned.name);
+    assert(outcome !== undefined, 'each job has an outcome');
+    const status =
+      isStopped && (outcome.status !== 'skipped' || planned.when === 'always') ? 'canceled' : outcome.status;
+    return (
+      known.get(planned) ?? { ...outcome, status, planned, path: [...above, planned.name], view: null, child: null }
+    );
+  });
+  return { plan, variables, status: combine(jobs), isStopped, jobs };
+}
+
+function submittedState(planned: PlannedJob, path: readonly string[], submitted: Submitted, facts: Facts): JobState {
+  const { view } = submitted;
+  const { allowFailure } = planned;
+  const optional =
+    typeof allowFailure === 'boolean'
+      ? allowFailure
+      : view.state === 'failed' && allowFailure.includes(exitCodeOfJob(view));
+  const own = { planned, path, view, optional, status: statusOf(view), child: null };
+  // A child begins when the delay of its trigger job is over, and that job has its resource group.
+  if (planned.kind !== 'trigger' || submitted.child === null || !hasStarted(view)) return own;
+  const child = stateOf(submitted.child, facts, path);
+  return { ...own, child, ...outcomeOfTrigger(planned, child.status) };
+}
+
+/** @param child the status of its child pipeline */
+export function outcomeOfTrigger({ strategy, allowFailure }: TriggerJob, child: Status): Outcome {
+  const optional = allowFailure === true;
+  if (strategy === null) return { status: 'success', optional };
+  if (child === 'manual') return { status: 'manual', optional: false };
+  return { status: child === 'skipped' && strategy === 'depend' ? 'failed' : child, optional };
+}
+
+function statusOf(view: JobView): Status {
+  if (!isFinalView(view)) return 'running';
+  if (view.state === 'succeeded') return 'success';
+  return view.state === 'cancelled' ? 'canceled' : 'failed';
+}
+
+export function hasStarted(view: JobView | null): boolean {
+  return view !== null && view.attempts.some(({ startedAt }) => startedAt !== null);
+}
+
+/** Identifies a job within its group. */
+export function keyOf(path: readonly string[]): string {
+  return hash('sha256', JSON.stringify(path)).slice(0, 32);
+}
+
+/** As people read and type it. */
+export function fullName({ path }: Pick<JobState, 'path'>): string {
+  return path.join(' > ');
+}
+
+/** Whether a person means this job: by its own name, with the trigger jobs above it, or as all of a `parallel`. */
+export function isNamed({ path, planned }: Pick<JobState, 'path' | 'planned'>, name: string): boolean {
+  return [planned.name, planned.definition].some((own) => fullName({ path: path.with(-1, own) }) === name);
+}
+
+export function allPipelines(pipeline: PipelineState): readonly PipelineState[] {
+  return [pipeline, ...pipeline.jobs.flatMap(({ child }) => (child === null ? [] : allPipelines(child)))];
+}
+
+/** Each trigger job is followed by the jobs of its child. */
+export function allJobs({ jobs }: PipelineState): readonly JobState[] {
+  return jobs.flatMap((job) => (job.child === null ? [job] : [job, ...allJobs(job.child)]));
+}
+
+export function isPlayable({ status, view }: JobState): boolean {
+  return status === 'manual' && view === null;
+}

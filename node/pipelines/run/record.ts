@@ -1,0 +1,88 @@
+import { parseName } from '../../../src/content/cas/digest.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { formatDuration } from '../../../src/base/units.ts';
+import { putBlob, readBlob } from '../../client/stored-content.ts';
+import type { GivenVariables, Plan } from '../plan/plan.ts';
+
+/** What the cluster stores of a pipeline besides its group and its jobs: docs/adr/0056-pipelines.md. */
+
+const VERSION = 1;
+const SPACE = 'pipeline';
+export const RETENTION = formatDuration(LIMITS.pipelineTtlMs);
+
+export const LABELS = {
+  /** Of a group: the digest of its `RunRecord`. */
+  record: 'pipeline',
+  /** Of a group: equal for the pipelines of one ref from one working copy. */
+  origin: 'pipeline.origin',
+  /** Of a job: which job of which plan it is. */
+  job: 'pipeline.job',
+  /** Of a trigger job: the digest of the `PipelineRecord` of its child. */
+  child: 'pipeline.child',
+} as const;
+
+/** One pipeline, which may be a child. */
+export interface PipelineRecord {
+  readonly plan: Plan;
+  /** The value of a private one says where its secret is. */
+  readonly variables: GivenVariables;
+}
+
+/** The first pipeline of a run, and what its children share with it. */
+export interface RunRecord extends PipelineRecord {
+  /** The root digest of the inputs of its jobs. */
+  readonly sources: string;
+  /** Equal for equal commits and files. */
+  readonly revision: string;
+  /** Null: every `changes` matches. */
+  readonly changes: readonly string[] | null;
+  /** The secrets that only this run has. */
+  readonly secrets: readonly string[];
+  /** Manual jobs that start without waiting for a person. */
+  readonly played: readonly string[];
+  readonly settings: JobSettings;
+}
+
+export interface JobSettings {
+  readonly template: Pick<JobSpec, 'project' | 'queue' | 'priority' | 'isolation' | 'resources' | 'constraints'>;
+  readonly images: 'use' | 'ignore';
+  /** For jobs without an image. */
+  readonly defaultImage: string | null;
+  /** What happens to a job that no known runner fits. */
+  readonly infeasible: 'wait' | 'refuse';
+}
+
+/** @returns its digest */
+export async function storeRecord(
+  client: QuorateClient,
+  project: string | undefined,
+  record: PipelineRecord | RunRecord,
+): Promise<string> {
+  const digest = await putBlob(client, Buffer.from(JSON.stringify({ version: VERSION, ...record })));
+  await keep(client, project, digest, 'blob');
+  return digest;
+}
+
+/** Protects content from eviction for as long as a pipeline may need it. */
+export async function keep(
+  { names }: QuorateClient,
+  project: string | undefined,
+  digest: string,
+  content: 'blob' | 'tree',
+): Promise<void> {
+  await names.set({ space: SPACE, project, name: digest, digest, content, ttl: RETENTION });
+}
+
+/** @throws Rejection `wrongVersion` */
+export async function readRecord<Stored extends PipelineRecord>(
+  client: QuorateClient,
+  digest: string,
+): Promise<Stored> {
+  const text = new TextDecoder().decode(await readBlob(client, parseName(digest)));
+  const record = JSON.parse(text) as Stored & { readonly version: number };
+  if (record.version === VERSION) return record;
+  throw new Rejection('wrongVersion', 'the pipeline was started by a newer version of quorate');
+}

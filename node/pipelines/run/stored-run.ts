@@ -1,0 +1,97 @@
+import type { GroupView, JobView } from '../../../src/api/views/views.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { keyOf, type PipelineState, stateOf, type Submitted } from './pipeline-state.ts';
+import { deleteSecrets } from './private-variables.ts';
+import { LABELS, readRecord, RETENTION, type RunRecord } from './record.ts';
+
+/** A pipeline with its children as the cluster has it: one group of jobs. Any number of commands may work on it. */
+export class StoredRun {
+  readonly client: QuorateClient;
+  readonly record: RunRecord;
+  #group: GroupView;
+  readonly #submitted = new Map<string, Submitted>();
+
+  constructor(client: QuorateClient, group: GroupView, record: RunRecord) {
+    this.client = client;
+    this.record = record;
+    this.#group = group;
+  }
+
+  /** @throws Rejection `notFound` if the group is no pipeline, `gone` if its jobs were purged */
+  static async open(client: QuorateClient, id: string): Promise<StoredRun> {
+    const group = await client.groups.get(id);
+    const digest = group.labels[LABELS.record];
+    if (digest === undefined) throw new Rejection('notFound', `the group ${id} is not a pipeline`);
+    const run = new StoredRun(client, group, await readRecord<RunRecord>(client, digest));
+    await run.reload();
+    return run;
+  }
+
+  get group(): GroupView {
+    return this.#group;
+  }
+
+  state(): PipelineState {
+    return stateOf(this.record, { submitted: this.#submitted, isStopped: this.#group.state !== 'open' });
+  }
+
+  async reload(): Promise<void> {
+    const group = await this.client.groups.get(this.#group.id);
+    let found = 0;
+    for await (const view of this.client.jobs.all({ group: group.id, limit: LIMITS.listMax })) {
+      found += 1;
+      await this.#note(view);
+    }
+    // A job that was purged would look like one that has not run yet.
+    if (found < Object.values(group.counts).reduce((sum, count) => sum + count, 0)) {
+      throw new Rejection('gone', `the cluster no longer has all jobs of the pipeline ${group.id}`);
+    }
+    this.#group = group;
+  }
+
+  async reloadJob(id: string): Promise<void> {
+    await this.#note(await this.client.jobs.get(id));
+  }
+
+  /** Submits a job, unless another command has submitted it or has cancelled the pipeline. */
+  async submit(path: readonly string[], spec: JobSpec): Promise<void> {
+    const key = keyOf(path);
+    const { id: group, project } = this.#group;
+    const whole = { ...spec, group, project, labels: { ...spec.labels, [LABELS.job]: key }, retention: RETENTION };
+    try {
+      await this.#note(await this.client.jobs.submit(whole, { idempotencyKey: key, keyScope: 'group' }));
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.status !== CONFLICT) throw error;
+      await this.reload();
+      if (this.#group.state === 'open' && !this.#submitted.has(key)) throw error;
+    }
+  }
+
+  async cancelJob(id: string): Promise<void> {
+    await this.client.jobs.cancel(id).catch((error: unknown) => {
+      if (!(error instanceof ApiError) || error.code !== 'alreadyFinal') throw error;
+    });
+  }
+
+  /** No further job can start afterwards. @param how `cancel` also ends those that were submitted */
+  async end(how: 'close' | 'cancel'): Promise<void> {
+    const { id, project, state } = this.#group;
+    if (state !== 'finished') await this.client.groups[how](id);
+    await deleteSecrets(this.client, project, this.record.secrets);
+  }
+
+  async #note(view: JobView): Promise<void> {
+    const { [LABELS.job]: key, [LABELS.child]: digest } = view.spec.labels ?? {};
+    // Jobs can add their own children to their group, with any labels.
+    if (key === undefined || view.parent !== null) return;
+    const child =
+      digest === undefined ? null : (this.#submitted.get(key)?.child ?? (await readRecord(this.client, digest)));
+    if (view.index >= (this.#submitted.get(key)?.view.index ?? 0)) this.#submitted.set(key, { view, child });
+  }
+}
+
+const CONFLICT = 409;

@@ -1,0 +1,66 @@
+import { type GroupView, isFinalView } from '../../../src/api/views/views.ts';
+import { isClientError } from '../../../src/client/http/client-error.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { allJobs, hasStarted } from './pipeline-state.ts';
+import { LABELS } from './record.ts';
+import { StoredRun } from './stored-run.ts';
+
+/**
+ * Does what a new push does at GitLab: cancels the interruptible work of running pipelines that came from the same
+ * working copy and ref with other files. A failure is only reported, because the new pipeline can run regardless.
+ * @returns messages for the user
+ */
+export async function cancelSuperseded({ client, group, record }: StoredRun): Promise<readonly string[]> {
+  const cancel = async ({ id }: GroupView): Promise<readonly string[]> => {
+    try {
+      const earlier = await StoredRun.open(client, id);
+      const isCancelled = earlier.record.revision !== record.revision && (await interrupt(earlier));
+      return isCancelled ? [`interrupted the earlier pipeline ${id}`] : [];
+    } catch (error) {
+      return [`cannot interrupt the earlier pipeline ${id}: ${reasonOf(error)}`];
+    }
+  };
+  try {
+    const { items } = await client.groups.list({ limit: LIMITS.listMax });
+    const earlier = items.filter((other) => isEarlier(other, group) && isRunning(other));
+    return (await Array.fromAsync(earlier, cancel)).flat();
+  } catch (error) {
+    return [`cannot list earlier pipelines: ${reasonOf(error)}`];
+  }
+}
+
+function isEarlier({ labels, project, createdAt }: GroupView, than: GroupView): boolean {
+  return labels[LABELS.origin] === than.labels[LABELS.origin] && project === than.project && createdAt < than.createdAt;
+}
+
+function isRunning({ state, counts }: GroupView): boolean {
+  return state === 'open' && counts.waiting + counts.queued + counts.assigned + counts.running > 0;
+}
+
+/** @throws the error if it is a bug */
+function reasonOf(error: unknown): string {
+  if (isClientError(error) || error instanceof Rejection) return error.message;
+  throw error;
+}
+
+/** @returns whether it has cancelled anything */
+async function interrupt(run: StoredRun): Promise<boolean> {
+  const jobs = allJobs(run.state());
+  switch (run.record.plan.onNewCommit) {
+    case 'none':
+      return false;
+    case 'conservative':
+      if (jobs.some(({ planned, view }) => planned.kind === 'script' && !planned.interruptible && hasStarted(view)))
+        return false;
+      await run.end('cancel');
+      return true;
+    case 'interruptible': {
+      const ids = jobs.flatMap(({ planned, view }) =>
+        planned.interruptible && view && !isFinalView(view) ? [view.id] : [],
+      );
+      for (const id of ids) await run.cancelJob(id);
+      return ids.length > 0;
+    }
+  }
+}

@@ -1,0 +1,40 @@
+import { UsageError } from '../client/usage-error.ts';
+import type { Planned, PlannedJob } from './plan/plan.ts';
+
+/** What `parallel` adds to the name of a job. */
+const INSTANCE_SUFFIX = / \d+\/\d+|: \[.*\]/;
+
+/** Keeps the named jobs and all that they wait for. @throws UsageError for a job that the pipeline does not have */
+export function selectJobs(planned: Planned, names: readonly string[]): Planned {
+  const kept = new Set(names.flatMap((name) => findJobs(planned, name)));
+  const { plan } = planned;
+  if (plan === null || kept.size === 0) return planned;
+  const places = new Map(plan.stages.map((stage, at) => [stage, at]));
+  const placeOf = ({ stage }: PlannedJob): number => places.get(stage) ?? 0;
+  // The loop also visits the jobs that it adds.
+  for (const job of kept) {
+    for (const other of plan.jobs)
+      if (job.needs?.includes(other.name) ?? placeOf(other) < placeOf(job)) kept.add(other);
+  }
+  const others = plan.jobs.filter((job) => !kept.has(job));
+  return {
+    ...planned,
+    plan: { ...plan, jobs: plan.jobs.filter((job) => kept.has(job)) },
+    excluded: [
+      ...planned.excluded,
+      ...others.map(({ name, stage }) => ({ name, stage, reason: 'not needed for --job' })),
+    ],
+  };
+}
+
+/** The job with this name, or all instances of a `parallel`. @throws UsageError if there is none */
+export function findJobs({ plan, excluded, reason }: Planned, name: string): readonly PlannedJob[] {
+  const found = plan?.jobs.filter((job) => job.name === name || job.definition === name) ?? [];
+  if (found.length > 0) return found;
+  const pattern = new RegExp(`^${RegExp.escape(name)}(?:${INSTANCE_SUFFIX.source})?$`);
+  const why = excluded.find((job) => pattern.test(job.name))?.reason ?? (plan === null ? reason : null);
+  throw new UsageError(
+    `the pipeline has no job ${name}${why === null ? '' : `: ${why}`}`,
+    'quorate pipeline run --dry-run',
+  );
+}

@@ -1,0 +1,16 @@
+import type { Fault, FaultCode } from '../../../src/base/errors.ts';
+
+/**
+ * Messages of these faults contain paths and internals of the machine. They are only logged, and the client receives
+ * this text instead.
+ */
+const HIDDEN_DETAIL: Partial<Record<FaultCode, string>> = {
+  diskFull: 'the disk of this node is full',
+  diskFailed: 'the disk of this node failed',
+  corrupt: 'this node found damaged data',
+};
+
+/** The text of a fault that clients may see, in any protocol. */
+export function publicDetail({ code, message }: Fault): string {
+  return HIDDEN_DETAIL[code] ?? message;
+}

@@ -1,0 +1,85 @@
+import { type Device, deviceId, type DeviceRequest, deviceVariables } from '../../../src/resources/devices.ts';
+import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
+import type { Attempts } from './attempts.ts';
+import type { EndCause } from './job-process.ts';
+import type { Assignment } from '../protocol/ports.ts';
+
+export interface DeviceQueueDependencies {
+  readonly attempts: Pick<Attempts, 'start' | 'stop' | 'stateOf'>;
+  /** Removes the prepared inputs of an attempt that will not start. */
+  readonly discard: (folder: string) => void;
+}
+
+interface Holder {
+  readonly key: AttemptKey;
+  readonly devices: readonly Device[];
+}
+
+/**
+ * Starts each attempt once the devices that it requests are free, which is usually at once. The cluster only counts
+ * devices, and counts those of a lost attempt as free while its processes are still being killed.
+ */
+export class DeviceQueue {
+  readonly #dependencies: DeviceQueueDependencies;
+  readonly #waiting = new Map<string, Assignment>();
+  #holders: readonly Holder[] = [];
+
+  constructor(dependencies: DeviceQueueDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  start(assignment: Assignment): void {
+    const { attempts } = this.#dependencies;
+    if (assignment.devices === undefined || attempts.stateOf(assignment) !== 'unknown')
+      return attempts.start(assignment);
+    this.#waiting.set(attemptName(assignment), assignment);
+    this.advance();
+  }
+
+  /** To be called when an attempt has ended. */
+  advance(): void {
+    for (const [name, assignment] of this.#waiting) {
+      const { job, attempt, spec, devices: requests = [] } = assignment;
+      const devices = this.#choose(requests);
+      if (devices === null) continue;
+      this.#waiting.delete(name);
+      this.#holders = [...this.#holders, { key: { job, attempt }, devices }];
+      const env = { ...spec.env, ...deviceVariables(devices) };
+      this.#dependencies.attempts.start({ ...assignment, spec: { ...spec, env } });
+    }
+  }
+
+  stop(key: AttemptKey, cause: EndCause): void {
+    const inputs = this.#waiting.get(attemptName(key))?.inputs;
+    if (inputs !== undefined) this.#dependencies.discard(inputs);
+    this.#waiting.delete(attemptName(key));
+    this.#dependencies.attempts.stop(key, cause);
+  }
+
+  stopWaiting(cause: EndCause): void {
+    for (const { job, attempt } of this.#waiting.values()) this.stop({ job, attempt }, cause);
+  }
+
+  /** A node that has connected repeats the starts that it still wants. */
+  dropWaiting(): void {
+    this.#waiting.clear();
+  }
+
+  /** All requested devices or none, so that two attempts never wait for each other. */
+  #choose(requests: readonly DeviceRequest[]): readonly Device[] | null {
+    const { attempts } = this.#dependencies;
+    this.#holders = this.#holders.filter(({ key }) => ['starting', 'running'].includes(attempts.stateOf(key)));
+    const held = this.#holders.flatMap(({ devices }) => devices);
+    const chosen = requests.map((request) => chooseFree(request, held));
+    return chosen.every((devices) => devices !== null) ? chosen.flat() : null;
+  }
+}
+
+function chooseFree({ kind, count, among }: DeviceRequest, held: readonly Device[]): readonly Device[] | null {
+  const declared = new Set(among.map(deviceId));
+  // A device of an earlier configuration may be any of the declared ones, with other variables.
+  if (held.some((device) => device.kind === kind && !declared.has(deviceId(device)))) return null;
+  const taken = new Set(held.map(deviceId));
+  const free = among.filter((device) => !taken.has(deviceId(device)));
+  return free.length < count ? null : free.slice(0, count);
+}

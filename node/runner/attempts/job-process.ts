@@ -1,0 +1,161 @@
+import { AssertionError } from '../../../src/base/errors.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { Outcome } from '../../../src/jobs/job.ts';
+import type { Launcher, LaunchListener, LaunchRequest, ProcessExit } from '../launch/launcher.ts';
+import type { JobOutput } from '../output/job-output.ts';
+import type { JobProcesses } from '../launch/job-processes.ts';
+import { systemCode } from '../launch/launch-failure.ts';
+
+/** Why the runner ends a job. `failed`: its files fill the disk, and are not kept. */
+export interface EndCause {
+  readonly outcome: Extract<Outcome, 'timedOut' | 'cancelled' | 'lost' | 'failed'>;
+  readonly reason: string | null;
+}
+
+export type ProcessResult =
+  | {
+      readonly kind: 'exited';
+      readonly startedAt: Timestamp;
+      readonly exit: ProcessExit;
+      readonly cause: EndCause | null;
+    }
+  /** The system could not start the program. */
+  | { readonly kind: 'failed'; readonly code: string }
+  /** This machine could not make the place where it starts, such as its control group. */
+  | { readonly kind: 'unable'; readonly code: string };
+
+export interface JobProcess {
+  /** Null when the process could not be started; the result has the reason. */
+  readonly pid: number | null;
+  readonly startedAt: Timestamp;
+  /** Whether its first process has ended; others may still write its output. */
+  hasExited(): boolean;
+  /**
+   * Sends TERM to all its processes, and KILL after the grace period. The first cause is kept; later calls can only
+   * shorten the grace period.
+   */
+  end(cause: EndCause, graceMs: number): void;
+}
+
+export interface JobProcessLimits {
+  readonly timeoutMs: number | null;
+  readonly graceMs: number;
+  /** How long a job may last after its first process has ended, while others can still write its output. */
+  readonly openOutputMs: number;
+}
+
+interface ProcessDependencies {
+  readonly launcher: Pick<Launcher, 'launch'>;
+  readonly output: Pick<JobOutput, 'drain'>;
+  readonly processes: JobProcesses;
+  /** Called when the first process has ended; others may still write its output. */
+  readonly onExit: () => void;
+}
+
+/** setTimeout fires immediately for longer delays. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
+/**
+ * How often a job is checked whose first process has ended before the others: often in the beginning, since most of them
+ * are ending as well.
+ */
+const REST_CHECK_MS = { first: 1, most: 20 };
+
+/**
+ * A job lasts until its first process has ended and no other can write its output: one that filters the output may be
+ * the last. If the runner ends the job, all its processes get the grace period. What is left is killed.
+ */
+export function startProcess(
+  { launcher, output, processes, onExit }: ProcessDependencies,
+  request: LaunchRequest,
+  limits: JobProcessLimits,
+  done: (result: ProcessResult) => void,
+): JobProcess {
+  const startedAt = Date.now();
+  let cause: EndCause | null = null;
+  let isEnding = false;
+  let over = false;
+  /** That of the first process. */
+  let exit: ProcessExit | null = null;
+  let timeout: NodeJS.Timeout | null = null;
+  let kill: NodeJS.Timeout | null = null;
+  let killAt = Infinity;
+  let restCheck: NodeJS.Timeout | null = null;
+  let restMs = REST_CHECK_MS.first;
+
+  function finish(result: ProcessResult): void {
+    over = true;
+    for (const timer of [timeout, kill, restCheck]) if (timer !== null) clearTimeout(timer);
+    done(result);
+  }
+
+  const listener: LaunchListener = {
+    failed: (code) => finish({ kind: 'failed', code }),
+    exited(first) {
+      exit = first;
+      onExit();
+      checkRest();
+      if (!over && !isEnding) killAfter(limits.openOutputMs);
+    },
+  };
+  let pid: number | null = null;
+  try {
+    pid = processes.start(() => launcher.launch(request, listener));
+  } catch (error) {
+    // A process that could not leave a namespace must not go on.
+    if (over || error instanceof AssertionError) throw error;
+    finish({ kind: 'unable', code: systemCode(error) });
+  }
+
+  function signal(name: NodeJS.Signals): void {
+    if (pid !== null && (exit === null || processes.areLeft(pid))) processes.signal(pid, name);
+  }
+
+  function finishExited(first: ProcessExit): void {
+    signal('SIGKILL');
+    finish({ kind: 'exited', startedAt, exit: first, cause });
+  }
+
+  function checkRest(): void {
+    if (exit === null || pid === null) return;
+    const isWaiting = output.drain() === 'open' || (isEnding && processes.areLeft(pid));
+    if (!isWaiting || performance.now() >= killAt) return finishExited(exit);
+    restCheck = setTimeout(checkRest, restMs);
+    restMs = Math.min(restMs * 2, REST_CHECK_MS.most);
+  }
+
+  function killAfter(delayMs: number): void {
+    const at = performance.now() + delayMs;
+    if (at >= killAt) return;
+    killAt = at;
+    if (kill !== null) clearTimeout(kill);
+    kill = setTimeout(() => (exit === null ? signal('SIGKILL') : finishExited(exit)), delayMs);
+  }
+
+  function end(why: EndCause, graceMs: number): void {
+    if (over || pid === null) return;
+    if (!isEnding) {
+      isEnding = true;
+      // The first process has decided how the job ended, even if others still run.
+      if (exit === null) cause = why;
+      signal('SIGTERM');
+      // A stopped process handles TERM only after it continues.
+      signal('SIGCONT');
+    }
+    killAfter(graceMs);
+  }
+
+  function armTimeout(remainingMs: number): void {
+    const step = Math.min(remainingMs, TIMER_MAX_MS);
+    timeout = setTimeout(() => {
+      if (remainingMs > step) armTimeout(remainingMs - step);
+      else
+        end(
+          { outcome: 'timedOut', reason: `it ran longer than its timeout of ${limits.timeoutMs} ms` },
+          limits.graceMs,
+        );
+    }, step);
+  }
+
+  if (pid !== null && limits.timeoutMs !== null) armTimeout(limits.timeoutMs);
+  return { pid, startedAt, hasExited: () => exit !== null, end };
+}

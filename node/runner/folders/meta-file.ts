@@ -1,0 +1,45 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import type { Logger } from 'pino';
+import type { Incarnation } from '../../../src/base/ids.ts';
+import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
+import { identifyProcess, type ProcessIdentity } from '../processes/process-identity.ts';
+
+/** The process of a job, so that a later runner process can end it if this one dies. */
+export interface Meta extends ProcessIdentity {
+  readonly incarnation: Incarnation;
+}
+
+/**
+ * Most short jobs end before this delay and need no file. If the runner dies within it, `recover` finds the job's
+ * processes by their environment. That works only on Linux; elsewhere the file is written at once.
+ */
+const META_DELAY_MS = process.platform === 'linux' ? 20 : 0;
+
+export function scheduleMeta(
+  { logger }: { readonly logger: Logger },
+  layout: AttemptLayout,
+  job: { readonly pid: number; readonly incarnation: Incarnation },
+  isRunning: () => boolean,
+): void {
+  const write = () => {
+    if (!isRunning()) return;
+    const identity = identifyProcess(job.pid);
+    if (identity === null) return;
+    try {
+      writeFileSync(layout.meta, JSON.stringify({ ...identity, incarnation: job.incarnation }), { mode: 0o600 });
+    } catch (err) {
+      logger.warn({ err, path: layout.meta }, 'the process id of a job could not be recorded');
+    }
+  };
+  if (META_DELAY_MS === 0) write();
+  else setTimeout(write, META_DELAY_MS).unref();
+}
+
+export function readMeta(layout: AttemptLayout): Meta | null {
+  try {
+    const meta = JSON.parse(readFileSync(layout.meta, 'utf8')) as Meta;
+    return Number.isSafeInteger(meta.pid) && meta.pid > 1 ? meta : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,69 @@
+import { closeSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { Incarnation } from '../../../src/base/ids.ts';
+import type { AttemptEnd } from '../../../src/jobs/job.ts';
+import { FILE_MODE, type AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
+
+/** How an attempt ended, as stored on disk until the cluster has committed it. */
+export interface Ending {
+  readonly startedAt: Timestamp | null;
+  readonly endedAt: Timestamp;
+  readonly end: AttemptEnd;
+  /** Whether QUORATE_OUTPUTS has entries. */
+  readonly left?: 'something' | 'nothing';
+  readonly incarnation: Incarnation;
+}
+
+const VERSION = 1;
+
+/**
+ * Shorter outcomes are padded with spaces to this size, so that one can be overwritten by another without truncating
+ * the file.
+ */
+export const OUTCOME_BYTES = 1024;
+
+/**
+ * Not synced: the file must survive the processes, but not a power failure. That also ends the runner process, and its
+ * attempts count as lost. A crash during the write leaves no outcome file or an invalid one.
+ * @throws a system error, for example when the disk is full
+ */
+export function writeOutcome(layout: AttemptLayout, ending: Ending): void {
+  const bytes = Buffer.from(JSON.stringify({ version: VERSION, ...ending }).padEnd(OUTCOME_BYTES));
+  const unused = bytes.length === OUTCOME_BYTES ? openUnused(layout) : null;
+  if (unused === null) return writeFileSync(layout.outcome, bytes, { mode: FILE_MODE });
+  try {
+    writeSync(unused, bytes, 0, bytes.length, 0);
+  } finally {
+    closeSync(unused);
+  }
+  renameSync(layout.unused, layout.outcome);
+}
+
+function openUnused(layout: AttemptLayout): number | null {
+  try {
+    return openSync(layout.unused, 'r+');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  }
+}
+
+/** Null when the file is missing or was written only partially. */
+export function readOutcome(layout: AttemptLayout): Ending | null {
+  try {
+    const { version, ...ending } = JSON.parse(readFileSync(layout.outcome, 'utf8')) as Ending & { version: number };
+    return version === VERSION ? ending : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Records that the attempt has ended, for readers that follow its output, and that the node has confirmed it. */
+export function markForgotten(layout: AttemptLayout): void {
+  try {
+    renameSync(layout.outcome, layout.forgotten);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    writeFileSync(layout.forgotten, '', { mode: 0o600 });
+  }
+}

@@ -1,0 +1,63 @@
+import type { Dirent } from 'node:fs';
+import { readdirSync, rmdirSync, unlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { parentPort } from 'node:worker_threads';
+import { assert } from '../../../src/base/errors.ts';
+import { removeReadOnly } from './remove-read-only.ts';
+import type { Removed } from './remover.ts';
+
+const FILES_TRIES = 100;
+const FILES_PAUSE_MS = 5;
+
+/** While a job starts, this process may open few files for a moment (`open-files-limit.ts`). */
+function whenFilesCanBeOpened<Result>(action: () => Result): Result {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return action();
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EMFILE' || tries === FILES_TRIES) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FILES_PAUSE_MS);
+    }
+  }
+}
+
+/** An uncaught error would end the thread, and the queued removals would be lost. */
+function tryRemove(folder: string): readonly Error[] {
+  try {
+    return removeGathered(folder);
+  } catch (error) {
+    return [error as Error];
+  }
+}
+
+/** Removes the entries of a folder independently, so that one failure does not block the others. */
+function removeGathered(folder: string): readonly Error[] {
+  const errors: Error[] = [];
+  for (const entry of whenFilesCanBeOpened(() => readdirSync(folder, { withFileTypes: true }))) {
+    try {
+      whenFilesCanBeOpened(() => removeEntry(folder, entry));
+    } catch {
+      try {
+        removeReadOnly(join(folder, entry.name));
+      } catch (error) {
+        errors.push(error as Error);
+      }
+    }
+  }
+  if (errors.length === 0) rmdirSync(folder);
+  return errors;
+}
+
+/** Takes three quarters of the time of `rmSync`. Symbolic links are removed, not followed. */
+function removeEntry(folder: string, entry: Dirent): void {
+  const path = `${folder}/${entry.name}`;
+  if (!entry.isDirectory()) return unlinkSync(path);
+  for (const inner of readdirSync(path, { withFileTypes: true })) removeEntry(path, inner);
+  rmdirSync(path);
+}
+
+const port = parentPort;
+assert(port !== null, 'this is the program of a thread');
+port.on('message', (folder: string) => {
+  port.postMessage({ folder, errors: tryRemove(folder) } satisfies Removed);
+});

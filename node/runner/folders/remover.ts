@@ -1,0 +1,154 @@
+import { chmodSync, lstatSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { Worker } from 'node:worker_threads';
+import type { Logger } from 'pino';
+import { OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
+import { removeReadOnly } from './remove-read-only.ts';
+
+/** Maximum number of pending removals. Beyond it, folders are removed synchronously, which slows down the caller. */
+const BACKLOG_MAX = 10_000;
+/** Removals are collected for this long, since each batch costs a message and a folder. */
+const GATHER_MS = 50;
+
+/**
+ * Removes folders of jobs in a separate thread, because some file systems wait for the disk at each removal. Failures
+ * are logged and retried at the next start.
+ */
+export interface Remover {
+  /** The path is free when this returns. @returns false when it is not: other users have it, or the removal failed */
+  remove(path: string): boolean;
+}
+
+/** The answer of the thread for one folder: the errors of all entries that could not be removed. */
+export interface Removed {
+  /** It is left if there are errors. */
+  readonly folder: string;
+  readonly errors: readonly Error[];
+}
+
+interface Gathered {
+  readonly path: string;
+  entries: number;
+}
+
+function createThread(): Worker {
+  return new Worker(new URL('./remover-thread.ts', import.meta.url), { name: 'remover' });
+}
+
+interface RemoverDependencies {
+  readonly logger: Logger;
+  /**
+   * Removes a folder that belongs to another user, or in which others have files. Returns why it failed, or null.
+   * Left out: nothing can.
+   */
+  readonly removeOfOthers?: (folder: string) => Promise<string | null>;
+  /** Left out: it runs `remover-thread.ts`. @throws Error when the system has no free thread */
+  readonly createThread?: () => Worker;
+}
+
+/** @param folder an otherwise unused folder on the file system of the jobs' folders @throws a system error */
+export function createRemover(
+  { logger, removeOfOthers, createThread: create = createThread }: RemoverDependencies,
+  { folder }: { readonly folder: string },
+): Remover {
+  const prefix = randomBytes(4).toString('hex');
+  const underWay: number[] = [];
+  /** Those that the thread did not get yet; empty while it runs. */
+  const waiting: Gathered[] = [];
+  let thread: Worker | null = null;
+  let gathered: Gathered | null = null;
+  let made = 0;
+  let backlog = 0;
+
+  function startThread(): Worker {
+    const started = create();
+    started.unref();
+    started.on('message', ({ folder: left, errors }: Removed) => {
+      backlog -= underWay.shift() ?? 0;
+      void finish(left, errors);
+    });
+    started.on('error', (err) => {
+      logger.error({ err }, 'the thread that removes folders has failed; it is restarted for the next removal');
+      underWay.length = 0;
+      backlog = gathered?.entries ?? 0;
+      thread = null;
+    });
+    return started;
+  }
+
+  async function finish(left: string, errors: readonly Error[]): Promise<void> {
+    if (errors.length === 0) return;
+    const problem = removeOfOthers === undefined ? '' : await removeOfOthers(left);
+    if (problem === null) return;
+    for (const err of errors) logger.warn({ err, problem }, 'a folder of a job could not be removed');
+  }
+
+  function handOver(): void {
+    if (waiting.length === 0) return;
+    try {
+      thread ??= startThread();
+    } catch (err) {
+      logger.error({ err }, 'the thread that removes folders could not be started; the next removal tries it again');
+      return;
+    }
+    for (const { path, entries } of waiting.splice(0)) {
+      underWay.push(entries);
+      thread.postMessage(path);
+    }
+  }
+
+  function gather(): Gathered {
+    const path = `${folder}/${prefix}-${(made += 1)}`;
+    mkdirSync(path, OWN_FOLDER_MODE);
+    const begun = { path, entries: 0 };
+    setTimeout(() => {
+      gathered = null;
+      waiting.push(begun);
+      handOver();
+    }, GATHER_MS).unref();
+    return begun;
+  }
+
+  mkdirSync(folder, { recursive: true, mode: OWN_FOLDER_MODE });
+  for (const name of readdirSync(folder)) waiting.push({ path: `${folder}/${name}`, entries: 0 });
+  handOver();
+
+  /** @returns false when the path does not exist or cannot be moved, or the disk is too full for the target folder */
+  function moveAway(path: string): boolean {
+    try {
+      gathered ??= gather();
+      rename(path, `${gathered.path}/${gathered.entries}`);
+      gathered.entries += 1;
+      backlog += 1;
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  return {
+    remove(path) {
+      if (backlog < BACKLOG_MAX && moveAway(path)) return true;
+      try {
+        removeReadOnly(path);
+        return true;
+      } catch (error) {
+        void finish(path, [error as Error]);
+        return false;
+      }
+    },
+  };
+}
+
+/** @throws a system error */
+function rename(path: string, to: string): void {
+  try {
+    renameSync(path, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES' || !lstatSync(path).isDirectory()) throw error;
+    // Moving a folder to another parent changes its `..` entry, which requires write permission that the job may have
+    // removed.
+    chmodSync(path, OWN_FOLDER_MODE);
+    renameSync(path, to);
+  }
+}

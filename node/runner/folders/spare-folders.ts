@@ -1,0 +1,169 @@
+import { randomBytes } from 'node:crypto';
+import { lstatSync, readdirSync, renameSync, unlinkSync } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { join } from 'node:path';
+import { assert } from '../../../src/base/errors.ts';
+import {
+  FILE_MODE,
+  OPEN_FOLDER_MODE,
+  OWN_FOLDER_MODE,
+  type AttemptLayout,
+} from '../../platform/attempts/attempt-layout.ts';
+import { OUTCOME_BYTES } from './outcome-file.ts';
+import type { Remover } from './remover.ts';
+
+/** As many as may be needed at once. */
+const SPARES_MAX = 256;
+/** Folders whose names start with it are removed when the next runner process starts. */
+export const SPARE_PREFIX = 'spare-';
+/**
+ * File system timestamps may lag by ten milliseconds. If a folder changed more recently than this, a later change might
+ * get the same timestamp.
+ */
+const SETTLED_MS = 50;
+
+/** `brought`: the attempt has a folder that becomes its work folder. `wanted`: it needs an empty one. */
+export type WorkFolder = 'wanted' | 'brought';
+
+/** What the reused folder contains; `withoutWork` means everything except the work folder. */
+type Taken = 'complete' | 'withoutWork' | 'nothing';
+
+/**
+ * Reuses the complete folders of attempts that wrote nothing. A rename costs a tenth of creating a folder with its
+ * files, and much less on file systems that are slow to reuse recently freed space. The caller must ensure that no
+ * process still uses the folder.
+ */
+export interface SpareFolders {
+  /** @throws a system error; `alreadyExists` is true for it when the attempt already has a folder */
+  take(layout: AttemptLayout, work: WorkFolder): Taken;
+  /**
+   * Restores the initial state of a folder, except for the outcome and possibly without a work folder.
+   * @returns false when it contains other files or there are enough spare folders
+   * @throws a system error
+   */
+  restore(layout: AttemptLayout): boolean;
+  /** Makes a restored folder available again. @throws a system error */
+  add(layout: AttemptLayout): void;
+}
+
+/** The ctime of a folder when it was known to be empty; NaN when the change was too recent to rely on it. */
+type EmptySince = number;
+
+interface Emptied {
+  /** Null when the work folder was removed because it contained files. */
+  readonly work: EmptySince | null;
+  readonly outputs: EmptySince;
+  readonly tmp: EmptySince;
+}
+
+interface Spare {
+  readonly path: string;
+  readonly emptied: Emptied;
+}
+
+export function createSpareFolders(
+  { remover }: { readonly remover: Remover },
+  { folder }: { readonly folder: string },
+): SpareFolders {
+  const whole: Spare[] = [];
+  const withoutWork: Spare[] = [];
+  const emptied = new WeakMap<AttemptLayout, Emptied>();
+  /** A random part, because spare folders of an earlier runner process may not be removed yet. */
+  const prefix = `${SPARE_PREFIX}${randomBytes(4).toString('hex')}`;
+  let made = 0;
+
+  function next(work: WorkFolder): Spare | undefined {
+    return work === 'wanted' ? (whole.pop() ?? withoutWork.pop()) : (withoutWork.pop() ?? whole.pop());
+  }
+
+  function keep(spare: Spare): void {
+    (spare.emptied.work === null ? withoutWork : whole).push(spare);
+  }
+
+  return {
+    take(layout, work) {
+      for (let spare = next(work); spare !== undefined; spare = next(work)) {
+        try {
+          renameSync(spare.path, layout.root);
+          emptied.set(layout, spare.emptied);
+          return spare.emptied.work === null ? 'withoutWork' : 'complete';
+        } catch (error) {
+          // Any other error means that this spare folder is unusable: it was removed, or its disk fails.
+          if (!alreadyExists(error)) continue;
+          keep(spare);
+          throw error;
+        }
+      }
+      return 'nothing';
+    },
+    restore(layout) {
+      if (whole.length + withoutWork.length >= SPARES_MAX || !hasUsualFiles(layout)) return false;
+      const before = emptied.get(layout);
+      const outputs = emptySince(layout.outputs, OPEN_FOLDER_MODE, before?.outputs);
+      const tmp = emptySince(layout.tmp, OWN_FOLDER_MODE, before?.tmp);
+      if (outputs === null || tmp === null) return false;
+      const work = emptySince(layout.work, OPEN_FOLDER_MODE, before?.work);
+      if (work === null && !remover.remove(layout.work)) return false;
+      emptied.set(layout, { work, outputs, tmp });
+      return true;
+    },
+    add(layout) {
+      const state = emptied.get(layout);
+      assert(state !== undefined, 'a folder is restored before it is given back');
+      made += 1;
+      const path = join(folder, `${prefix}-${made}`);
+      renameSync(layout.root, path);
+      renameSync(`${path}/outcome`, `${path}/unused`);
+      keep({ path, emptied: state });
+    },
+  };
+}
+
+/** Spare folders of an earlier runner process are not reused, because its remaining processes may have them open. */
+export function isSpareFolder(name: string): boolean {
+  return name.startsWith(SPARE_PREFIX);
+}
+
+/** Whether the error means that the target folder already exists. */
+export function alreadyExists(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === 'EEXIST' || code === 'ENOTEMPTY';
+}
+
+const NAMES = new Set(['outcome', 'outputs', 'stderr', 'stdout', 'tmp', 'work']);
+/** Files that only some attempts have; the next attempt must not find them. */
+const PASSING_NAMES = new Set(['meta', 'stdin']);
+
+/** Removes the optional files. @returns false when there are other files, or expected ones have changed */
+function hasUsualFiles({ root, stdout, stderr, outcome }: AttemptLayout): boolean {
+  const names = readdirSync(root);
+  const passing = names.filter((name) => PASSING_NAMES.has(name));
+  if (names.length - passing.length !== NAMES.size) return false;
+  if (!names.every((name) => NAMES.has(name) || PASSING_NAMES.has(name))) return false;
+  if (!isFile(stdout, 0) || !isFile(stderr, 0) || !isFile(outcome, OUTCOME_BYTES)) return false;
+  for (const name of passing) unlinkSync(`${root}/${name}`);
+  return true;
+}
+
+/**
+ * The ctime of a folder cannot be set by users, so a folder with the same ctime as when it was empty is still empty.
+ * @returns null when the folder is not in its initial state
+ */
+function emptySince(path: string, mode: number, before: EmptySince | null = null): EmptySince | null {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (!stats?.isDirectory() || modeOf(stats) !== mode) return null;
+  if (stats.ctimeMs === before) return before;
+  // Another user had it, as which the next job need not run.
+  if (stats.uid !== process.getuid?.()) return null;
+  if (readdirSync(path).length > 0) return null;
+  return Date.now() - stats.ctimeMs > SETTLED_MS ? stats.ctimeMs : Number.NaN;
+}
+
+function isFile(path: string, size: number): boolean {
+  const stats = lstatSync(path);
+  return stats.isFile() && modeOf(stats) === FILE_MODE && stats.size === size && stats.nlink === 1;
+}
+
+function modeOf({ mode }: Stats): number {
+  return mode & 0o7777;
+}

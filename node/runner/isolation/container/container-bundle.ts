@@ -1,0 +1,90 @@
+import { Rejection } from '../../../../src/base/errors.ts';
+import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
+import { commandIn, containerConfig, type ContainerProcess, type SharedPath } from './container-config.ts';
+import type { ContainerImage } from '../../protocol/container-image.ts';
+import type { ContainerSeccomp } from './container-seccomp.ts';
+import { findUser } from '../users/container-user.ts';
+import { type GpuDevice, withGpus } from './gpu-devices.ts';
+import { MEMORY } from './mount-namespace.ts';
+import type { SystemFiles } from '../users/path-inside.ts';
+
+/** What is asked of a container, as the spec says it. */
+export interface WantedContainer {
+  /** Unique in its attempt; `job` for that of the job. */
+  readonly name: string;
+  readonly image: ContainerImage;
+  readonly hostname: string;
+  /** Undefined for that of the image. */
+  readonly entrypoint: readonly string[] | undefined;
+  readonly command: readonly string[];
+  /** Undefined for that of the image. */
+  readonly user: string | undefined;
+  /** Added to the environment of the image. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Null for that of the image. */
+  readonly cwd: string | null;
+  readonly shared: readonly SharedPath[];
+  /** Where it sees `Assignment.commandLine`. Left out: nowhere. */
+  readonly commandLine?: string;
+  /** Left out: none. */
+  readonly gpus?: readonly GpuDevice[];
+}
+
+/** Linux accepts no more than this as the arguments and the environment of a process. */
+const CONFIG_BYTES_MAX = 2 * 1024 * 1024;
+
+/** The folder of the files from which a runtime starts the container. */
+export function bundleOf({ name }: Pick<WantedContainer, 'name'>): string {
+  return `${MEMORY}/${name}`;
+}
+
+export interface Bundle {
+  readonly process: ContainerProcess;
+  /** The `config.json`, in one line. */
+  readonly config: string;
+}
+
+export interface BundleOptions {
+  /** Where the image is or will be mounted. */
+  readonly rootfs: string;
+  /** The files of the image. */
+  readonly system: SystemFiles;
+  readonly seccomp: ContainerSeccomp;
+}
+
+/** @throws Rejection `invalidRequest` or a system error */
+export function makeBundle(wanted: WantedContainer, { rootfs, system, seccomp }: BundleOptions): Bundle {
+  const { hostname, shared, gpus = [] } = wanted;
+  const process = processIn(system, wanted);
+  const config = JSON.stringify(withGpus(containerConfig(process, { rootfs, hostname, shared, seccomp }), gpus));
+  if (Buffer.byteLength(config) > CONFIG_BYTES_MAX) {
+    throw new Rejection('invalidRequest', 'its command and environment, with those of the image, are too long');
+  }
+  return { process, config };
+}
+
+function processIn(
+  system: SystemFiles,
+  { image, entrypoint, command, user, env, cwd, commandLine }: WantedContainer,
+): ContainerProcess {
+  const program = commandIn(image, entrypoint, command);
+  if (program.length === 0) {
+    throw new Rejection('invalidRequest', 'neither the job nor its image has a command', { field: 'command' });
+  }
+  const found = findUser(system, user ?? image.user);
+  return {
+    command: program,
+    env: withCommandLine({ PATH: DEFAULT_PATH, HOME: found.home, ...variablesOf(image), ...env }, commandLine),
+    cwd: cwd ?? (image.workdir || '/'),
+    user: found,
+  };
+}
+
+function variablesOf({ env }: ContainerImage): Record<string, string> {
+  return Object.fromEntries(
+    env.map((line) => {
+      const at = line.indexOf('=');
+      return at === -1 ? [line, ''] : [line.slice(0, at), line.slice(at + 1)];
+    }),
+  );
+}

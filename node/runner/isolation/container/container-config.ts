@@ -1,0 +1,150 @@
+import { quote } from '../../../../src/base/quote.ts';
+import type { ContainerImage } from '../../protocol/container-image.ts';
+import type { ContainerSeccomp } from './container-seccomp.ts';
+import type { ContainerUser } from '../users/container-user.ts';
+
+/** As podman's defaults: enough for package managers and for servers that drop the privileges they start with. */
+export const CAPABILITIES = [
+  'CAP_CHOWN',
+  'CAP_DAC_OVERRIDE',
+  'CAP_FOWNER',
+  'CAP_FSETID',
+  'CAP_KILL',
+  'CAP_NET_BIND_SERVICE',
+  'CAP_SETFCAP',
+  'CAP_SETGID',
+  'CAP_SETPCAP',
+  'CAP_SETUID',
+  'CAP_SYS_CHROOT',
+] as const;
+
+/** What a container must not read: these files describe the machine or control its hardware. */
+const MASKED_PATHS = [
+  '/proc/acpi',
+  '/proc/kcore',
+  '/proc/keys',
+  '/proc/latency_stats',
+  '/proc/sched_debug',
+  '/proc/scsi',
+  '/proc/timer_list',
+  '/proc/timer_stats',
+  '/sys/dev/block',
+  '/sys/devices/virtual/powercap',
+  '/sys/firmware',
+];
+const READ_ONLY_PATHS = ['/proc/asound', '/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
+
+const SYSTEM_MOUNTS = [
+  mount('proc', '/proc', ['nosuid', 'noexec', 'nodev']),
+  mount('tmpfs', '/dev', ['nosuid', 'strictatime', 'mode=755', 'size=65536k']),
+  mount('devpts', '/dev/pts', ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5']),
+  mount('mqueue', '/dev/mqueue', ['nosuid', 'noexec', 'nodev']),
+  mount('tmpfs', '/dev/shm', ['nosuid', 'noexec', 'nodev', 'mode=1777', 'size=65536k']),
+  mount('sysfs', '/sys', ['nosuid', 'noexec', 'nodev', 'ro']),
+  mount('cgroup', '/sys/fs/cgroup', ['nosuid', 'noexec', 'nodev', 'relatime', 'ro']),
+];
+
+/** Part of the machine's disk that a container sees. */
+export interface SharedPath {
+  readonly source: string;
+  readonly destination: string;
+  /** Left out: the container may change it. */
+  readonly access?: 'readOnly';
+}
+
+export interface ContainerProcess {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly cwd: string;
+  readonly user: ContainerUser;
+}
+
+export interface ContainerSurroundings {
+  readonly rootfs: string;
+  readonly hostname: string;
+  readonly shared: readonly SharedPath[];
+  readonly seccomp: ContainerSeccomp;
+}
+
+/** The `config.json` of an OCI bundle. */
+export interface ContainerConfig {
+  readonly process: ProcessConfig;
+  readonly mounts: readonly object[];
+  readonly linux: object;
+  readonly [more: string]: unknown;
+}
+
+export interface ProcessConfig {
+  readonly env: readonly string[];
+  readonly [more: string]: unknown;
+}
+
+export function containerConfig(
+  process: ContainerProcess,
+  { rootfs, hostname, shared, seccomp }: ContainerSurroundings,
+): ContainerConfig {
+  return {
+    ociVersion: '1.0.2',
+    process: processConfig(process, 'none'),
+    root: { path: rootfs },
+    hostname,
+    mounts: [
+      ...SYSTEM_MOUNTS,
+      ...shared.map(({ source, destination, access }) => ({
+        type: 'bind',
+        source,
+        destination,
+        options: ['rbind', 'nosuid', 'nodev', 'rprivate', ...(access === 'readOnly' ? ['ro'] : [])],
+      })),
+    ],
+    linux: {
+      namespaces: ['pid', 'ipc', 'uts', 'mount', 'cgroup'].map((type) => ({ type })),
+      maskedPaths: MASKED_PATHS,
+      readonlyPaths: READ_ONLY_PATHS,
+      seccomp: seccomp.profile,
+    },
+    ...(seccomp.filter === null ? {} : { annotations: { 'run.oci.seccomp_bpf_data': seccomp.filter } }),
+  };
+}
+
+/** The part of it that describes a process, also for one that enters a running container. */
+export function processConfig(
+  { command, env, cwd, user }: ContainerProcess,
+  terminal: 'none' | 'ofRuntime',
+): ProcessConfig {
+  const { uid, gid, additionalGids } = user;
+  // Only root has capabilities from the beginning; others can gain them through programs such as sudo.
+  const held = uid === 0 ? CAPABILITIES : [];
+  return {
+    terminal: terminal === 'ofRuntime',
+    user: { uid, gid, additionalGids },
+    args: command,
+    env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
+    cwd,
+    capabilities: { bounding: CAPABILITIES, permitted: held, effective: held },
+    noNewPrivileges: false,
+  };
+}
+
+function mount(type: string, destination: string, options: readonly string[]): object {
+  return { type, source: type, destination, options };
+}
+
+/**
+ * What a container runs, as `docker run` decides it: the command follows the entrypoint, and the image's own command
+ * applies only together with its own entrypoint.
+ * @param entrypoint undefined for that of the image
+ */
+export function commandIn(
+  image: Pick<ContainerImage, 'entrypoint' | 'command'>,
+  entrypoint: readonly string[] | undefined,
+  command: readonly string[],
+): readonly string[] {
+  if (command.length > 0) return [...(entrypoint ?? image.entrypoint), ...command];
+  return entrypoint ?? [...image.entrypoint, ...image.command];
+}
+
+/** By these a shell in the container can run what `commandIn` returns: each has the words of a command, quoted. */
+export function commandVariables({ entrypoint, command }: ContainerImage): Readonly<Record<string, string>> {
+  return { QUORATE_ENTRYPOINT: entrypoint.map(quote).join(' '), QUORATE_COMMAND: command.map(quote).join(' ') };
+}

@@ -1,0 +1,34 @@
+import { existsSync } from 'node:fs';
+import { findCommand } from '../../system/find-command.ts';
+
+/** A program that starts a container from an OCI bundle: crun or runc. */
+export interface ContainerRuntime {
+  readonly kind: 'crun' | 'runc';
+  readonly executable: string;
+  readonly options: readonly string[];
+  /** The program `nsenter`, by which others see the mounts of a container. */
+  readonly enterMounts: string;
+  /** Folders of the machine that it must not see. */
+  readonly hidden: readonly string[];
+}
+
+/** With a version 2 hierarchy beside those of version 1, crun refuses to start anything. */
+const SECOND_HIERARCHY = '/sys/fs/cgroup/unified';
+
+/**
+ * The groups of the job are made by the runner, and a container sees them read-only. `--rootless` makes runc accept that.
+ * Prefers crun, which starts a container in a fraction of the time. Null: neither is installed, or no `nsenter`.
+ */
+export function findRuntime(path: string): ContainerRuntime | null {
+  const nsenter = findCommand('nsenter', { path, cwd: '/' });
+  if (nsenter.kind !== 'found') return null;
+  const enterMounts = nsenter.executable;
+  const crun = findCommand('crun', { path, cwd: '/' });
+  if (crun.kind === 'found') {
+    const hidden = existsSync(SECOND_HIERARCHY) ? [SECOND_HIERARCHY] : [];
+    return { kind: 'crun', executable: crun.executable, options: ['--cgroup-manager=disabled'], enterMounts, hidden };
+  }
+  const runc = findCommand('runc', { path, cwd: '/' });
+  if (runc.kind !== 'found') return null;
+  return { kind: 'runc', executable: runc.executable, options: ['--rootless=true'], enterMounts, hidden: [] };
+}

@@ -1,0 +1,128 @@
+import { readFileSync } from 'node:fs';
+import { constants } from 'node:os';
+import type { Logger } from 'pino';
+import { createMakeMemoryFile } from '../../system/memory-file.ts';
+import { compileSeccomp, type SeccompArgument, type SeccompProfile, type SeccompRule } from './compile-seccomp.ts';
+import type { ContainerRuntime } from './container-runtime.ts';
+import { AF_VSOCK, NEW_NAMESPACES, REFUSED_CALLS, TIOCLINUX, TIOCSTI } from '../sandbox/sandbox-seccomp.ts';
+
+/** The system calls that containers may use. */
+export interface ContainerSeccomp {
+  readonly profile: SeccompProfile;
+  /** The same profile, compiled, in base64; null if the runtime does that. */
+  readonly filter: string | null;
+}
+
+/** Where podman's packages install it: the system calls that containers may use. */
+const PROFILE = '/usr/share/containers/seccomp.json';
+
+interface Profile {
+  readonly defaultAction: string;
+  readonly defaultErrnoRet?: number;
+  readonly archMap?: readonly { readonly architecture: string; readonly subArchitectures?: readonly string[] }[];
+  readonly syscalls: readonly {
+    readonly names: readonly string[];
+    readonly action: string;
+    readonly args?: readonly SeccompArgument[] | null;
+    readonly errnoRet?: number;
+    readonly includes?: Conditions;
+    readonly excludes?: Conditions;
+  }[];
+}
+
+interface Conditions {
+  readonly caps?: readonly string[];
+  readonly arches?: readonly string[];
+}
+
+/** Few kernels offer it, and the runtime needs a quarter less time for the profile without it. */
+const UNUSED = 'SCMP_ARCH_X32';
+
+const ARCHITECTURES: Readonly<Record<string, { readonly seccomp: string; readonly image: string }>> = {
+  x64: { seccomp: 'SCMP_ARCH_X86_64', image: 'amd64' },
+  arm64: { seccomp: 'SCMP_ARCH_AARCH64', image: 'arm64' },
+};
+
+/** The kernel ignores the rest of these arguments. */
+const LOWER_HALF = 0xffffffff;
+
+const UNKNOWN = { seccomp: 'SCMP_ARCH_NATIVE', image: process.arch };
+
+const { EPERM, ENOSYS } = constants.errno;
+
+/** The rules of `seccompProgram`. */
+const REFUSED_IN_SANDBOXES: readonly SeccompRule[] = [
+  refuse(REFUSED_CALLS, EPERM),
+  // Its flags are in memory, which a filter cannot read; libraries then use clone.
+  refuse(['clone3'], ENOSYS),
+  ...bitsOf(NEW_NAMESPACES).map((flag) => refuseWith('clone', { index: 0, mask: flag, value: flag })),
+  ...[TIOCSTI, TIOCLINUX].map((value) => refuseWith('ioctl', { index: 1, mask: LOWER_HALF, value })),
+  refuseWith('socket', { index: 0, mask: LOWER_HALF, value: AF_VSOCK }),
+];
+
+function refuse(names: readonly string[], errnoRet: number): SeccompRule {
+  return { names, action: 'SCMP_ACT_ERRNO', errnoRet };
+}
+
+/** Refuses calls with an argument whose bits in the mask have this value. */
+function refuseWith(name: string, argument: { index: number; mask: number; value: number }): SeccompRule {
+  const { index, mask, value } = argument;
+  const args = [{ index, value: mask, valueTwo: value, op: 'SCMP_CMP_MASKED_EQ' }];
+  return { ...refuse([name], EPERM), args };
+}
+
+function bitsOf(flags: number): readonly number[] {
+  return Array.from({ length: 31 }, (_, bit) => 2 ** bit).filter((flag) => (flags & flag) !== 0);
+}
+
+/** Compiles the profile once. Otherwise crun needs half of its time for it at each start of a container. */
+export async function prepareSeccomp(
+  { logger }: { readonly logger: Logger },
+  { capabilities, runtime }: { readonly capabilities: readonly string[]; readonly runtime: ContainerRuntime['kind'] },
+): Promise<ContainerSeccomp> {
+  const profile = readSeccompProfile(capabilities);
+  if (runtime !== 'crun') return { profile, filter: null };
+  try {
+    const filter = await compileSeccomp(profile, await createMakeMemoryFile());
+    return { profile, filter: Buffer.from(filter).toString('base64') };
+  } catch (err) {
+    logger.info({ err }, 'containers start more slowly, because their filter for system calls cannot be prepared');
+    return { profile, filter: null };
+  }
+}
+
+/**
+ * The part of podman's profile that applies to this processor and to containers with these capabilities, as OCI runtimes
+ * expect it. Without podman's, a shorter one that refuses what jobs in sandboxes cannot use either.
+ */
+export function readSeccompProfile(capabilities: readonly string[], path: string = PROFILE): SeccompProfile {
+  const { seccomp, image } = ARCHITECTURES[process.arch] ?? UNKNOWN;
+  const profile = readProfile(path);
+  if (profile === null) return { defaultAction: 'SCMP_ACT_ALLOW', syscalls: REFUSED_IN_SANDBOXES };
+  const includes = ({ caps = [], arches = [] }: Conditions) =>
+    caps.every((name) => capabilities.includes(name)) && (arches.length === 0 || arches.includes(image));
+  const excludes = ({ caps = [], arches = [] }: Conditions) =>
+    caps.some((name) => capabilities.includes(name)) || arches.includes(image);
+  const known = profile.archMap?.find((entry) => entry.architecture === seccomp);
+  return {
+    defaultAction: profile.defaultAction,
+    ...(profile.defaultErrnoRet === undefined ? {} : { defaultErrnoRet: profile.defaultErrnoRet }),
+    architectures: [seccomp, ...(known?.subArchitectures ?? []).filter((name) => name !== UNUSED)],
+    syscalls: profile.syscalls
+      .filter((rule) => includes(rule.includes ?? {}) && !excludes(rule.excludes ?? {}))
+      .map(({ names, action, args, errnoRet }) => ({
+        names,
+        action,
+        ...(args === undefined || args === null || args.length === 0 ? {} : { args }),
+        ...(errnoRet === undefined ? {} : { errnoRet }),
+      })),
+  };
+}
+
+function readProfile(path: string): Profile | null {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as Profile;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,99 @@
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { quote } from '../../../../src/base/quote.ts';
+import { bundleOf, type WantedContainer } from './container-bundle.ts';
+import type { ContainerImage } from '../../protocol/container-image.ts';
+
+type ServiceSpec = NonNullable<JobSpec['services']>[number];
+
+/** A container that runs beside that of the job. */
+export interface Service {
+  readonly container: Omit<WantedContainer, 'shared'>;
+  readonly hostNames: readonly string[];
+}
+
+/** @param images of the services, in the order of the spec */
+export function servicesOf(specs: readonly ServiceSpec[], images: readonly ContainerImage[]): readonly Service[] {
+  return specs.flatMap((spec, index) => {
+    const image = images[index];
+    if (image === undefined) return [];
+    const hostNames = hostNamesOf(spec);
+    const { entrypoint, command = [], env = {} } = spec;
+    const [hostname = ''] = hostNames;
+    const container = { name: `service-${index + 1}`, image, hostname, entrypoint, command, env, user: undefined };
+    return [{ container: { ...container, cwd: null }, hostNames }];
+  });
+}
+
+/**
+ * Without an alias, the host names of a service are made of the name of its image, as GitLab does it: `postgres:16` is
+ * `postgres`, and `team/db:1` is `team-db` and `team__db`.
+ */
+export function hostNamesOf({ alias, image }: Pick<ServiceSpec, 'alias' | 'image'>): readonly string[] {
+  if (alias !== undefined) return [alias];
+  const parts = image
+    .replace(/@.*$/, '')
+    .replace(/:[^/]*$/, '')
+    .replace(/:[0-9]+\//, '/')
+    .split('/');
+  return [...new Set([parts.join('-'), parts.join('__')])];
+}
+
+/** How long a job waits for a service that does not open its port, in tenths of a second. */
+const TRIES = 300;
+const LOG_LINES = 50;
+
+/**
+ * Starts the services, waits until each listens on the lowest port that its image declares, and becomes the job. The
+ * services have sessions of their own, so that a signal for the job does not end them before it.
+ *
+ * Arguments: the folder of their logs, `NAME:PORT:HOST` for each service in one text, and the call of the runtime.
+ */
+const SCRIPT = `
+folder=$1 services=$2
+shift 2
+for service in $services; do
+  name=\${service%%:*}
+  # In a subshell, because crun waits for all children that it finds when it becomes the job.
+  (
+    setsid "$@" run --pid-file "$folder/$name.pid" --bundle "${bundleOf({ name: '$name' })}" "$name" \\
+      </dev/null >"$folder/$name.log" 2>&1 &
+    echo $! >"$folder/$name.runtime"
+  )
+done
+for service in $services; do
+  name=\${service%%:*} port=\${service#*:} host=\${service##*:} tries=0
+  port=\${port%%:*}
+  read -r runtime <"$folder/$name.runtime"
+  while [ "$port" != none ] && ! grep -q ":$port [0-9A-F]*:0000 0A " /proc/net/tcp /proc/net/tcp6; do
+    problem=
+    kill -0 "$runtime" 2>/dev/null || problem='ended before it listened on its port'
+    [ $tries -lt ${TRIES} ] || problem='does not listen on its port yet'
+    if [ -n "$problem" ]; then
+      echo "quorate: the service $host $problem. Its last output:" >&2
+      tail -n ${LOG_LINES} "$folder/$name.log" >&2
+      [ $tries -lt ${TRIES} ] || break
+      echo "the service $host $problem" >"$folder/failure"
+      exit 1
+    fi
+    sleep 0.1
+    tries=$((tries + 1))
+  done
+done
+exec "$@" `;
+
+/** The command that starts the services and then the job. @param runtime the call of the runtime, without its command */
+export function startWithServices(
+  services: readonly Service[],
+  { folder, runtime }: { readonly folder: string; readonly runtime: readonly string[] },
+): readonly string[] {
+  const job = ['--log', `${folder}/log`, '--log-format', 'json', 'run', '--pid-file', `${folder}/job.pid`];
+  job.push('--bundle', bundleOf({ name: 'job' }), 'job');
+  if (services.length === 0) return [...runtime, ...job];
+  const texts = services.map(({ container: { name, image, hostname } }) => {
+    const port = image.ports.toSorted((a, b) => a - b)[0];
+    // As /proc/net/tcp has it.
+    const inHex = port?.toString(16).toUpperCase().padStart(4, '0') ?? 'none';
+    return `${name}:${inHex}:${hostname}`;
+  });
+  return ['/bin/sh', '-c', SCRIPT + job.map(quote).join(' '), 'sh', folder, texts.join(' '), ...runtime];
+}

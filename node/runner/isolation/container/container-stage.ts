@@ -1,0 +1,101 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { type AttemptLayout, FILE_MODE, OWN_FOLDER_MODE } from '../../../platform/attempts/attempt-layout.ts';
+import { type Bundle, bundleOf, makeBundle, type WantedContainer } from './container-bundle.ts';
+import type { ContainerProcess } from './container-config.ts';
+import type { ContainerRuntime } from './container-runtime.ts';
+import type { ContainerSeccomp } from './container-seccomp.ts';
+import { type MountNamespace, type MountPrivately, mountPoint } from './mount-namespace.ts';
+import { giveFolders } from '../users/give-folders.ts';
+
+export interface StagedContainers {
+  readonly job: WantedContainer;
+  readonly services: readonly WantedContainer[];
+  readonly layout: AttemptLayout;
+  /** The working directory of the job, inside its work folder. */
+  readonly cwd: string;
+  /** Shown in the list of mounts. */
+  readonly mountName: string;
+}
+
+/** Where the containers of an attempt start: their images are mounted there, and their bundles are in `MEMORY`. */
+export interface ContainerStage {
+  readonly process: ContainerProcess;
+  /** As in `Preparation`. */
+  readonly owner?: { readonly uid: number; readonly gid: number };
+  /** The command that runs another there. @param fd the descriptor of the first file */
+  enter(command: readonly string[], fd: number): readonly string[];
+  /** For `LaunchRequest.files`. */
+  readonly files: readonly string[];
+  start<Result>(launch: () => Result): Result;
+  /** Options of `nsenter` for a further process. */
+  readonly namespaces: readonly string[];
+  /** The beginning of a command that runs the rest with streams that the user of the job may open again. */
+  readonly giveStreams: readonly string[];
+  /** As in `Preparation`. */
+  readonly settle?: (done: () => void) => void;
+  /** May be called again. */
+  close(): void;
+}
+
+/** @throws Rejection `invalidRequest` or a system error. Nothing is left open then */
+export type MakeStage = (containers: StagedContainers) => ContainerStage;
+
+/** That of a container. Its image is mounted in it. */
+export function folderIn(
+  { container }: Pick<AttemptLayout, 'container'>,
+  { name }: Pick<WantedContainer, 'name'>,
+): string {
+  return `${container}/${name}`;
+}
+
+/** For a runner process of root, which mounts the images itself. */
+export function createRootStages(
+  { mountPrivately, seccomp }: { readonly mountPrivately: MountPrivately; readonly seccomp: ContainerSeccomp },
+  { hidden }: Pick<ContainerRuntime, 'hidden'>,
+): MakeStage {
+  return ({ job, services, layout, cwd, mountName }) => {
+    const overlays = [job, ...services].map((container) => ({
+      layers: container.image.layers,
+      folder: folderIn(layout, container),
+      name: mountName,
+    }));
+    const mounts = mountPrivately({ overlays, readOnly: '/sys/fs/cgroup', hidden });
+    const write = (container: WantedContainer): Bundle => {
+      const rootfs = mountPoint(folderIn(layout, container));
+      const bundle = makeBundle(container, { rootfs, system: { layers: [rootfs] }, seccomp });
+      mkdirSync(bundleOf(container), OWN_FOLDER_MODE);
+      writeFileSync(`${bundleOf(container)}/config.json`, bundle.config, { mode: FILE_MODE });
+      return bundle;
+    };
+    try {
+      const process = mounts.inside(() => {
+        for (const service of services) write(service);
+        return write(job).process;
+      });
+      if (process.user.uid !== 0) giveFolders(layout, cwd, process.user);
+      return stageIn(mounts, process);
+    } catch (error) {
+      mounts.close();
+      throw error;
+    }
+  };
+}
+
+function stageIn(mounts: MountNamespace, process: ContainerProcess): ContainerStage {
+  return {
+    process,
+    owner: process.user,
+    enter: (command) => command,
+    files: [],
+    start(launch) {
+      try {
+        return mounts.inside(launch);
+      } finally {
+        mounts.close();
+      }
+    },
+    namespaces: ['--mount', '--net'],
+    giveStreams: [],
+    close: () => mounts.close(),
+  };
+}

@@ -1,0 +1,97 @@
+import { mkdtempSync, readFileSync, statfsSync } from 'node:fs';
+import type { Logger } from 'pino';
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import type { Remover } from '../../folders/remover.ts';
+import { SPARE_PREFIX } from '../../folders/spare-folders.ts';
+import { CAPABILITIES } from './container-config.ts';
+import { findRuntime } from './container-runtime.ts';
+import { prepareSeccomp } from './container-seccomp.ts';
+import { createRootStages } from './container-stage.ts';
+import { createContainers } from './container.ts';
+import type { Enclose } from '../../launch/enclosure.ts';
+import { findEngine } from './find-engine.ts';
+import { findGpus, GpuPool } from './gpu-devices.ts';
+import type { JobNetworks } from '../network/job-networks.ts';
+import { createMountPrivately, MEMORY } from './mount-namespace.ts';
+import { createIsOpaque } from './opaque-folder.ts';
+import { sealProgram } from './sealed-program.ts';
+import { createUserNamespaceStages } from './user-namespace-stage.ts';
+import type { ContainerRoot } from './container-root.ts';
+
+/** The bit of the capability to mount. */
+const CAP_SYS_ADMIN = 21n;
+/** As `statfs` reports it. */
+const OVERLAY_FILE_SYSTEM = 0x794c7630;
+
+export interface ContainerSupportDependencies {
+  readonly logger: Logger;
+  /** A text says what is missing. */
+  readonly networks: JobNetworks | string;
+  readonly remover: Pick<Remover, 'remove'>;
+  /** Null if this process is root; a text says what is missing. */
+  readonly root: ContainerRoot | string | null;
+}
+
+/**
+ * Finds out whether jobs can run in containers here.
+ * @param root for a process without root
+ * @param folder where attempts have their folders
+ * @returns how, or what is missing
+ */
+export async function detectContainers(
+  { logger, networks, remover, root }: ContainerSupportDependencies,
+  { folder }: { readonly folder: string },
+): Promise<Enclose | string> {
+  const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
+  if (process.platform !== 'linux') return 'they need Linux';
+  if (root === null && !canMount()) return 'root needs the capability to mount file systems';
+  const runtime = findRuntime(path);
+  if (runtime === null) return 'install crun or runc, and util-linux';
+  if (typeof networks === 'string') return networks;
+  const engine = findEngine(path);
+  if (engine === null) return 'install podman or docker';
+  if (statfsSync(folder).type === OVERLAY_FILE_SYSTEM) {
+    return 'the data folder is itself in the file system of a container; put it on a volume';
+  }
+  if (folder.startsWith(`${MEMORY}/`)) return `the data folder must not be in ${MEMORY}`;
+  if (typeof root === 'string') return root;
+  const seccomp = await prepareSeccomp({ logger }, { capabilities: CAPABILITIES, runtime: runtime.kind });
+  const gpus = new GpuPool(await findGpus({ logger }));
+  const program = await sealProgram(runtime.executable);
+  const common = { runtime, program, remover, gpus };
+  if (root === null) {
+    const makeStage = createRootStages({ mountPrivately: await createMountPrivately(), seccomp }, runtime);
+    return createContainers({ ...common, networks, makeStage });
+  }
+  // The daemon of docker stores images in folders of root.
+  if (engine.kind !== 'podman') return 'install podman';
+  const problem = await tryMounts(root, { remover, folder });
+  if (problem !== null)
+    return `this machine does not let the node mount images, see docs/guides/isolation.md (${problem})`;
+  const makeStage = createUserNamespaceStages(
+    { logger, ...root, seccomp, isOpaque: await createIsOpaque() },
+    { ...root, hidden: runtime.hidden },
+  );
+  return createContainers({ ...common, networks: networks.inside(root.within), makeStage });
+}
+
+function canMount(): boolean {
+  const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? '0';
+  return ((BigInt(`0x${effective}`) >> CAP_SYS_ADMIN) & 1n) === 1n;
+}
+
+/** Overlays without root need Linux 5.11, and a `/proc` of which nothing is hidden. */
+const TRIAL = `cd "$1" && mkdir lower upper work merged &&
+mount -t overlay -o userxattr,lowerdir=lower,upperdir=upper,workdir=work trial merged && mount -t proc proc /proc`;
+
+/** Null if it works. */
+async function tryMounts(
+  { within, runHelper }: ContainerRoot,
+  { remover, folder }: Pick<ContainerSupportDependencies, 'remover'> & { readonly folder: string },
+): Promise<string | null> {
+  const trial = mkdtempSync(`${folder}/${SPARE_PREFIX}trial-`);
+  const unshare = ['unshare', '--mount', '--pid', '--fork', '--'];
+  const { problem } = await runHelper([...within, ...unshare, '/bin/sh', '-c', TRIAL, 'sh', trial]);
+  remover.remove(trial);
+  return problem;
+}

@@ -1,0 +1,192 @@
+import { closeSync, constants, mkdirSync, openSync, symlinkSync } from 'node:fs';
+import { getSystemErrorName } from 'node:util';
+import { assert } from '../../../../src/base/errors.ts';
+import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
+
+const CLONE_FS = 0x200;
+const CLONE_NEWNS = 0x20000;
+const MS_NODEV = 4;
+const MS_REC = 0x4000;
+const MS_SLAVE = 0x80000;
+/** The same number on all processors. */
+const SYS_MOUNT_SETATTR = 442n;
+const MOUNT_ATTR_RDONLY = 1n;
+const MOUNT_ATTRIBUTES_BYTES = 32;
+const AT_FDCWD = -100;
+const AT_RECURSIVE = 0x8000;
+/** Enough for the bundles of all containers of a job. */
+export const MEMORY_OPTIONS = 'mode=700,size=64m';
+/** Unlike `/proc/self`, it is right in every thread. */
+const OWN_NAMESPACE = '/proc/thread-self/ns/mnt';
+
+export interface Overlay {
+  /** The folders to merge, the topmost first. */
+  readonly layers: readonly string[];
+  /** An empty folder for what is written and for the mount itself. */
+  readonly folder: string;
+  /** Shown in the list of mounts. */
+  readonly name: string;
+}
+
+/**
+ * An empty folder in each namespace for files that must not reach the disk. The path is short, because runtimes make
+ * sockets there.
+ */
+export const MEMORY = '/dev/shm';
+
+/** Where an overlay is mounted. */
+export function mountPoint(folder: string): string {
+  return `${folder}/rootfs`;
+}
+
+export interface PrivateMounts {
+  readonly overlays: readonly Overlay[];
+  /** What nothing inside may change, with everything below it. */
+  readonly readOnly: string;
+  /** Folders that are empty inside. */
+  readonly hidden: readonly string[];
+}
+
+/** Mounts that only the processes see that were started inside. They disappear with the last of these processes. */
+export interface MountNamespace {
+  /** Runs `action`, which must be synchronous, where the mounts are visible, also for processes that it starts. */
+  inside<Result>(action: () => Result): Result;
+  /** Processes inside keep the mounts. May be called again. */
+  close(): void;
+}
+
+/** @throws an error with the `code` of a system error */
+export type MountPrivately = (mounts: PrivateMounts) => MountNamespace;
+
+/**
+ * Mounts in a new namespace, so nothing has to be unmounted, whatever ends first. This thread itself enters the
+ * namespace for a few calls, which costs less than starting a process for it.
+ * @throws Error where these calls are not available
+ */
+export async function createMountPrivately(): Promise<MountPrivately> {
+  const calls = await loadCalls();
+  const original = openSync(OWN_NAMESPACE, 'r');
+  // Entering a namespace changes the working directory.
+  const folder = openSync('.', constants.O_RDONLY | constants.O_DIRECTORY);
+
+  function leave(): void {
+    const isBack = calls.setNamespace(original, CLONE_NEWNS) === 0 && calls.changeToOpenFolder(folder) === 0;
+    assert(isBack, 'a thread can return to the namespace that it came from');
+  }
+
+  return ({ overlays, readOnly, hidden }) => {
+    calls.expect('unshare', calls.unshare(CLONE_NEWNS));
+    let namespace: number;
+    let isOpen = true;
+    try {
+      // A disk that is unmounted outside disappears here, too; otherwise it would stay in use.
+      calls.expect('mount', calls.mount({ source: 'none', at: '/', type: '', flags: MS_REC | MS_SLAVE, data: '' }));
+      calls.expect('mount', calls.mount({ source: 'none', at: MEMORY, type: 'tmpfs', flags: 0, data: MEMORY_OPTIONS }));
+      for (const at of hidden) {
+        calls.expect('mount', calls.mount({ source: 'none', at, type: 'tmpfs', flags: 0, data: '' }));
+      }
+      // Kernels before 5.12 cannot do it.
+      calls.makeReadOnly(readOnly);
+      for (const overlay of overlays) mountOverlay(calls, overlay);
+      namespace = openSync(OWN_NAMESPACE, 'r');
+    } finally {
+      leave();
+    }
+    return {
+      inside(action) {
+        // Threads that were started since the last time share the working directory, which makes the next call fail.
+        calls.expect('unshare', calls.unshare(CLONE_FS));
+        calls.expect('setns', calls.setNamespace(namespace, CLONE_NEWNS));
+        try {
+          return action();
+        } finally {
+          leave();
+        }
+      },
+      close() {
+        if (isOpen) closeSync(namespace);
+        isOpen = false;
+      },
+    };
+  };
+}
+
+/** The options of a mount must fit into 4 KiB, so the layers get short names, relative to the folder `layers`. */
+export function makeOverlayFolders({ layers, folder }: Pick<Overlay, 'layers' | 'folder'>): void {
+  for (const part of ['upper', 'work', 'rootfs', 'layers']) mkdirSync(`${folder}/${part}`, { mode: 0o755 });
+  layers.forEach((layer, index) => symlinkSync(layer, `${folder}/layers/${index}`));
+}
+
+/** Device files of an image would give access to the disks of the machine. */
+function mountOverlay(calls: Calls, { layers, folder, name }: Overlay): void {
+  makeOverlayFolders({ layers, folder });
+  calls.expect('chdir', calls.changeFolder(`${folder}/layers`));
+  const data = `lowerdir=${layers.map((_, index) => index).join(':')},upperdir=../upper,workdir=../work`;
+  const mount = { source: name, at: mountPoint(folder), type: 'overlay', flags: MS_NODEV };
+  // Nothing of the job must survive a crash of the machine. Linux before 5.10 does not know the option.
+  if (calls.mount({ ...mount, data: `volatile,${data}` }) === 0) return;
+  calls.expect('mount', calls.mount({ ...mount, data }));
+}
+
+interface Mount {
+  readonly source: string;
+  readonly at: string;
+  readonly type: string;
+  readonly flags: number;
+  readonly data: string;
+}
+
+interface Calls {
+  unshare(flags: number): number;
+  setNamespace(fd: number, type: number): number;
+  mount(mount: Mount): number;
+  makeReadOnly(path: string): number;
+  changeFolder(path: string): number;
+  changeToOpenFolder(fd: number): number;
+  /** @throws the error of the last call if its `result` says that it failed */
+  expect(call: string, result: number): void;
+}
+
+async function loadCalls(): Promise<Calls> {
+  const { getInt32 } = await import('node:ffi');
+  const library = await loadLibrary();
+  const text = 'pointer';
+  const int = 'i32';
+  const allocate = await createAllocator();
+  const arena = createArena(allocate);
+  const attributes = allocate(MOUNT_ATTRIBUTES_BYTES);
+  attributes.bytes.writeBigUInt64LE(MOUNT_ATTR_RDONLY);
+  // The C library has no function for it before glibc 2.36.
+  const systemCall = library.getFunction('syscall', {
+    return: 'i64',
+    arguments: ['i64', int, text, 'u32', text, 'u64'],
+  });
+  const mount = library.getFunction('mount', { return: int, arguments: [text, text, text, 'u64', text] });
+  const chdir = library.getFunction('chdir', { return: int, arguments: [text] });
+  const errorNumber = library.getFunction('__errno_location', { return: 'pointer', arguments: [] });
+  return {
+    unshare: library.getFunction('unshare', { return: int, arguments: [int] }),
+    setNamespace: library.getFunction('setns', { return: int, arguments: [int, int] }),
+    changeToOpenFolder: library.getFunction('fchdir', { return: int, arguments: [int] }),
+    mount({ source, at, type, flags, data }) {
+      arena.reset(4, source.length + at.length + type.length + data.length);
+      return mount(arena.string(source), arena.string(at), arena.string(type), BigInt(flags), arena.string(data));
+    },
+    makeReadOnly(path) {
+      arena.reset(1, path.length);
+      const size = BigInt(MOUNT_ATTRIBUTES_BYTES);
+      return Number(
+        systemCall(SYS_MOUNT_SETATTR, AT_FDCWD, arena.string(path), AT_RECURSIVE, attributes.address, size),
+      );
+    },
+    changeFolder(path) {
+      arena.reset(1, path.length);
+      return chdir(arena.string(path));
+    },
+    expect(call, result) {
+      if (result === 0) return;
+      const code = getSystemErrorName(-getInt32(errorNumber(), 0));
+      throw Object.assign(new Error(`${call}: ${code}`), { code });
+    },
+  };
+}

@@ -1,0 +1,46 @@
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import type { Launcher } from '../../launch/launcher.ts';
+import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
+
+export interface HelperResult {
+  /** Null if it succeeded. */
+  readonly problem: string | null;
+  /** The beginning of what it wrote, also to its standard error. */
+  readonly output: string;
+}
+
+/** Runs a short command of the system. Never rejects. */
+export type RunHelper = (command: readonly string[]) => Promise<HelperResult>;
+
+export function createRunHelper({
+  launcher,
+  makeMemoryFile,
+}: {
+  readonly launcher: Pick<Launcher, 'launch'>;
+  readonly makeMemoryFile: MakeMemoryFile;
+}): RunHelper {
+  return (argv) =>
+    new Promise((resolve) => {
+      let output: MemoryFile | null = null;
+      function end(problem: string | null): void {
+        const text = output?.read().trim() ?? '';
+        output?.close();
+        resolve({ problem, output: text });
+      }
+      try {
+        const written = makeMemoryFile('');
+        output = written;
+        const streams = { stdin: '/dev/null', stdout: written.path, stderr: written.path };
+        const request = { executable: argv[0] ?? '', argv, env: { PATH: DEFAULT_PATH }, cwd: '/', ...streams };
+        launcher.launch(request, {
+          failed: end,
+          exited({ exitCode }) {
+            if (exitCode === 0) end(null);
+            else end(written.read().trim() || `exit code ${exitCode}`);
+          },
+        });
+      } catch (error) {
+        end(String(error));
+      }
+    });
+}

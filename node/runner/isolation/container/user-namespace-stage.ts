@@ -1,0 +1,151 @@
+import { existsSync, lstatSync, readdirSync } from 'node:fs';
+import type { Logger } from 'pino';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import type { MakeMemoryFile } from '../../system/memory-file.ts';
+import { makeBundle } from './container-bundle.ts';
+import type { ContainerSeccomp } from './container-seccomp.ts';
+import { type ContainerStage, folderIn, type MakeStage, type StagedContainers } from './container-stage.ts';
+import type { ContainerUser } from '../users/container-user.ts';
+import { makeOverlayFolders, MEMORY, MEMORY_OPTIONS, mountPoint } from './mount-namespace.ts';
+import type { RunHelper } from './run-helper.ts';
+
+const SHELL = '/bin/sh';
+/** Where version 2 of control groups is mounted, if version 1 is not used. */
+const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
+
+/**
+ * Mounts the images and writes the bundles, then runs the rest of the arguments. With the option in `mount` that older
+ * versions ignore, the layers may have more than 256 characters. Runtimes must not move the job to another control group.
+ *
+ * Arguments: the folder of the containers, the name of the mounts, `NAME=LAYERS` for each container, the descriptor with a
+ * line for the bundle of each, the user of the job or nothing, its folders, and folders that must be hidden.
+ */
+const SCRIPT = `PATH=${DEFAULT_PATH}
+folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9
+shift 9
+prepare() {
+  mount -t tmpfs -o ${MEMORY_OPTIONS} none ${MEMORY} || return
+  [ ! -e ${UNIFIED_GROUPS} ] || mount -o remount,bind,ro /sys/fs/cgroup || return
+  for path in $hidden; do mount -t tmpfs -o ro none "$path" || return; done
+  line=0
+  for container in $containers; do
+    name=\${container%%=*} line=$((line + 1))
+    cd "$folder/$name/layers" &&
+      LIBMOUNT_FORCE_MOUNT2=always mount -t overlay \\
+        -o "nodev,userxattr,volatile,lowerdir=\${container#*=},upperdir=../upper,workdir=../work" "$source" ../rootfs &&
+      mkdir "${MEMORY}/$name" && sed -n "\${line}p" "/proc/self/fd/$bundles" >"${MEMORY}/$name/config.json" || return
+  done
+  cd "$folder"
+  [ -n "$owner" ] || return 0
+  while [ "$cwd" != "$work" ]; do
+    chown "$owner" "$cwd" || return
+    cwd=\${cwd%/*}
+  done
+  chown "$owner" "$work" "$outputs"
+}
+prepare 2>"$folder/problem" || { mv "$folder/problem" "$folder/unprepared"; exit 1; }
+[ -z "$owner" ] || chown "$owner" /proc/self/fd/1 /proc/self/fd/2
+eval 'exec "$@" '"$bundles<&-"`;
+
+/** For a process that a client starts in the container. Its three streams are pipes. */
+const GIVE_STREAMS = 'chown "$0" /proc/self/fd/0 /proc/self/fd/1 /proc/self/fd/2; exec "$@"';
+
+const OF_OTHERS = ['(', '!', '-uid', '0', '-o', '!', '-gid', '0', ')'];
+
+export interface UserNamespaceStageDependencies {
+  readonly logger: Logger;
+  readonly makeMemoryFile: MakeMemoryFile;
+  readonly isOpaque: (folder: string) => boolean;
+  readonly runHelper: RunHelper;
+  readonly seccomp: ContainerSeccomp;
+}
+
+export interface UserNamespaceStageOptions {
+  /** As `openUserNamespace` returns it. */
+  readonly within: readonly string[];
+  /** How many users and groups there are inside. */
+  readonly ids: number;
+  /** Folders that the containers must not see. */
+  readonly hidden: readonly string[];
+}
+
+/** For a runner process without root. The first process of the attempt mounts the images in the user namespace. */
+export function createUserNamespaceStages(
+  dependencies: UserNamespaceStageDependencies,
+  { within, ids, hidden }: UserNamespaceStageOptions,
+): MakeStage {
+  const { makeMemoryFile, isOpaque, seccomp } = dependencies;
+  return (staged) => {
+    const { job, services, layout } = staged;
+    const containers = [job, ...services];
+    const bundles = containers.map((container) => {
+      const folder = folderIn(layout, container);
+      makeOverlayFolders({ folder, layers: container.image.layers });
+      const system = { layers: container.image.layers, isOpaque };
+      const bundle = makeBundle(container, { rootfs: mountPoint(folder), system, seccomp });
+      expectKnown(bundle.process.user, ids);
+      return bundle;
+    });
+    const [{ process } = { process: null }] = bundles;
+    if (process === null) throw new Error('the job has a container');
+    const owner = process.user.uid === 0 ? '' : `${process.user.uid}:${process.user.gid}`;
+    const file = makeMemoryFile(bundles.map(({ config }) => `${config}\n`).join(''));
+    return {
+      process,
+      enter: (command, fd) => [...within, ...mountCommand(staged, { owner, fd, hidden }), ...command],
+      files: [file.path],
+      start(launch) {
+        try {
+          return launch();
+        } finally {
+          file.close();
+        }
+      },
+      namespaces: ['--user', '--mount', '--net'],
+      giveStreams: owner === '' ? [] : [SHELL, '-c', GIVE_STREAMS, owner],
+      settle: (done) => takeBack(dependencies, { within, layout }, done),
+      close: () => file.close(),
+    } satisfies ContainerStage;
+  };
+}
+
+function mountCommand(
+  { job, services, layout, cwd, mountName }: StagedContainers,
+  { owner, fd, hidden }: { readonly owner: string; readonly fd: number; readonly hidden: readonly string[] },
+): readonly string[] {
+  const containers = [job, ...services].map(({ name, image }) => `${name}=${[...image.layers.keys()].join(':')}`);
+  const values = [layout.container, mountName, containers.join(' '), String(fd), owner];
+  const unshare = ['/usr/bin/unshare', '--mount', '--propagation', 'slave', '--'];
+  return [...unshare, SHELL, '-c', SCRIPT, SHELL, ...values, layout.work, layout.outputs, cwd, hidden.join(' ')];
+}
+
+function expectKnown({ uid, gid, additionalGids }: ContainerUser, ids: number): void {
+  const unknown = [uid, gid, ...additionalGids].find((id) => id >= ids);
+  if (unknown === undefined) return;
+  throw new Rejection('invalidRequest', `its user or group ${unknown} needs more subordinate ids on this machine`);
+}
+
+/** Gives what processes with subordinate ids have left back to the user of the node, who could not even read it. */
+function takeBack(
+  { logger, runHelper }: Pick<UserNamespaceStageDependencies, 'logger' | 'runHelper'>,
+  { within, layout }: { readonly within: readonly string[]; readonly layout: AttemptLayout },
+  done: () => void,
+): void {
+  const folders = [layout.work, layout.outputs].filter(mayHaveOthers);
+  if (folders.length === 0) return done();
+  void runHelper([...within, 'find', ...folders, ...OF_OTHERS, '-exec', 'chown', '-h', '0:0', '{}', '+'])
+    .then(({ problem }) => {
+      if (problem !== null) logger.warn({ problem, folders }, 'files of a job belong to its user, and cannot be read');
+    })
+    .finally(done);
+}
+
+function mayHaveOthers(folder: string): boolean {
+  try {
+    return lstatSync(folder).uid !== process.getuid?.() || readdirSync(folder).length > 0;
+  } catch {
+    return existsSync(folder);
+  }
+}

@@ -1,0 +1,284 @@
+import { closeSync, writeSync } from 'node:fs';
+import type { Logger } from 'pino';
+import type { InputPipe } from '../../system/make-pipe.ts';
+import type { Assignment } from '../../protocol/ports.ts';
+import { NSENTER } from '../users/switch-user.ts';
+import { type HolderDependencies, startHolder } from './namespace-holder.ts';
+import type { OpenApiPort } from './api-relay.ts';
+import type { InNetworkOf } from './enter-network.ts';
+
+const SHELL = '/bin/sh';
+/** Where jobs find a name server that listens on the loopback interface of their machine. */
+export const RESOLVER_ADDRESS = '169.254.0.53';
+/** Unused networks are kept for the next jobs, since making one takes longer than starting a job. */
+const UNUSED_MAX = 8;
+const UNUSED_MS = 60_000;
+/** The processes of a job that has ended may have its ports open for a moment longer. */
+const REUSE_AFTER_MS = 100;
+
+/** What a job can reach: see `network` in its spec. */
+export type Reach = 'outgoing' | 'none';
+
+export interface WantedNetwork {
+  readonly reach: Reach;
+  /** The address of the job API as the job gets it; null for a job that gets none. */
+  readonly api: string | null;
+}
+
+/** The variable with the address of the job API. */
+const API = 'QUORATE_URL';
+
+export function wantedNetwork({ spec, env }: Pick<Assignment, 'spec' | 'env'>): WantedNetwork {
+  return { reach: spec.network ?? 'outgoing', api: env[API] ?? null };
+}
+
+/** The assignment with the address at which its job reaches the job API. */
+export function withApi(assignment: Assignment, { api }: Pick<JobNetwork, 'api'>): Assignment {
+  return api === null ? assignment : { ...assignment, env: { ...assignment.env, [API]: api } };
+}
+
+/** A network namespace for one attempt. */
+export interface JobNetwork {
+  /** The address of the job API inside. */
+  readonly api: string | null;
+  /** For `LaunchRequest.files`. */
+  readonly files: readonly string[];
+  /**
+   * The command that runs another in the namespace, once that is ready. To be started by `start`.
+   * @param fd the descriptor of the first file
+   */
+  enter(command: readonly string[], fd: number): readonly string[];
+  start<Result>(launch: () => Result): Result;
+  /** Why the namespace could not be made or has ended; null if neither is known. */
+  problem(): string | null;
+  /** Called once the process has started or failed to start. */
+  opened(): void;
+  /** Called once the processes inside have ended or were killed. */
+  release(): void;
+  /** As `release`, for a network that no other job will need. */
+  end(): void;
+}
+
+export interface JobNetworksDependencies extends HolderDependencies {
+  readonly logger: Logger;
+  readonly openApiPort: OpenApiPort;
+  /** Null for a process without root. */
+  readonly inNetworkOf: InNetworkOf | null;
+}
+
+export interface JobNetworksOptions {
+  /** The path of pasta, which connects a namespace without any privilege. */
+  readonly pasta: string;
+  readonly isRoot: boolean;
+  /** The beginning of a command that runs the rest in another user namespace, whose root `isRoot` means. Empty: in this one. */
+  readonly within: readonly string[];
+}
+
+/** A running pasta with its namespace. */
+interface Namespace {
+  readonly kind: string;
+  /** Of the process that keeps the namespace open; null until it is ready. */
+  pid: number | null;
+  problem: string | null;
+  isOver: boolean;
+  /** Called with the pid, or with null if the namespace could not be made. */
+  readonly waiting: Set<(pid: number | null) => void>;
+  end(): void;
+}
+
+interface Unused {
+  readonly namespace: Namespace;
+  readonly timer: NodeJS.Timeout;
+}
+
+/**
+ * Makes the networks of jobs: the loopback interface with the port of the job API, and the way out unless they must not
+ * have it. pasta translates between the sockets of the machine and those inside.
+ */
+export class JobNetworks {
+  readonly #dependencies: JobNetworksDependencies;
+  readonly #options: JobNetworksOptions;
+  #unused: readonly Unused[] = [];
+
+  constructor(dependencies: JobNetworksDependencies, options: JobNetworksOptions) {
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  /** The same for processes that are root in a user namespace. @param within as in the options */
+  inside(within: readonly string[]): JobNetworks {
+    return new JobNetworks(this.#dependencies, { ...this.#options, isRoot: true, within });
+  }
+
+  /** @throws Fault or a system error */
+  take({ reach, api }: WantedNetwork): JobNetwork {
+    const target = api === null ? null : targetOf(api);
+    const kind = `${reach} ${target?.url ?? ''}`;
+    const namespace = this.#reuse(kind) ?? this.#make(kind, reach, target);
+    const options = this.#options.isRoot ? ['--net'] : ['--user', '--net', '--preserve-credentials'];
+    const common = {
+      api: target?.inside ?? null,
+      problem: () => namespace.problem,
+      release: () => this.#release(namespace),
+      end: () => namespace.end(),
+    };
+    const { pid } = namespace;
+    if (pid !== null) {
+      const { inNetworkOf } = this.#dependencies;
+      if (inNetworkOf !== null) {
+        return {
+          ...common,
+          files: [],
+          enter: (command) => command,
+          start: (launch) => inNetworkOf(pid, launch),
+          opened() {},
+        };
+      }
+      const target = String(pid);
+      const enter = (command: readonly string[]) => [NSENTER, '--target', target, ...options, '--', ...command];
+      return { ...common, files: [], enter, start: (launch) => launch(), opened() {} };
+    }
+    const pipe = this.#makePipeFor(namespace);
+    let isOpen = true;
+    namespace.waiting.add((pid) => {
+      if (pid !== null) writeIfRead(pipe.to, `${pid}\n`);
+      closeSync(pipe.to);
+    });
+    return {
+      ...common,
+      files: [pipe.path],
+      enter(command, fd) {
+        const script = `read -r pid <&${fd} || { echo "its network could not be made" >&2; exit 1; }
+exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
+        return [SHELL, '-c', script, SHELL, ...command];
+      },
+      start: (launch) => launch(),
+      opened() {
+        if (isOpen) pipe.opened();
+        isOpen = false;
+      },
+    };
+  }
+
+  /** @throws Fault or a system error. The namespace is ended then, since no job will release it. */
+  #makePipeFor(namespace: Namespace): InputPipe {
+    try {
+      return this.#dependencies.makeInputPipe('');
+    } catch (error) {
+      namespace.end();
+      throw error;
+    }
+  }
+
+  #reuse(kind: string): Namespace | null {
+    const found = this.#unused.findLast(({ namespace }) => namespace.kind === kind && !namespace.isOver);
+    if (found === undefined) return null;
+    this.#remove(found);
+    return found.namespace;
+  }
+
+  #release(namespace: Namespace): void {
+    setTimeout(() => {
+      if (namespace.isOver) return;
+      const unused = { namespace, timer: setTimeout(() => this.#end(unused), UNUSED_MS).unref() };
+      this.#unused = [...this.#unused, unused];
+      const [oldest] = this.#unused;
+      if (oldest !== undefined && this.#unused.length > UNUSED_MAX) this.#end(oldest);
+    }, REUSE_AFTER_MS).unref();
+  }
+
+  #end(unused: Unused): void {
+    this.#remove(unused);
+    unused.namespace.end();
+  }
+
+  #remove(unused: Unused): void {
+    clearTimeout(unused.timer);
+    this.#unused = this.#unused.filter((other) => other !== unused);
+  }
+
+  #make(kind: string, reach: Reach, target: ApiTarget | null): Namespace {
+    const { logger } = this.#dependencies;
+    const ready = (pid: number | null): void => {
+      namespace.pid = pid;
+      for (const notify of namespace.waiting) notify(pid);
+      namespace.waiting.clear();
+    };
+    const command = async () => {
+      const options = this.#pastaOptions(reach, await this.#portOf(target));
+      return [...this.#options.within, this.#options.pasta, ...options, '--', SHELL, '-c', HOLD];
+    };
+    const end = startHolder(this.#dependencies, command, {
+      ready,
+      ended(problem) {
+        if (!namespace.isOver) {
+          logger.warn({ problem }, 'the network of a job has failed');
+          namespace.problem = problem;
+          namespace.end();
+        }
+        ready(null);
+      },
+    });
+    const namespace: Namespace = {
+      kind,
+      pid: null,
+      problem: null,
+      isOver: false,
+      waiting: new Set(),
+      end() {
+        if (!namespace.isOver) end();
+        namespace.isOver = true;
+      },
+    };
+    return namespace;
+  }
+
+  /** As pasta names it: the port inside, and that of the machine. */
+  async #portOf(target: ApiTarget | null): Promise<string> {
+    if (target === null) return 'none';
+    const { host, port } = target;
+    return host === null ? String(port) : `${port}:${await this.#dependencies.openApiPort(host, port)}`;
+  }
+
+  #pastaOptions(reach: Reach, port: string): readonly string[] {
+    const ports = ['-t', 'none', '-u', 'none', '-T', port, '-U', 'none'];
+    const user = this.#options.isRoot ? ['--runas', '0:0'] : [];
+    // Otherwise the network would belong to yet another namespace, and a container could not mount /sys.
+    if (this.#options.within.length > 0) user.push('--netns-only');
+    const outgoing = reach === 'none' ? [] : ['--config-net', '--dns-forward', RESOLVER_ADDRESS];
+    // Without --no-map-gw the address of the gateway would lead to the loopback interface of the machine.
+    return ['--foreground', '--no-map-gw', ...user, ...ports, ...outgoing];
+  }
+}
+
+/** Writes the pid of this process as the machine sees it, and keeps the namespace until its input is closed. */
+const HOLD = 'read -r pid rest </proc/self/stat; echo "$pid"; exec cat';
+
+interface ApiTarget {
+  readonly url: string;
+  /** The same address, as jobs reach it. */
+  readonly inside: string;
+  /** Null if the port of the loopback interface leads there. */
+  readonly host: string | null;
+  readonly port: number;
+}
+
+/** Hosts that the port of the same number leads to. The others mean all interfaces, also the loopback interface. */
+const DIRECT = new Set(['127.0.0.1', '::1', 'localhost', '0.0.0.0', '::']);
+
+function targetOf(url: string): ApiTarget {
+  const { hostname, port } = new URL(url);
+  const host = hostname.replaceAll(/^\[|\]$/g, '');
+  const number = Number(port || 80);
+  if (DIRECT.has(host)) return { url, inside: url, host: null, port: number };
+  return { url, inside: `http://127.0.0.1:${number}`, host, port: number };
+}
+
+/** The process that waits for it may have ended. */
+function writeIfRead(fd: number, text: string): void {
+  try {
+    writeSync(fd, text);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
+  }
+}

@@ -1,0 +1,76 @@
+import { closeSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import type { Launcher } from '../../launch/launcher.ts';
+import type { InputPipe, MakeInputPipe, MakePipe, Pipe } from '../../system/make-pipe.ts';
+import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
+
+export interface HolderDependencies {
+  readonly launcher: Pick<Launcher, 'launch'>;
+  readonly makePipe: MakePipe;
+  readonly makeInputPipe: MakeInputPipe;
+  readonly makeMemoryFile: MakeMemoryFile;
+}
+
+export interface HolderListener {
+  /** @param pid that of a process in the namespace */
+  ready(pid: number): void;
+  /** Called once. @param problem what the command wrote to its standard error, or why it could not be started */
+  ended(problem: string): void;
+}
+
+/**
+ * Starts a command that makes a namespace, writes the pid of a process in it, and keeps the namespace open until its
+ * input is closed.
+ * @param command the first element is the path of the program
+ * @returns closes the input. To be called once
+ * @throws Fault or a system error. Nothing is left open then
+ */
+export function startHolder(
+  { launcher, ...make }: HolderDependencies,
+  command: () => Promise<readonly string[]>,
+  { ready, ended }: HolderListener,
+): () => void {
+  const { errors, input, output } = makeStreams(make);
+  function end(problem: string): void {
+    errors.close();
+    ended(problem);
+  }
+  const socket = new Socket({ fd: output.from, readable: true, writable: false });
+  socket.on('data', (text) => ready(Number(text.toString())));
+  socket.on('error', () => {});
+  socket.unref();
+  const start = async () => {
+    const argv = await command();
+    const streams = { stdin: input.path, stdout: output.path, stderr: errors.path };
+    const request = { executable: argv[0] ?? '', argv, env: { PATH: DEFAULT_PATH }, cwd: '/', ...streams };
+    launcher.launch(request, { failed: end, exited: () => end(errors.read().trim()) });
+  };
+  void start()
+    .catch((error: unknown) => end(String(error)))
+    .finally(() => {
+      input.opened();
+      output.opened();
+    });
+  return () => closeSync(input.to);
+}
+
+/** @throws Fault or a system error. None is left open then. */
+function makeStreams({ makePipe, makeInputPipe, makeMemoryFile }: Omit<HolderDependencies, 'launcher'>): {
+  readonly errors: MemoryFile;
+  readonly input: InputPipe;
+  readonly output: Pipe;
+} {
+  const made = new DisposableStack();
+  try {
+    const errors = made.adopt(makeMemoryFile(''), (file) => file.close());
+    const input = made.adopt(makeInputPipe(''), (pipe) => {
+      closeSync(pipe.to);
+      pipe.opened();
+    });
+    return { errors, input, output: makePipe('') };
+  } catch (error) {
+    made.dispose();
+    throw error;
+  }
+}

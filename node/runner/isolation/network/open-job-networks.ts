@@ -1,0 +1,39 @@
+import type { Logger } from 'pino';
+import { findCommand } from '../../system/find-command.ts';
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import type { Launcher } from '../../launch/launcher.ts';
+import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
+import { createMakeMemoryFile } from '../../system/memory-file.ts';
+import { createApiRelays } from './api-relay.ts';
+import { createInNetworkOf } from './enter-network.ts';
+import { JobNetworks } from './job-networks.ts';
+
+/**
+ * The networks are shared by all ways to isolate jobs. @returns what is missing if there can be none here
+ * @throws Error where Node.js lacks the calls for it
+ */
+export async function openJobNetworks({
+  logger,
+  launcher,
+}: {
+  readonly logger: Logger;
+  readonly launcher: Launcher;
+}): Promise<JobNetworks | string> {
+  if (process.platform !== 'linux' || launcher.name !== 'posixSpawn') return 'it needs Linux on x86-64 or arm64';
+  const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
+  const pasta = findCommand('pasta', { path, cwd: '/' });
+  if (pasta.kind !== 'found') return 'install passt, which has the program pasta';
+  const isRoot = process.getuid?.() === 0;
+  return new JobNetworks(
+    {
+      logger,
+      launcher,
+      makePipe: await chooseMakePipe(),
+      makeInputPipe: await chooseMakeInputPipe(),
+      makeMemoryFile: await createMakeMemoryFile(),
+      openApiPort: createApiRelays({ logger }),
+      inNetworkOf: isRoot ? await createInNetworkOf() : null,
+    },
+    { pasta: pasta.executable, isRoot, within: [] },
+  );
+}

@@ -1,0 +1,106 @@
+import { readFileSync } from 'node:fs';
+import type { MemoryFile } from '../../system/memory-file.ts';
+import type { Entry } from '../../launch/enclosure.ts';
+import type { OpenFile, OpenOwner } from './namespace-owner.ts';
+import { CAPABILITIES_TO_SWITCH, type SandboxAccount } from './sandbox-command.ts';
+import { becomeUser, NSENTER, withVariables } from '../users/switch-user.ts';
+
+const INSIDE = ['--mount', '--pid', '--ipc', '--uts', '--cgroup'];
+const SHELL = '/bin/sh';
+/** The descriptors of the files that the launcher opens. */
+const [SECCOMP, OF_NETWORK, OF_SANDBOX, OF_JOB] = ['3', '4', '5', '6'];
+
+export interface EnteredSandbox {
+  /** The path of bwrap. */
+  readonly executable: string;
+  readonly seccomp: Pick<MemoryFile, 'path'>;
+  readonly account: SandboxAccount;
+  readonly openOwner: OpenOwner;
+}
+
+export interface EnteringProgram {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly cwd: string;
+}
+
+/**
+ * A further process in a sandbox, with no more privileges than the job has. bwrap is there for the system calls that are
+ * refused; it changes nothing else.
+ * @param first the pid of the process that the launcher started for the attempt
+ * @throws a system error
+ */
+export function enterSandbox(
+  { executable, seccomp, account, openOwner }: EnteredSandbox,
+  { command, env, cwd }: EnteringProgram,
+  first: number,
+): Entry {
+  const inside = firstInside(first);
+  if (inside === null) return { kind: 'notReady' };
+  const { variables, argv } = withVariables(command, env, 'reset', cwd);
+  const bwrap = [executable, '--dev-bind', '/', '/', '--cap-drop', 'ALL', '--seccomp', SECCOMP];
+  const request = { executable: NSENTER, env: variables, cwd: '/', signals: 'blocked' } as const;
+  if (account !== null) {
+    const enter = [NSENTER, '--target', inside, '--net', ...INSIDE, '--'];
+    const program = [...CAPABILITIES_TO_SWITCH, '--', ...becomeUser(account, 'none'), ...argv];
+    return { kind: 'ready', request: { ...request, argv: [...enter, ...bwrap, ...program], files: [seccomp.path] } };
+  }
+  const owners = openOwners(inside, openOwner);
+  return {
+    kind: 'ready',
+    request: {
+      ...request,
+      argv: [...enterAsOwner(inside), ...bwrap, '--', ...BECOME_JOB, ...argv],
+      files: [seccomp.path, ...owners.map(({ path }) => path), `/proc/${inside}/ns/user`],
+    },
+    opened: () => owners.forEach((file) => file.close()),
+  };
+}
+
+/**
+ * Without root, a process may enter a namespace only from the user namespace that owns it. There are three, each inside
+ * the one before: that of the network, that in which bwrap has made the sandbox, and that of the job.
+ */
+function enterAsOwner(inside: string): readonly string[] {
+  const enter = [NSENTER, '--target', inside, '--preserve-credentials'];
+  const network = [...enter, `--user=/proc/self/fd/${OF_NETWORK}`, '--net', '--'];
+  return [...network, ...enter, `--user=/proc/self/fd/${OF_SANDBOX}`, ...INSIDE, '--'];
+}
+
+/**
+ * Comes after the filter of system calls: in its own user namespace the job could otherwise trace a process that has none
+ * yet. bwrap has left the descriptors open.
+ */
+const BECOME_JOB = [
+  NSENTER,
+  `--user=/proc/self/fd/${OF_JOB}`,
+  '--preserve-credentials',
+  '--',
+  SHELL,
+  '-c',
+  `exec "$@" ${OF_NETWORK}<&- ${OF_SANDBOX}<&- ${OF_JOB}<&-`,
+  SHELL,
+];
+
+function openOwners(inside: string, openOwner: OpenOwner): readonly OpenFile[] {
+  const network = openOwner(`/proc/${inside}/ns/net`);
+  try {
+    return [network, openOwner(`/proc/${inside}/ns/mnt`)];
+  } catch (error) {
+    network.close();
+    throw error;
+  }
+}
+
+/**
+ * The first process of the sandbox; null until that is complete. It makes the sandbox while it still sees the files of the
+ * machine, as would others that enter its namespaces, and only then starts the job's program.
+ */
+function firstInside(bwrap: number): string | null {
+  const first = childOf(bwrap);
+  return first === null || childOf(first) === null ? null : first;
+}
+
+function childOf(pid: number | string): string | null {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').split(' ')[0] || null;
+}

@@ -1,0 +1,81 @@
+import type { AttemptEnd } from '../../../src/jobs/job.ts';
+import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
+import type { ExecRole } from '../protocol/exec-messages.ts';
+import type { JobProcesses } from './job-processes.ts';
+import type { LaunchRequest } from './launcher.ts';
+import type { Assignment } from '../protocol/ports.ts';
+
+/** What a job asks for, before it is known how its machine starts it. */
+export interface WantedProcess {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** Absolute, inside the work folder of the attempt. */
+  readonly cwd: string;
+  /** The file for standard input. */
+  readonly stdin: string;
+  /** As in `JobProcesses`. */
+  readonly groups: ReadonlyMap<string, string>;
+}
+
+/** A further process in an attempt that runs already, for `quorate exec`. */
+export interface EnteringProcess {
+  readonly command: readonly string[];
+  /** Added to the environment of the job, such as TERM. */
+  readonly env: Readonly<Record<string, string>>;
+  readonly role?: ExecRole | undefined;
+}
+
+/** What the launcher starts for it, without its streams. */
+export type EnteringRequest = Pick<LaunchRequest, 'executable' | 'argv' | 'env' | 'cwd' | 'files' | 'signals'>;
+
+export type Entry =
+  | {
+      readonly kind: 'ready';
+      readonly request: EnteringRequest;
+      /** Called once the process has started or failed to start. */
+      readonly opened?: () => void;
+    }
+  /** The job's program is not started yet, but soon will be. */
+  | { readonly kind: 'notReady' }
+  /** The process cannot be started; `end` has the reason. */
+  | { readonly kind: 'refused'; readonly end: AttemptEnd };
+
+export type Preparation =
+  | {
+      readonly kind: 'ready';
+      readonly request: Omit<LaunchRequest, 'stdout' | 'stderr'>;
+      /** The user of the job, who may open its standard streams again. Left out: that of this process. */
+      readonly owner?: { readonly uid: number; readonly gid: number };
+      /**
+       * `monitor`: the first process only waits for the job's program. It ends with the exit code that shells give if a
+       * signal ended the program, and its usage is not that of the job. Left out: it is the program.
+       */
+      readonly first?: 'monitor';
+      /** Selects those of the attempt's processes that run the job, if others serve it. Left out: all. */
+      readonly select?: (all: JobProcesses) => JobProcesses;
+      /** Calls `launch` where the process has to start. Left out: anywhere. */
+      readonly start?: <Result>(launch: () => Result) => Result;
+      /**
+       * Called once the first process has ended: why it could not start the job's program, or null if it did. An end is
+       * that of the attempt, because its machine could not isolate it.
+       */
+      readonly failure?: () => string | AttemptEnd | null;
+      /**
+       * Prepares what the launcher starts for a further process that sees what the job sees. Left out: not supported.
+       * @param first the pid of the process that the launcher started for the attempt
+       */
+      readonly enter?: (wanted: EnteringProcess, first: number) => Entry;
+      /** Frees what was prepared, such as mounts. Called once all processes have ended. */
+      readonly release?: () => void;
+      /** Called after `release`. The end of the attempt is reported once this has called `done`. Left out: at once. */
+      readonly settle?: (done: () => void) => void;
+    }
+  /** The attempt cannot run; `end` has the reason. */
+  | { readonly kind: 'refused'; readonly end: AttemptEnd };
+
+/** Prepares what the launcher starts, so that the job runs in one of the ways of `ISOLATIONS`. */
+export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => Preparation;
+
+/** The ways to run jobs that this machine offers. */
+export type Enclosures = ReadonlyMap<Isolation, Enclose>;

@@ -1,0 +1,60 @@
+import { userInfo } from 'node:os';
+import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
+import type { Assignment } from '../protocol/ports.ts';
+
+/** The PATH of jobs when neither the spec nor the configuration sets one. */
+export const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+
+type UserVariables = Readonly<Record<string, string>>;
+
+const ownUser = userVariables();
+
+/** Empty when the system does not know the user, as in containers that run with any number as user. */
+function userVariables(): UserVariables {
+  try {
+    const { username } = userInfo();
+    return { USER: username, LOGNAME: username };
+  } catch {
+    return {};
+  }
+}
+
+/** Builds the environment from scratch: except for PATH, no variable of the node or the runner process is inherited. */
+export function jobEnvironment(
+  assignment: Assignment,
+  layout: AttemptLayout,
+  { path, user = ownUser }: { readonly path: string; readonly user?: UserVariables },
+): Record<string, string> {
+  const { spec, commandLine } = assignment;
+  if (spec.baseEnv === 'none') return withCommandLine({ PATH: path, ...ownVariables(assignment) }, commandLine);
+  const env = {
+    PATH: path,
+    HOME: layout.work,
+    TMPDIR: layout.tmp,
+    LANG: 'C.UTF-8',
+    // As cron does it: the account of a service may have a shell that only refuses.
+    SHELL: '/bin/sh',
+    ...user,
+    ...ownVariables(assignment),
+    QUORATE_OUTPUTS: layout.outputs,
+  };
+  return withCommandLine(env, commandLine);
+}
+
+/**
+ * Adds the `quorate` command to the end of PATH, unless it is there already.
+ * @param folder where the job sees `Assignment.commandLine`
+ */
+export function withCommandLine(env: Record<string, string>, folder: string | undefined): Record<string, string> {
+  if (folder === undefined) return env;
+  const { PATH: path = '' } = env;
+  const bin = `${folder}/bin`;
+  if (path.split(':').includes(bin)) return env;
+  return { ...env, PATH: path === '' ? bin : `${path}:${bin}` };
+}
+
+/** The variables of a job that do not depend on where it runs. */
+export function ownVariables({ spec, secrets, env, job, attempt }: Assignment): Record<string, string> {
+  if (spec.baseEnv === 'none') return { ...spec.env, ...secrets };
+  return { ...spec.env, ...secrets, ...env, QUORATE_JOB_ID: job, QUORATE_ATTEMPT: String(attempt) };
+}

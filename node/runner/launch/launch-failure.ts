@@ -1,0 +1,80 @@
+import type { AttemptEnd } from '../../../src/jobs/job.ts';
+import { SHORTAGES } from '../../platform/fs/storage-error.ts';
+
+/**
+ * Longer commands are truncated in reasons, which are stored in the consensus log; a command may be as long as a whole
+ * spec.
+ */
+const COMMAND_CHARACTERS_MAX = 200;
+/** Exit codes as used by shells. */
+const NOT_FOUND = 127;
+const NOT_EXECUTABLE = 126;
+
+export function commandNotFound(command: string): AttemptEnd {
+  return failed(NOT_FOUND, `command not found: ${shortened(command)}`);
+}
+
+export function notExecutable(command: string): AttemptEnd {
+  return failed(NOT_EXECUTABLE, `not executable: ${shortened(command)}`);
+}
+
+/** Translates the system error for a command that exists: the fault of the command or of this machine. */
+export function launchFailed(code: string, command: string): AttemptEnd {
+  switch (code) {
+    case 'ENOENT':
+      return failed(NOT_FOUND, `the interpreter of ${shortened(command)} was not found`);
+    case 'ENOTDIR':
+    case 'ELOOP':
+    case 'ENAMETOOLONG':
+      return commandNotFound(command);
+    case 'EACCES':
+    case 'EPERM':
+    case 'EISDIR':
+    case 'ENOEXEC':
+    case 'ELIBBAD':
+    case 'ETXTBSY':
+      return notExecutable(command);
+    case 'E2BIG':
+      return failed(NOT_EXECUTABLE, 'the arguments and the environment are too long for this machine');
+    default:
+      return machineFailed('this machine could not start it', { code });
+  }
+}
+
+/** Processes are lacking. */
+const NO_PROCESS = 'EAGAIN';
+
+/** A fault of this machine that keeps it from starting any job. The cluster gives it none until it can. */
+export function machineUnable(what: string, cause?: unknown): AttemptEnd {
+  return { ...machineFailed(what, cause), causedBy: 'machine' };
+}
+
+/** What only this job needs could not be prepared for now. It is tried again, after pauses. */
+export function preparationFailed(reason: string): AttemptEnd {
+  return { ...machineFailed(reason), causedBy: 'preparation' };
+}
+
+/**
+ * A fault of this machine, such as a lack of processes, memory, file descriptors or disk space; another machine may
+ * succeed.
+ */
+export function machineFailed(what: string, cause?: unknown): AttemptEnd {
+  const reason = cause === undefined ? what : `${what}: ${systemCode(cause)}`;
+  const end: AttemptEnd = { outcome: 'lost', exitCode: null, signal: null, reason, usage: null };
+  const code = cause === undefined ? '' : systemCode(cause);
+  return code === NO_PROCESS || SHORTAGES.has(code) ? { ...end, causedBy: 'machine' } : end;
+}
+
+export function failed(exitCode: number | null, reason: string): AttemptEnd {
+  return { outcome: 'failed', exitCode, signal: null, reason, usage: null };
+}
+
+export function systemCode(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? String(error);
+}
+
+function shortened(command: string): string {
+  return command.length <= COMMAND_CHARACTERS_MAX
+    ? command
+    : `${command.slice(0, COMMAND_CHARACTERS_MAX).toWellFormed()}…`;
+}

@@ -1,0 +1,28 @@
+import { statSync, truncateSync } from 'node:fs';
+import type { OutputStream } from '../../platform/attempts/output-times.ts';
+import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
+
+/**
+ * The output files are checked at intervals and at the end, and truncated to the limit. They are opened for appending, so
+ * the next write continues at the new end without leaving a hole.
+ */
+export interface OutputSizes {
+  readonly stdout: number;
+  readonly stderr: number;
+  /** The sum of both. */
+  readonly bytes: number;
+  readonly cut: readonly OutputStream[];
+}
+
+export function limitOutput(layout: AttemptLayout, limitBytes: number): OutputSizes {
+  const cut: OutputStream[] = [];
+  const sizes = { stdout: 0, stderr: 0 };
+  for (const stream of ['stdout', 'stderr'] as const) {
+    const size = statSync(layout[stream], { throwIfNoEntry: false })?.size ?? 0;
+    sizes[stream] = Math.min(size, limitBytes);
+    if (size <= limitBytes) continue;
+    truncateSync(layout[stream], limitBytes);
+    cut.push(stream);
+  }
+  return { ...sizes, bytes: sizes.stdout + sizes.stderr, cut };
+}

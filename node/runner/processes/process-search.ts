@@ -1,0 +1,105 @@
+import type { EnteringRequest } from '../launch/enclosure.ts';
+import type { JobProcesses, JobProcessesFactory } from '../launch/job-processes.ts';
+import type { Launcher } from '../launch/launcher.ts';
+import { isGroupLeft, signalGroup, signalProcess } from './process-group.ts';
+import type { ProcessStat } from './process-identity.ts';
+import { type ChildrenOf, openProcessTree, readLiveProcess } from './process-tree.ts';
+import { belongsToFolder } from './processes-in-folder.ts';
+
+/** Processes may fork while they are killed, so the search is repeated. */
+const ROUNDS_MAX = 10;
+
+type Orphans = Pick<Launcher, 'leftBehind'>;
+
+/**
+ * For machines without control groups. Finds the processes of an attempt by their process group, and on Linux also those
+ * that left it, as daemons do: they descend from the first process, or are orphans that this process has adopted.
+ */
+export function searchProcesses({ launcher }: { readonly launcher: Orphans }): JobProcessesFactory {
+  return {
+    create: (_assignment, { root }) => new SearchedProcesses(launcher, root),
+    check() {},
+    close: () => Promise.resolve(),
+  };
+}
+
+class SearchedProcesses implements JobProcesses {
+  readonly groups = new Map<string, string>();
+  readonly #orphans: Orphans;
+  readonly #folder: string;
+  #hasFirstEnded = false;
+
+  constructor(orphans: Orphans, folder: string) {
+    this.#orphans = orphans;
+    this.#folder = folder;
+  }
+
+  start<Result>(launch: () => Result): Result {
+    return launch();
+  }
+
+  join(request: EnteringRequest): EnteringRequest {
+    return request;
+  }
+
+  signal(first: number, name: NodeJS.Signals): void {
+    const others = this.#othersOf(first);
+    // Once the first process has ended, another one may have its pid, and lead a group with the same number.
+    if (!this.#hasFirstEnded || isGroupLeft(first)) signalGroup(first, name);
+    for (const pid of others) signalProcess(pid, name);
+    if (name !== 'SIGKILL') return;
+    const killed = new Set(others);
+    for (let round = 1; round < ROUNDS_MAX; round += 1) {
+      const found = this.#othersOf(first).filter((pid) => !killed.has(pid));
+      if (found.length === 0) return;
+      for (const pid of found) {
+        killed.add(pid);
+        signalProcess(pid, name);
+      }
+    }
+  }
+
+  areLeft(first: number): boolean {
+    this.#hasFirstEnded = true;
+    return isGroupLeft(first) || (this.#orphans.leftBehind() === 'maybe' && this.#othersOf(first).length > 0);
+  }
+
+  close(): { readonly used: null; readonly outOfMemory: null } {
+    return { used: null, outOfMemory: null };
+  }
+
+  /** Those outside of the first one's process group. */
+  #othersOf(first: number): readonly number[] {
+    const childrenOf = openProcessTree();
+    // Once the first process has ended, another one may have its pid. A session keeps the number in use.
+    const isReused = this.#hasFirstEnded && readLiveProcess(first) !== null;
+    const isOwn = (pid: number, { session }: ProcessStat): boolean =>
+      pid === first ? !isReused : (session === first && !isReused) || belongsToFolder(pid, this.#folder);
+    const found = new Map<number, ProcessStat>();
+    const seen = new Set<number>();
+    // This process may have adopted more while it read the others, whose parents have ended since.
+    for (let round = 0; round < ROUNDS_MAX; round += 1) {
+      const roots = childrenOf(process.pid).filter((pid) => !seen.has(pid));
+      if (roots.length === 0) break;
+      for (const pid of roots) {
+        seen.add(pid);
+        const stat = readLiveProcess(pid);
+        if (stat !== null && isOwn(pid, stat)) addWithDescendants(found, pid, stat, childrenOf);
+      }
+    }
+    return [...found].flatMap(([pid, { group }]) => (group !== first || isReused ? [pid] : []));
+  }
+}
+
+function addWithDescendants(
+  found: Map<number, ProcessStat>,
+  pid: number,
+  stat: ProcessStat,
+  childrenOf: ChildrenOf,
+): void {
+  found.set(pid, stat);
+  for (const child of childrenOf(pid)) {
+    const next = found.has(child) ? null : readLiveProcess(child);
+    if (next !== null) addWithDescendants(found, child, next, childrenOf);
+  }
+}

@@ -1,0 +1,55 @@
+import type { FaultCode, RejectionCode, RejectionDetails } from '../../../src/base/errors.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+
+export interface TerminalSize {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+export interface Terminal extends TerminalSize {
+  /** What its user has, for the variable TERM. */
+  readonly type: string;
+}
+
+/** The first message of a connection that is for one process in a running attempt. */
+export interface ExecRequest {
+  readonly kind: 'exec';
+  readonly key: AttemptKey;
+  readonly command: readonly string[];
+  /** Null: the process gets three pipes instead. */
+  readonly terminal: Terminal | null;
+  readonly role?: ExecRole | undefined;
+}
+
+/** The process does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
+export type ExecRole = 'job';
+
+/** From the client. When the connection ends, so does the process. */
+export type ToProcess =
+  | { readonly kind: 'input'; readonly data: Uint8Array }
+  /** Standard input ends. A terminal has no end. */
+  | { readonly kind: 'endOfInput' }
+  | { readonly kind: 'resize'; readonly size: TerminalSize };
+
+export type FromProcess =
+  | { readonly kind: 'started' }
+  | { readonly kind: 'output'; readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }
+  /** The last message. `jobEnded`: the process was killed because the job has ended. */
+  | {
+      readonly kind: 'exited';
+      readonly exitCode: number | null;
+      readonly signal: string | null;
+      readonly jobEnded?: true;
+    }
+  /** The only message: the process was not started. */
+  | { readonly kind: 'refused'; readonly error: ExecError };
+
+export type ExecError =
+  | {
+      readonly kind: 'rejection';
+      readonly code: RejectionCode;
+      readonly message: string;
+      /** Left out by earlier versions. */
+      readonly details?: RejectionDetails;
+    }
+  | { readonly kind: 'fault'; readonly code: FaultCode; readonly message: string };

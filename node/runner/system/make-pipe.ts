@@ -1,0 +1,89 @@
+import { execFileSync } from 'node:child_process';
+import { closeSync, constants, openSync, unlinkSync } from 'node:fs';
+import { Fault } from '../../../src/base/errors.ts';
+import { FILE_MODE } from '../../platform/attempts/attempt-layout.ts';
+import { createAllocator, loadLibc, O_CLOEXEC } from './libc.ts';
+
+const { O_NONBLOCK, O_RDONLY, O_RDWR } = constants;
+
+export interface Pipe {
+  /** The end to read from. Reading it does not block. The caller closes it. */
+  readonly from: number;
+  /** The path at which a process opens the other end, until `opened` is called. */
+  readonly path: string;
+  /** Must be called once the process has opened the pipe or failed to start; otherwise the pipe never ends. */
+  opened(): void;
+}
+
+/** @param name a path that is free, for systems where a pipe needs one @throws Fault or a system error */
+export type MakePipe = (name: string) => Pipe;
+
+/**
+ * Node.js has no function for this. Uses the C library, or the program `mkfifo` where the library is not available and
+ * other child processes do no harm.
+ */
+export async function chooseMakePipe(): Promise<MakePipe> {
+  try {
+    const libc = await loadLibc();
+    const ends = (await createAllocator())(8);
+    return () => {
+      if (libc.pipe(ends.address, O_CLOEXEC | O_NONBLOCK) !== 0) throw new Fault('diskFailed', 'a pipe cannot be made');
+      const to = ends.bytes.readInt32LE(4);
+      // A process that opens this path gets an end of its own, which blocks as programs expect it.
+      return { from: ends.bytes.readInt32LE(0), path: `/proc/self/fd/${to}`, opened: () => closeSync(to) };
+    };
+  } catch {
+    return makeNamedPipe;
+  }
+}
+
+/** A pipe in the other direction, for standard input. */
+export interface InputPipe {
+  /** The end to write to. Writing does not block. The caller closes it. */
+  readonly to: number;
+  readonly path: string;
+  /** As for `Pipe`. */
+  opened(): void;
+}
+
+/** As `MakePipe`. */
+export type MakeInputPipe = (name: string) => InputPipe;
+
+export async function chooseMakeInputPipe(): Promise<MakeInputPipe> {
+  try {
+    const libc = await loadLibc();
+    const ends = (await createAllocator())(8);
+    return () => {
+      if (libc.pipe(ends.address, O_CLOEXEC | O_NONBLOCK) !== 0) throw new Fault('diskFailed', 'a pipe cannot be made');
+      const from = ends.bytes.readInt32LE(0);
+      return { to: ends.bytes.readInt32LE(4), path: `/proc/self/fd/${from}`, opened: () => closeSync(from) };
+    };
+  } catch {
+    return makeNamedInputPipe;
+  }
+}
+
+/** @throws a system error */
+export function makeNamedInputPipe(path: string): InputPipe {
+  makeFifo(path);
+  // A pipe that nobody reads yet cannot be opened for writing alone without waiting.
+  return { to: openSync(path, O_RDWR | O_NONBLOCK), path, opened: () => removeName(path) };
+}
+
+/** @throws a system error */
+export function makeNamedPipe(path: string): Pipe {
+  makeFifo(path);
+  return { from: openSync(path, O_RDONLY | O_NONBLOCK), path, opened: () => removeName(path) };
+}
+
+function makeFifo(path: string): void {
+  execFileSync('mkfifo', ['-m', FILE_MODE.toString(8), path], { stdio: 'ignore' });
+}
+
+function removeName(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch {
+    // The job is already running and may have removed the file itself.
+  }
+}

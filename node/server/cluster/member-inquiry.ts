@@ -1,0 +1,98 @@
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import type { InputWaits } from '../../worker/files/input-waits.ts';
+import type { MemberPosition, MemberReport } from '../p2p/member-messages.ts';
+import {
+  decodeAttemptWait,
+  decodeHandOver,
+  decodeMemberPosition,
+  decodeMemberReport,
+  encodeDispatchRequest,
+} from '../p2p/dispatch-messages.ts';
+import type { PeerNetwork } from '../p2p/network.ts';
+import type { Replica } from '../replica/replica.ts';
+
+const REPORT_MS = 2_000;
+const POSITION_MS = 1_000;
+const ATTEMPT_MS = 1_000;
+/** Longer than a member needs to answer how much is left. */
+const HAND_OVER_MS = 30_000;
+
+export interface MemberInquiryDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'leader'>;
+  readonly network: Pick<PeerNetwork, 'request' | 'connected'>;
+  /** The report of this node while it leads, else null. */
+  readonly reportHere: () => MemberReport | null;
+  readonly waits: Pick<InputWaits, 'reasonOf'>;
+}
+
+/** Asks the leader and the members for what only they know. */
+export class MemberInquiry {
+  readonly #parts: MemberInquiryDependencies;
+
+  constructor(dependencies: MemberInquiryDependencies) {
+    this.#parts = dependencies;
+  }
+
+  /** The report of the leader. @throws Fault `noLeader`, `notLeader`, `peerUnreachable`, `timedOut` */
+  async report(): Promise<MemberReport> {
+    const { self, replica, network, reportHere } = this.#parts;
+    const { leader } = replica;
+    if (leader === null) throw new Fault('noLeader', 'no leader is known at this node');
+    const report =
+      leader === self
+        ? reportHere()
+        : decodeMemberReport(
+            await network.request(leader, 'dispatch', encodeDispatchRequest({ kind: 'reportMembers' }), {
+              timeoutMs: REPORT_MS,
+            }),
+          );
+    if (report === null) throw new Fault('notLeader', 'the leader has only just been elected; try again');
+    return report;
+  }
+
+  /**
+   * Lets a member hand over blobs for a while.
+   * @returns how many are left; 0 when it is unreachable or of an older version
+   */
+  async handOver(id: NodeId): Promise<number> {
+    const { network } = this.#parts;
+    if (!network.connected().includes(id)) return 0;
+    try {
+      const request = encodeDispatchRequest({ kind: 'handOverBlobs' });
+      return decodeHandOver(await network.request(id, 'dispatch', request, { timeoutMs: HAND_OVER_MS })).left;
+    } catch (error) {
+      if (error instanceof Rejection && error.code === 'invalidRequest') return 0;
+      throw error;
+    }
+  }
+
+  /** What keeps an attempt from starting; null if nothing does or its member does not say. */
+  async attemptWait(runner: NodeId, attempt: AttemptKey): Promise<string | null> {
+    const { self, network, waits } = this.#parts;
+    if (runner === self) return waits.reasonOf(attempt);
+    if (!network.connected().includes(runner)) return null;
+    const request = encodeDispatchRequest({ kind: 'getAttemptWait', ...attempt });
+    // Members of earlier versions answer `invalidRequest`.
+    const answer = await network.request(runner, 'dispatch', request, { timeoutMs: ATTEMPT_MS }).catch(() => null);
+    return answer === null ? null : decodeAttemptWait(answer).reason;
+  }
+
+  /** The log positions of the members; those that do not answer soon are left out. */
+  async positions(of: readonly NodeId[]): Promise<ReadonlyMap<NodeId, MemberPosition>> {
+    const { network } = this.#parts;
+    const connected = new Set(network.connected());
+    const asked = of.filter((id) => connected.has(id));
+    const request = encodeDispatchRequest({ kind: 'getPosition' });
+    const positions = new Map<NodeId, MemberPosition>();
+    const ask = async (id: NodeId): Promise<void> => {
+      const answer = await network.request(id, 'dispatch', request, { timeoutMs: POSITION_MS });
+      const { date, rootJobs = false, ...position } = decodeMemberPosition(answer);
+      positions.set(id, { ...position, clock: date === undefined ? null : date - performance.now(), rootJobs });
+    };
+    await Promise.allSettled(asked.map(ask));
+    return positions;
+  }
+}

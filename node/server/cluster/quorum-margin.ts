@@ -1,0 +1,26 @@
+import { leaveJoint, planChange } from '../../../raft/membership.ts';
+import type { Configuration, MembershipChange } from '../../../raft/types.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+
+export type IsAlive = (voter: NodeId) => boolean;
+
+/**
+ * How many more voters may fail before the quorum is lost. A negative number means that so many voters are missing for
+ * a quorum. In a joint configuration the smaller margin of its two halves counts.
+ */
+export function quorumMargin({ voters, outgoing }: Configuration, isAlive: IsAlive): number {
+  const margins = [voters, outgoing].filter((half) => half.length > 0).map((half) => marginOf(half, isAlive));
+  return Math.min(...margins);
+}
+
+/** The smallest margin during and after a membership change, or null when the core would refuse the change. */
+export function marginAfter(configuration: Configuration, change: MembershipChange, isAlive: IsAlive): number | null {
+  const planned = planChange(configuration, change);
+  if (planned === null) return null;
+  return Math.min(quorumMargin(planned, isAlive), quorumMargin(leaveJoint(planned), isAlive));
+}
+
+function marginOf(voters: readonly NodeId[], isAlive: IsAlive): number {
+  const majority = Math.floor(voters.length / 2) + 1;
+  return voters.filter(isAlive).length - majority;
+}

@@ -1,0 +1,274 @@
+import type { Problem } from '../../../../src/api/views/views.ts';
+import { toUtf8 } from '../../../../src/base/decode-text.ts';
+import { assert, Rejection, unreachable } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
+import { refOfLine } from '../../../../src/jobs/batch-line.ts';
+import { checkBatchLine } from '../../../../src/jobs/check-spec.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { parseJson } from '../../../../src/base/parse-json.ts';
+import type { BatchKey } from '../../../../src/state/proposal.ts';
+import type { SubmitItem, SubmitResult } from '../../service/core.ts';
+import { type ChunkLine, settleLine, submitChunk } from './batch-chunk.ts';
+import { splitBatch } from './batch-splitter.ts';
+import type { BatchText, LineTrouble } from './batch-splitter.ts';
+import { LineNames, type NameBudget, type NamedLine } from './line-names.ts';
+import { problem, problemOf } from '../requests/problem.ts';
+import { type AnswerMemory, UnreadAnswers } from './unread-answers.ts';
+
+/** Chunks of one batch that are being submitted or wait for that: enough to keep the log busy while it is read. */
+const CHUNKS_IN_FLIGHT = 4;
+/** Without room for further answers, a batch ends when its client reads nothing for this long. */
+const UNREAD_MS = 20_000;
+
+export interface BatchDependencies {
+  /** @param line counted from 1, over all requests of the batch */
+  readonly identify: (line: number) => LineIdentity;
+  readonly nameBudget: NameBudget;
+  readonly answerMemory: AnswerMemory;
+  readonly submit: (items: readonly SubmitItem[]) => Promise<readonly SubmitResult[]>;
+  /** Called for each chunk with the number of accepted and refused lines. */
+  readonly onAnswered: (accepted: number, refused: number) => void;
+  /** Called with an internal error, of which the client gets only the id of the request. */
+  readonly onError: (error: unknown) => void;
+}
+
+/** The id of a line's job, and the key under which it may be repeated, if there is one. */
+export interface LineIdentity {
+  readonly id: JobId;
+  readonly batch?: BatchKey;
+}
+
+export interface BatchOptions {
+  /** The number of the first line. */
+  readonly from: number;
+  readonly requestId: string;
+  readonly unreadMs?: number;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Reads jobs, proposes them in chunks and yields the answers in order while it reads. It pauses reading while too many
+ * chunks are undecided. It keeps the answers that the client has not read, as far as there is memory for them.
+ */
+export async function* runBatch(
+  dependencies: BatchDependencies,
+  input: AsyncIterable<Buffer>,
+  options: BatchOptions,
+): AsyncGenerator<Uint8Array, void> {
+  const splitter = splitBatch(LIMITS.batchLineBytes);
+  const names = new LineNames(dependencies.nameBudget);
+  const changed = new Changed();
+  const answers: Promise<Uint8Array>[] = [];
+  const unread = new UnreadAnswers(dependencies.answerMemory);
+  let chunk: ChunkLine[] = [];
+  /** Settles when all that was proposed has its outcome. */
+  let decided: Promise<unknown> = Promise.resolve();
+  let jobs = options.from - 1;
+  let inFlight = 0;
+  let reading: 'on' | 'ended' | 'stopped' = 'on';
+
+  function propose(): void {
+    if (chunk.length === 0 || reading === 'stopped') return;
+    const proposed = chunk;
+    chunk = [];
+    inFlight += 1;
+    const submitted = submitChunk(proposed, decided, {
+      names,
+      submit: dependencies.submit,
+      problemOf(error) {
+        dependencies.onError(error);
+        return problemOf(error, options.requestId);
+      },
+    });
+    decided = Promise.all([decided, submitted]);
+    answers.push(
+      submitted.then(() => {
+        const lines = Buffer.from(answerOf(proposed, dependencies));
+        inFlight -= 1;
+        if (reading !== 'stopped') unread.add(lines.length);
+        // Lines that arrived meanwhile are proposed at once instead of waiting for a full chunk.
+        if (inFlight === 0) propose();
+        changed.notify();
+        return lines;
+      }),
+    );
+    changed.notify();
+  }
+
+  async function takeTexts(): Promise<void> {
+    for (let text = splitter.next(); text !== null && reading === 'on'; text = splitter.next()) {
+      jobs += 1;
+      if (chunk.length === 0 && unread.full && !(await hasRoom())) text = UNREAD;
+      if (jobs > LIMITS.batchJobs) text = TOO_MANY;
+      chunk.push(readLine(text, names, dependencies.identify(Math.min(jobs, LIMITS.batchJobs))));
+      if (typeof text !== 'string' && text.kind === 'broken') reading = 'ended';
+      if (chunk.length < LIMITS.batchChunkJobs) continue;
+      propose();
+      while (reading === 'on' && inFlight >= CHUNKS_IN_FLIGHT) await changed.next();
+    }
+  }
+
+  /** Waits for room for further answers, as long as the client reads. */
+  async function hasRoom(): Promise<boolean> {
+    let moved = true;
+    while (reading === 'on' && unread.full && moved) moved = await changed.within(options.unreadMs ?? UNREAD_MS);
+    return moved || !unread.full;
+  }
+
+  async function read(): Promise<void> {
+    for await (const { buffer, byteOffset, length } of toUtf8(input, 'the batch')) {
+      splitter.push(Buffer.from(buffer, byteOffset, length));
+      await takeTexts();
+      if (reading !== 'on') break;
+      if (inFlight === 0) propose();
+    }
+    splitter.end();
+    await takeTexts();
+  }
+
+  function finishReading(): void {
+    propose();
+    if (reading === 'on') reading = 'ended';
+    changed.notify();
+  }
+
+  function stop(): void {
+    reading = 'stopped';
+    changed.notify();
+  }
+
+  options.signal.addEventListener('abort', stop, { once: true });
+  const readToEnd = read().then(
+    () => {
+      finishReading();
+      return null;
+    },
+    (error: unknown) => {
+      finishReading();
+      return { error };
+    },
+  );
+  try {
+    for (;;) {
+      const next = answers.shift();
+      if (next !== undefined) {
+        const lines = await next;
+        yield lines;
+        unread.add(-lines.length);
+        changed.notify();
+      } else if (reading === 'on' || (reading === 'ended' && chunk.length > 0)) {
+        await changed.next();
+      } else {
+        break;
+      }
+    }
+  } finally {
+    stop();
+    options.signal.removeEventListener('abort', stop);
+    names.release();
+    unread.release();
+  }
+  // When a run stops, its reader may be blocked until the connection ends. Nothing waits for it.
+  options.signal.throwIfAborted();
+  const failure = await readToEnd;
+  if (failure !== null) throw failure.error;
+}
+
+const TOO_MANY: LineTrouble = {
+  kind: 'broken',
+  detail: `a batch holds at most ${LIMITS.batchJobs} jobs; this one and what follows was not taken`,
+};
+
+const UNREAD: LineTrouble = {
+  kind: 'broken',
+  detail:
+    'the client has not read the responses, and this node has no memory for more; this job and what follows was not taken: read while you send, or send smaller batches',
+};
+
+/** The name of an invalid line is kept too, so that lines that refer to it are refused with the reason. */
+function readLine(text: BatchText, names: LineNames, identity: LineIdentity): ChunkLine {
+  if (typeof text !== 'string') return refusedLine(identity, null, problemOfTrouble(text));
+  let name: NamedLine | null = null;
+  try {
+    const value = parseJson(text);
+    const given = refOfLine(value);
+    if (given !== null) name = names.add(given, identity.id);
+    const spec = checkBatchLine(value);
+    names.check(spec, name);
+    return { ...identity, spec, name, outcome: null };
+  } catch (error) {
+    if (!(error instanceof Rejection)) throw error;
+    return refusedLine(identity, name, problem(error.code, error.message, error.details));
+  }
+}
+
+function refusedLine(identity: LineIdentity, name: NamedLine | null, error: Problem): ChunkLine {
+  const line: ChunkLine = { ...identity, spec: null, name, outcome: null };
+  settleLine(line, { kind: 'refused', error });
+  return line;
+}
+
+function problemOfTrouble(trouble: LineTrouble): Problem {
+  switch (trouble.kind) {
+    case 'oversized':
+      return problem('tooLarge', `the job is larger than ${LIMITS.batchLineBytes} bytes`, {
+        limit: { name: 'batchLineBytes', value: LIMITS.batchLineBytes },
+      });
+    case 'notUtf8':
+      return problem('invalidRequest', 'the job is not UTF-8: save the file as UTF-8');
+    case 'broken':
+      if (trouble === TOO_MANY) {
+        return problem('tooLarge', trouble.detail, { limit: { name: 'batchJobs', value: LIMITS.batchJobs } });
+      }
+      if (trouble === UNREAD) {
+        const limit = { name: 'batchUnreadBytes', value: LIMITS.batchUnreadBytes };
+        return problem('tooManyRequests', trouble.detail, { limit });
+      }
+      return problem('invalidRequest', trouble.detail);
+    default:
+      return unreachable(trouble);
+  }
+}
+
+function answerOf(lines: readonly ChunkLine[], { onAnswered }: BatchDependencies): string {
+  let text = '';
+  let accepted = 0;
+  for (const { outcome } of lines) {
+    assert(outcome !== null, 'each line of a chunk has an outcome');
+    if (outcome.kind === 'taken') {
+      accepted += 1;
+      text += `{"id":"${outcome.id}"}\n`;
+    } else text += errorLine(outcome.error);
+  }
+  onAnswered(accepted, lines.length - accepted);
+  return text;
+}
+
+/** The last line of a batch whose reading failed. */
+export function errorLine(problem: Problem): string {
+  return `${JSON.stringify({ error: problem })}\n`;
+}
+
+/** Wakes everything that waits for a change of the run. */
+class Changed {
+  #waiters: (() => void)[] = [];
+
+  next(): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push(resolve));
+  }
+
+  /** Whether something changed in that time. */
+  async within(ms: number): Promise<boolean> {
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<false>((resolve) => (timer = setTimeout(() => resolve(false), ms)));
+    const changed = await Promise.race([this.next().then(() => true), late]);
+    clearTimeout(timer);
+    return changed;
+  }
+
+  notify(): void {
+    const waiters = this.#waiters;
+    this.#waiters = [];
+    for (const wake of waiters) wake();
+  }
+}

@@ -1,0 +1,130 @@
+import { v7 as uuidv7 } from 'uuid';
+import { submitBatch } from '../../../../src/api/endpoints/jobs.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { batchBase, type JobId, lineId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { toRejection } from '../../../../src/base/refusal.ts';
+import type { Core } from '../../service/core.ts';
+import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
+import { readChunks } from '../requests/body.ts';
+import { JobWindow } from './job-window.ts';
+import type { HttpMetrics } from '../requests/http-metrics.ts';
+import { keyOf } from '../requests/idempotency-key.ts';
+import { NameBudget } from './line-names.ts';
+import { refusedRequest } from '../requests/refused-request.ts';
+import { problemOf } from '../requests/problem.ts';
+import { AnswerMemory } from './unread-answers.ts';
+import { handle } from '../requests/route.ts';
+import type { Answer, Route, RouteInput } from '../requests/route.ts';
+import type { HttpLogger } from '../requests/serve.ts';
+
+/** Jobs that all batches submit at the same time: enough to keep the log busy, and little for others to wait for. */
+const JOBS_IN_FLIGHT = 2 * LIMITS.batchChunkJobs;
+
+export interface BatchRouteDependencies {
+  readonly core: Core;
+  readonly logger: HttpLogger;
+  readonly metrics: HttpMetrics;
+}
+
+/** Answers while it reads: one line for each job, accepted or refused, in order. */
+export function batchRoutes(dependencies: BatchRouteDependencies): readonly Route[] {
+  let running = 0;
+  const nameBudget = new NameBudget();
+  const answerMemory = new AnswerMemory();
+  const window = new JobWindow(JOBS_IN_FLIGHT);
+  return [
+    handle(submitBatch, async (input) => {
+      if (running >= LIMITS.batchesInFlight) {
+        throw new Rejection('tooManyRequests', 'this node takes no further batch at the moment', {
+          limit: { name: 'batchesInFlight', value: LIMITS.batchesInFlight },
+        });
+      }
+      running += 1;
+      input.signal().addEventListener('abort', () => (running -= 1), { once: true });
+      const identify = await identifierOf(input, dependencies.core);
+      return answerBatch(input, { identify, nameBudget, answerMemory, window, from: input.query.from }, dependencies);
+    }),
+  ];
+}
+
+interface BatchParts {
+  readonly identify: BatchDependencies['identify'];
+  readonly nameBudget: NameBudget;
+  readonly answerMemory: AnswerMemory;
+  readonly window: JobWindow;
+  readonly from: number;
+}
+
+/** How long the ids of lines count from the same base: ids sort by the time at which a job was submitted. */
+const BASE_MS = 1000;
+
+/** Under an idempotency key each line has the same id, however often it is sent. */
+async function identifierOf(
+  { headers, identity }: Pick<RouteInput<unknown, unknown, unknown>, 'headers' | 'identity'>,
+  core: Core,
+): Promise<BatchDependencies['identify']> {
+  const key = keyOf(headers);
+  if (key === null) return countIds();
+  const base = await core.batchBase(identity, key);
+  return (line) => ({ id: lineId(base, line), batch: { key, line, base } });
+}
+
+/** Neighbouring ids, so that an entry of the audit log names many jobs by the first and the last. */
+function countIds(): BatchDependencies['identify'] {
+  let base = batchBase(uuidv7() as JobId);
+  let since = Date.now();
+  let count = 0;
+  return () => {
+    if (Date.now() - since > BASE_MS) {
+      base = batchBase(uuidv7() as JobId);
+      since = Date.now();
+      count = 0;
+    }
+    count += 1;
+    return { id: lineId(base, count) };
+  };
+}
+
+function answerBatch(
+  input: RouteInput<unknown, unknown, unknown>,
+  { identify, nameBudget, answerMemory, window, from }: BatchParts,
+  { core, logger, metrics }: BatchRouteDependencies,
+): Answer<never> {
+  const { requestId } = input;
+  const pieces = runBatch(
+    {
+      identify,
+      nameBudget,
+      answerMemory,
+      async submit(items) {
+        const results = await window.run(items.length, () => core.submit(input.identity, items));
+        for (const result of results) {
+          if (result.ok) continue;
+          const from = { raw: input.raw, params: null, principal: input.identity.principal };
+          const refused = refusedRequest(toRejection(result), submitBatch, from);
+          if (refused !== null) core.noteRefusal(refused);
+        }
+        return results;
+      },
+      onAnswered(accepted, refused) {
+        metrics.batchLine('accepted', accepted);
+        metrics.batchLine('refused', refused);
+      },
+      onError(error) {
+        const { code } = problemOf(error, requestId);
+        if (error instanceof Fault) logger.debug({ requestId, code }, 'part of a batch failed');
+        else logger.error({ requestId, code, err: error }, 'part of a batch failed');
+      },
+    },
+    readChunks(input.raw),
+    { requestId, from, signal: input.signal() },
+  );
+  return {
+    kind: 'stream',
+    status: 200,
+    headers: { 'content-type': 'application/x-ndjson' },
+    pieces,
+    onError: (error) => errorLine(problemOf(error, requestId)),
+  };
+}

@@ -1,0 +1,115 @@
+import type { ServerResponse } from 'node:http';
+import { unreachable } from '../../../../src/base/errors.ts';
+import type { Answer, Headers } from './route.ts';
+
+/** Answers are only for the caller, so they are not cached, and a browser must never run anything in them. */
+const COMMON_HEADERS = {
+  'x-content-type-options': 'nosniff',
+  'cache-control': 'no-store',
+  'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+} as const;
+
+const JSON_TYPE = { 'content-type': 'application/json; charset=utf-8' } as const;
+
+export interface AnswerContext {
+  /** The applied index, for the header `Quorate-Index`. */
+  readonly index: number;
+  /** Called with an error that occurs after the status was sent. */
+  readonly onLateError: (error: unknown) => void;
+}
+
+/** Resolves when the answer is written or the client is gone. */
+export async function sendAnswer(response: ServerResponse, answer: Answer, context: AnswerContext): Promise<void> {
+  switch (answer.kind) {
+    case 'json':
+      return sendText(response, answer.status, { ...JSON_TYPE, ...answer.headers }, context.index, answer.body);
+    case 'text':
+      writeHead(response, answer.status, context.index, {
+        'content-type': answer.mediaType,
+        'content-length': String(Buffer.byteLength(answer.text)),
+      });
+      response.end(answer.text);
+      return;
+    case 'empty':
+      writeHead(response, answer.status, context.index, { ...lengthOfNothing(answer.status), ...answer.headers });
+      response.end();
+      return;
+    case 'webSocket':
+      return;
+    case 'stream':
+      writeHead(response, answer.status, context.index, answer.headers);
+      if (response.req.method === 'HEAD') return await leaveOut(response, answer.pieces);
+      response.flushHeaders();
+      return await sendPieces(response, answer, context);
+    default:
+      return unreachable(answer);
+  }
+}
+
+/** Other statuses have no body in any case, or answer HEAD with the length of what GET sends. */
+function lengthOfNothing(status: number): Headers {
+  return status === 201 || status === 202 ? { 'content-length': '0' } : {};
+}
+
+/** Also sends problems. */
+export function sendText(
+  response: ServerResponse,
+  status: number,
+  headers: Headers,
+  index: number,
+  body: unknown,
+): void {
+  const text = JSON.stringify(body);
+  writeHead(response, status, index, { ...headers, 'content-length': String(Buffer.byteLength(text)) });
+  response.end(text);
+}
+
+function writeHead(response: ServerResponse, status: number, index: number, headers: Headers): void {
+  response.writeHead(status, { ...COMMON_HEADERS, 'quorate-index': index, ...headers });
+}
+
+async function sendPieces(
+  response: ServerResponse,
+  answer: Extract<Answer, { kind: 'stream' }>,
+  context: AnswerContext,
+): Promise<void> {
+  try {
+    for await (const piece of answer.pieces) {
+      if (response.destroyed) return;
+      if (!response.write(piece)) await drained(response);
+    }
+    if (!response.destroyed) response.end();
+  } catch (error) {
+    if (response.destroyed) return;
+    context.onLateError(error);
+    // A broken connection shows the client that the answer is incomplete.
+    if (answer.onError === undefined) response.destroy();
+    else response.end(answer.onError(error));
+  }
+}
+
+/**
+ * Ends the answer to HEAD. The pieces are begun and left, because that releases what was opened for them; an iteration that
+ * never began would keep it.
+ */
+async function leaveOut(response: ServerResponse, pieces: AsyncIterable<unknown>): Promise<void> {
+  response.end();
+  try {
+    for await (const _ of pieces) break;
+  } catch {
+    // The answer is complete. Pieces that follow a log or events end with an error once the response has closed.
+  }
+}
+
+/** Waits while the client reads more slowly than the answer is produced. Resolves too when the client is gone. */
+function drained(response: ServerResponse): Promise<void> {
+  if (response.destroyed || !response.writableNeedDrain) return Promise.resolve();
+  return new Promise((resolve) => {
+    function done(): void {
+      response.off('drain', done).off('close', done);
+      resolve();
+    }
+    response.on('drain', done).on('close', done);
+  });
+}

@@ -1,0 +1,111 @@
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { HttpError } from './problem.ts';
+import { crossesNetworkInClear, type SecureConnections } from './secure-connections.ts';
+
+/**
+ * Prevents other web sites from reaching this node through a visitor's browser, either by a name of theirs that
+ * resolves to it (the Host check), or by requests across sites (the Origin check on methods that change something, and on
+ * WebSockets).
+ */
+export interface Guard {
+  /**
+   * @throws Rejection `forbidden`; `invalidRequest` for two Host headers, since a proxy may use the other one; HttpError
+   * `badHttp` for a request that should have been encrypted
+   */
+  check(request: GuardedRequest): void;
+}
+
+export type GuardedRequest = Pick<IncomingMessage, 'method' | 'headers' | 'rawHeaders' | 'socket'>;
+
+export interface GuardOptions {
+  readonly boundHost: string;
+  readonly boundPort: number;
+  /** NAME, for any port, or NAME:PORT. */
+  readonly allowedHosts: readonly string[];
+  /** Origins whose pages may send writes, as `https://jobs.example`. */
+  readonly allowedOrigins: ReadonlySet<string>;
+  /** Null for a node without a certificate. The names in a certificate are allowed too. */
+  readonly secure: Pick<SecureConnections, 'isValidFor'> | null;
+}
+
+/** A client leaves them out of the Host header. */
+const DEFAULT_PORTS = { http: 80, https: 443 } as const;
+const SAFE_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
+const WILDCARDS = new Set(['0.0.0.0', '::']);
+const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '[::1]'];
+
+export function createGuard(options: GuardOptions): Guard {
+  const exact = new Set(LOOPBACK_NAMES.map((name) => `${name}:${options.boundPort}`));
+  exact.add(`${bracketed(options.boundHost)}:${options.boundPort}`);
+  const defaultPort = options.secure === null ? DEFAULT_PORTS.http : DEFAULT_PORTS.https;
+  if (options.boundPort === defaultPort)
+    for (const name of [...LOOPBACK_NAMES, bracketed(options.boundHost)]) exact.add(name);
+  const anyPort = new Set<string>();
+  for (const entry of options.allowedHosts) {
+    const host = entry.toLowerCase();
+    if (isIP(host) === 6) anyPort.add(bracketed(host));
+    else if (/:\d+$/.test(host)) exact.add(host);
+    else anyPort.add(host);
+  }
+  // A node that is bound to every address accepts any address as its host, but no further names.
+  const addressesAllowed = WILDCARDS.has(options.boundHost);
+
+  function hostAllowed(host: string): boolean {
+    if (exact.has(host)) return true;
+    const name = host.replace(/:\d+$/, '');
+    if (anyPort.has(name)) return true;
+    const bare = name.replace(/^\[(.*)\]$/, '$1');
+    return (addressesAllowed && isIP(bare) !== 0) || options.secure?.isValidFor(bare) === true;
+  }
+
+  return {
+    check({ method = 'GET', headers, rawHeaders, socket }) {
+      if (options.secure !== null && crossesNetworkInClear(socket)) {
+        throw new HttpError('badHttp', 'this node serves HTTPS: begin its address with https:// instead of http://');
+      }
+      if (hostHeaders(rawHeaders) > 1) {
+        throw new Rejection('invalidRequest', 'the request has more than one Host header', { field: 'Host' });
+      }
+      const host = headers.host?.toLowerCase() ?? '';
+      if (!hostAllowed(host)) {
+        throw new Rejection('forbidden', 'the Host header names a host that this node does not answer for', {
+          field: 'Host',
+        });
+      }
+      if (options.allowedOrigins.has(headers.origin ?? '')) return;
+      // A browser opens WebSockets to any site without asking, and does not say by Sec-Fetch-Site from where.
+      if (headers.upgrade !== undefined) checkOrigin({ origin: headers.origin }, host);
+      else if (!SAFE_METHODS.has(method)) checkOrigin(headers, host);
+    },
+  };
+}
+
+/** @param rawHeaders names and values in turn */
+function hostHeaders(rawHeaders: readonly string[]): number {
+  let count = 0;
+  for (let at = 0; at < rawHeaders.length; at += 2) if (rawHeaders[at]?.toLowerCase() === 'host') count += 1;
+  return count;
+}
+
+function checkOrigin(headers: IncomingHttpHeaders, host: string): void {
+  const origin = headers.origin;
+  if (origin !== undefined && originHost(origin) !== host) {
+    throw new Rejection('forbidden', 'the request comes from a page of another origin', { field: 'Origin' });
+  }
+  const site = headers['sec-fetch-site'];
+  if (site !== undefined && site !== 'same-origin' && site !== 'none') {
+    throw new Rejection('forbidden', 'the request comes from a page of another site', { field: 'Sec-Fetch-Site' });
+  }
+}
+
+/** Null for the origin `null` and for anything that is not a plain web origin. */
+function originHost(origin: string): string | null {
+  const match = /^https?:\/\/([^/]+)$/.exec(origin.toLowerCase());
+  return match?.[1] ?? null;
+}
+
+function bracketed(host: string): string {
+  return isIP(host) === 6 ? `[${host}]` : host.toLowerCase();
+}

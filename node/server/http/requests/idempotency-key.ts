@@ -1,0 +1,25 @@
+import { hash } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
+import { idempotencyKey } from '../../../../src/api/fields/fields.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Idempotency } from '../../../../src/state/proposal.ts';
+import { canonicalJson } from './canonical-json.ts';
+
+/** @returns null when there is none. @throws Rejection `invalidRequest` */
+export function keyOf(headers: IncomingHttpHeaders): string | null {
+  const given = headers['idempotency-key'];
+  if (given === undefined) return null;
+  const checked = idempotencyKey.safeParse(given);
+  if (checked.success && checked.data !== undefined) return checked.data;
+  throw new Rejection('invalidRequest', `the key must be visible ASCII of at most ${LIMITS.idempotencyKeyLength}`, {
+    field: 'Idempotency-Key',
+    limit: { name: 'idempotencyKeyLength', value: LIMITS.idempotencyKeyLength },
+  });
+}
+
+/** Distinguishes a repetition of this request from another request with the same key. */
+export function idempotencyOf(headers: IncomingHttpHeaders, body: unknown): Idempotency | null {
+  const given = keyOf(headers);
+  return given === null ? null : { key: given, bodyHash: hash('sha256', canonicalJson(body)) };
+}

@@ -1,0 +1,37 @@
+import type { IncomingMessage } from 'node:http';
+import { ENDPOINT_NAMES } from '../../../../src/api/endpoints/table.ts';
+import { isDenial } from '../../../../src/access/audit/denial.ts';
+import type { Principal } from '../../../../src/access/auth.ts';
+import { plainAddress } from '../../../platform/net/plain-address.ts';
+import type { RefusedRequest } from '../../service/core.ts';
+import type { Route } from './route.ts';
+
+/** What the audit log says of a request that failed; null: it was not refused for lack of permission. */
+export function refusedRequest(
+  error: unknown,
+  { method, path }: Pick<Route, 'method' | 'path'>,
+  {
+    raw,
+    params,
+    principal,
+  }: { readonly raw: IncomingMessage; readonly params: unknown; readonly principal: Principal | null },
+): RefusedRequest | null {
+  if (!isDenial(error)) return null;
+  const name = `${method} ${path}`;
+  const [object = null] = Object.values((params ?? {}) as Readonly<Record<string, string>>);
+  return {
+    principal,
+    address: plainAddress(raw.socket.remoteAddress),
+    action: ENDPOINT_NAMES.get(name) ?? name,
+    kind: kindIn(path),
+    object,
+    code: error.code,
+  };
+}
+
+/** The singular of the word before the first parameter, or of the first word, as `job` in `/v1/jobs/:id/logs`. */
+function kindIn(path: string): string {
+  const [, , ...words] = path.split('/');
+  const at = words.findIndex((word) => word.startsWith(':') || word === '*');
+  return (words[Math.max(at - 1, 0)] ?? '').replace(/s$/, '');
+}

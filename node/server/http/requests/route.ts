@@ -1,0 +1,81 @@
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { z } from 'zod';
+import type { AnswerBody, Endpoint, EndpointInput, Method, Responses } from '../../../../src/api/endpoints/endpoint.ts';
+import type { Problem } from '../../../../src/api/views/views.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+
+export interface RouteInput<Params, Query, Body> extends EndpointInput<Params, Query, Body> {
+  readonly identity: Identity;
+  readonly headers: IncomingHttpHeaders;
+  readonly requestId: string;
+  /** The request's bytes, for routes that read their body themselves. */
+  readonly raw: IncomingMessage;
+  /** Checks the token of the request again, for connections that stay open. @throws Rejection when it is refused now */
+  reauthorize(): Promise<unknown>;
+  /** Aborted when the client is gone or this server stops. */
+  signal(): AbortSignal;
+}
+
+export type Headers = Readonly<Record<string, string>>;
+
+export type Answer<Body = unknown> =
+  | { readonly kind: 'json'; readonly status: 200 | 201 | 503; readonly body: Body; readonly headers?: Headers }
+  | { readonly kind: 'text'; readonly status: 200; readonly text: string; readonly mediaType: string }
+  | { readonly kind: 'empty'; readonly status: 200 | 201 | 202 | 204 | 304; readonly headers?: Headers }
+  /** The handler has used the connection itself. */
+  | { readonly kind: 'webSocket' }
+  /** `onError` makes the last piece of a stream that fails; without it the connection is cut. */
+  | {
+      readonly kind: 'stream';
+      readonly status: 200 | 206;
+      readonly headers: Headers;
+      readonly pieces: AsyncIterable<Uint8Array | string>;
+      readonly onError?: (error: unknown) => string;
+    };
+
+/** An endpoint with what this node does for it. */
+export type Route = Endpoint & {
+  handle(input: RouteInput<unknown, unknown, unknown>): Promise<Answer>;
+  /** Left out: the job API. */
+  readonly protocol?: RouteProtocol;
+};
+
+/** How clients of another system send their token and read errors. */
+export interface RouteProtocol {
+  /**
+   * For the protocol of hosted runners, whose requests have a limit of their own (`hostedRequests`): whether the headers
+   * have a valid token. Other requests count as those without a token.
+   */
+  isHostedRunner?(headers: IncomingHttpHeaders): boolean;
+  /** The token in the Authorization header; null when there is none. @throws Rejection `unauthenticated` */
+  tokenOf(authorization: string | undefined): string | null;
+  /** @param problem what a client of the job API gets for the error */
+  errorAnswer(error: unknown, problem: Problem): ErrorAnswer;
+}
+
+export interface ErrorAnswer {
+  readonly status: number;
+  /** In addition to those of the job API, or instead of them. */
+  readonly headers: Headers;
+  /** Sent as JSON. */
+  readonly body: unknown;
+}
+
+/** Binds an endpoint to what it does. The types of the request and of the answer are those of its definition. */
+export function handle<
+  Params extends z.ZodType,
+  Query extends z.ZodType,
+  Body extends z.ZodType,
+  Answers extends Responses,
+>(
+  endpoint: Endpoint<Method, string, Params, Query, Body, Answers>,
+  handler: (
+    input: RouteInput<z.output<Params>, z.output<Query>, z.output<Body>>,
+  ) => Promise<Answer<AnswerBody<Answers>>>,
+): Route {
+  return { ...(endpoint as unknown as Endpoint), handle: handler };
+}
+
+export function json<Body>(body: Body): Answer<Body> {
+  return { kind: 'json', status: 200, body };
+}

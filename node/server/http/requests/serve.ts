@@ -1,0 +1,321 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { checkInput } from '../../../../src/api/check-input.ts';
+import { groupId, jobId } from '../../../../src/api/fields/fields.ts';
+import { allows } from '../../../../src/access/auth.ts';
+import type { Identity, Principal } from '../../../../src/access/auth.ts';
+import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { parseJson } from '../../../../src/base/parse-json.ts';
+import { allowsSomewhere } from '../../../../src/access/grants.ts';
+import { plainAddress } from '../../../platform/net/plain-address.ts';
+import type { Core, InProject, Named } from '../../service/core.ts';
+import { tokenOfWebSocket } from './web-socket.ts';
+import { Admission } from './admission.ts';
+import { sendAnswer, sendText } from './answer.ts';
+import { bearerOf } from './bearer.ts';
+import { checkMediaType, hasBody, readText } from './body.ts';
+import type { Guard } from './guard.ts';
+import type { HttpMetrics } from './http-metrics.ts';
+import { isInternal, problemHeaders, problemOf } from './problem.ts';
+import { refusedRequest } from './refused-request.ts';
+import type { Route, RouteInput, RouteProtocol } from './route.ts';
+
+/** What the HTTP edge logs to; pino's Logger is one. */
+export interface HttpLogger {
+  error(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+  info(fields: object, message: string): void;
+  debug(fields: object, message: string): void;
+}
+
+/** One request and its answer as they came from the router. */
+export interface Exchange {
+  readonly raw: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly params: unknown;
+  readonly query: unknown;
+  readonly requestId: string;
+}
+
+/** What is known of the route of a refused request: only its protocol for a path without a route. */
+type RefusedRoute = Partial<Pick<Route, 'method' | 'path'>> & { readonly protocol?: RouteProtocol | undefined };
+
+export interface ServeDependencies {
+  readonly core: Core;
+  readonly metrics: HttpMetrics;
+  readonly logger: HttpLogger;
+  /** Made once the bound port is known. */
+  readonly guard: () => Guard;
+  /** How requests without a token are treated: the cluster may accept them only on loopback. */
+  readonly anonymous: 'asCoreSays' | 'refused';
+}
+
+/** After a refusal the rest of the body is discarded for this long, so that the client can read the answer. */
+const LINGER_MS = 5_000;
+
+/** Serves every request in the same steps: guard, token, input, handler, answer. */
+export class Serving {
+  readonly #dependencies: ServeDependencies;
+  readonly #open = new Set<AbortController>();
+  readonly #admission = new Admission();
+  #stopping: Fault | null = null;
+
+  constructor(dependencies: ServeDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  get inFlight(): number {
+    return this.#admission.inFlight;
+  }
+
+  /** Refuses new requests and ends those that wait. */
+  stop(): void {
+    this.#stopping = new Fault('stopping', 'this node is stopping');
+    for (const controller of this.#open) controller.abort(this.#stopping);
+  }
+
+  /** Never rejects. Resolves when the answer is written. */
+  async serve(route: Route, exchange: Exchange): Promise<void> {
+    const startedAt = performance.now();
+    const { raw, response } = exchange;
+    const { group, leave } = this.#admission.enter(route, raw.headers);
+    const abort = new LazyAbort(this.#open);
+    let principal: Principal | null = null;
+    response.once('close', () => {
+      leave();
+      abort.end();
+      if (!raw.complete) linger(raw);
+      const seconds = (performance.now() - startedAt) / 1000;
+      this.#dependencies.metrics.answered(route.method, route.path, response.statusCode, seconds);
+    });
+    try {
+      this.#admission.check(group, this.#stopping);
+      this.#dependencies.guard().check(raw);
+      const identity = await this.#authenticate(route, raw);
+      principal = identity.principal;
+      expectScope(route, identity);
+      if (route.scope !== 'public') this.#dependencies.core.countRequest(identity);
+      await this.#checkOwn(route, identity, exchange.params);
+      await this.#checkProject(route, identity, exchange.params);
+      const input = {
+        ...(await inputOf(route, exchange, identity, abort)),
+        reauthorize: async () => expectScope(route, await this.#authenticate(route, raw)),
+      };
+      const answer = await route.handle(input);
+      if (response.destroyed) return;
+      await sendAnswer(response, answer, {
+        index: this.#dependencies.core.appliedIndex(),
+        onLateError: (error) => this.#logError(error, route, exchange.requestId),
+      });
+    } catch (error) {
+      const refused = refusedRequest(error, route, { raw, params: exchange.params, principal });
+      if (refused !== null) this.#dependencies.core.noteRefusal(refused);
+      this.refuse(error, route, exchange);
+    }
+  }
+
+  /** Answers with a problem, or what the route's protocol has instead, also for paths that are not in the table. */
+  refuse(error: unknown, route: RefusedRoute, exchange: Exchange): void {
+    const { response, requestId } = exchange;
+    if (response.destroyed) return;
+    this.#logError(error, route, requestId);
+    if (response.headersSent) {
+      response.destroy();
+      return;
+    }
+    const problem = problemOf(error, requestId);
+    const { status, headers, body } = route.protocol?.errorAnswer(error, problem) ?? {
+      status: problem.status,
+      headers: {},
+      body: problem,
+    };
+    const all = { ...problemHeaders(error, problem), ...headers };
+    sendText(response, status, all, this.#dependencies.core.appliedIndex(), body);
+  }
+
+  /** For paths that are not in the table: checks the guard, then refuses with the given error. */
+  refuseUnknown(error: Error, exchange: Exchange, protocol: RouteProtocol | undefined): void {
+    const { raw, response } = exchange;
+    response.once('close', () => {
+      if (!raw.complete) linger(raw);
+      this.#dependencies.metrics.answered('other', 'unknown', response.statusCode, 0);
+    });
+    try {
+      this.#dependencies.guard().check(raw);
+      this.refuse(error, { protocol }, exchange);
+    } catch (forbidden) {
+      this.refuse(forbidden, { protocol }, exchange);
+    }
+  }
+
+  async #authenticate(route: Route, raw: IncomingMessage): Promise<Identity> {
+    const identity = route.scope === 'public' ? NOBODY : await this.#authenticateToken(route, raw);
+    const address = plainAddress(raw.socket.remoteAddress);
+    return address === null ? identity : { ...identity, principal: { ...identity.principal, address } };
+  }
+
+  async #authenticateToken(route: Route, raw: IncomingMessage): Promise<Identity> {
+    const { authorization } = raw.headers;
+    const bearer = route.protocol === undefined ? bearerOf(authorization) : route.protocol.tokenOf(authorization);
+    const token = bearer ?? tokenOfWebSocket(raw);
+    if (token === null && this.#dependencies.anonymous === 'refused') {
+      throw new Rejection('unauthenticated', 'a token is needed: Authorization: Bearer TOKEN');
+    }
+    return await this.#dependencies.core.authenticate(token);
+  }
+
+  /** The token of a job is valid only for what belongs to that job, whatever its scopes allow. */
+  async #checkOwn({ own, scope }: Route, identity: Identity, params: unknown): Promise<void> {
+    if (identity.principal.job === undefined || own === 'handler' || scope === 'anyToken') return;
+    await this.#dependencies.core.checkOwn(identity, own === undefined ? null : namedBy(own, params));
+  }
+
+  /** A token that is limited to projects needs the scope in that of what the path names. */
+  async #checkProject(route: Route, identity: Identity, params: unknown): Promise<void> {
+    const { scope } = route;
+    if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
+    const thing = thingIn(projectRuleOf(route), params);
+    if (thing !== null) await this.#dependencies.core.checkProject(identity, scope, thing);
+  }
+
+  #logError(error: unknown, route: RefusedRoute, requestId: string): void {
+    const problem = problemOf(error, requestId);
+    // A protocol has errors of its own, which are no faults although the job API does not know them.
+    const { status } = route.protocol?.errorAnswer(error, problem) ?? problem;
+    const fields = { requestId, method: route.method, route: route.path, code: problem.code, status };
+    if (isInternal({ status })) this.#dependencies.logger.error({ ...fields, err: error }, 'request failed');
+    else this.#dependencies.logger.debug(fields, 'request refused');
+  }
+}
+
+/** @throws Rejection `forbidden` */
+function expectScope(route: Route, identity: Identity): void {
+  const { scope } = route;
+  if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
+  if (!allowsSomewhere(identity, scope)) throw new Rejection('forbidden', `this needs a token with the scope ${scope}`);
+  if (projectRuleOf(route) !== null) return;
+  throw new Rejection('forbidden', `this needs the scope ${scope} in the whole cluster`);
+}
+
+function namedBy(own: 'new' | 'job' | 'group', params: unknown): Named {
+  const { id = '' } = params as { readonly id?: string };
+  switch (own) {
+    case 'new':
+      return { kind: 'new' };
+    case 'job':
+      return { kind: 'job', id: jobId(id) };
+    case 'group':
+      return { kind: 'group', id: groupId(id) };
+    default:
+      return unreachable(own);
+  }
+}
+
+type ProjectRule = 'job' | 'group' | 'schedule' | 'build' | 'each';
+
+/** Null: the scope is needed in the whole cluster. */
+function projectRuleOf({ own, project }: Pick<Route, 'own' | 'project'>): ProjectRule | null {
+  if (project !== undefined) return project;
+  if (own === 'new') return 'each';
+  return own === 'job' || own === 'group' ? own : null;
+}
+
+function thingIn(rule: ProjectRule | null, params: unknown): InProject | null {
+  const { id = '', name = '' } = (params ?? {}) as { readonly id?: string; readonly name?: string };
+  switch (rule) {
+    case 'job':
+      return { kind: rule, id: jobId(id) };
+    case 'group':
+      return { kind: rule, id: groupId(id) };
+    case 'schedule':
+      return { kind: rule, name };
+    case 'build':
+      return { kind: rule, id };
+    default:
+      return null;
+  }
+}
+
+const NOBODY: Identity = { principal: { id: 'nobody', token: null, kind: 'local' }, scopes: [] };
+
+async function inputOf(
+  route: Route,
+  exchange: Exchange,
+  identity: Identity,
+  abort: LazyAbort,
+): Promise<Omit<RouteInput<unknown, unknown, unknown>, 'reauthorize'>> {
+  const { raw } = exchange;
+  return {
+    params: route.params === undefined ? undefined : checkInput(route.params, exchange.params),
+    query: checkQuery(route, exchange.query),
+    body: await bodyOf(route, raw),
+    identity,
+    headers: raw.headers,
+    requestId: exchange.requestId,
+    raw,
+    signal: () => abort.signal(),
+  };
+}
+
+function checkQuery(route: Route, query: unknown): unknown {
+  if (route.query !== undefined) return checkInput(route.query, query);
+  const [unknownField] = Object.keys(query as object);
+  if (unknownField === undefined) return undefined;
+  throw new Rejection('unknownField', `there is no parameter ${unknownField}`, { field: unknownField });
+}
+
+async function bodyOf(route: Route, raw: IncomingMessage): Promise<unknown> {
+  const rule = route.body;
+  if (rule === undefined) {
+    // Nobody without a token may make the node wait for a body that it does not need.
+    if (route.scope !== 'public' && hasBody(raw)) await expectEmptyBody(raw);
+    return undefined;
+  }
+  checkMediaType(rule, raw);
+  if (rule.kind === 'stream') return undefined;
+  const value = parseJson(await readText(raw, rule.maxBytes));
+  return rule.check === undefined ? checkInput(rule.schema, value) : rule.check(value);
+}
+
+/** Some clients send `{}` with every POST. */
+async function expectEmptyBody(raw: IncomingMessage): Promise<void> {
+  const text = (await readText(raw, { name: 'bodyBytes', value: LIMITS.bodyBytes })).trim();
+  if (text !== '' && text !== '{}') throw new Rejection('invalidRequest', 'this request takes no body');
+}
+
+/** Creates a signal only for handlers that use one. */
+class LazyAbort {
+  readonly #open: Set<AbortController>;
+  #controller: AbortController | null = null;
+  #ended = false;
+
+  constructor(open: Set<AbortController>) {
+    this.#open = open;
+  }
+
+  signal(): AbortSignal {
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      if (this.#ended) this.#controller.abort(CLIENT_GONE);
+      else this.#open.add(this.#controller);
+    }
+    return this.#controller.signal;
+  }
+
+  end(): void {
+    this.#ended = true;
+    if (this.#controller === null) return;
+    this.#open.delete(this.#controller);
+    this.#controller.abort(CLIENT_GONE);
+  }
+}
+
+const CLIENT_GONE = new Rejection('invalidRequest', 'the client is gone');
+
+function linger(raw: IncomingMessage): void {
+  const timer = setTimeout(() => {
+    if (!raw.complete) raw.destroy();
+  }, LINGER_MS);
+  timer.unref();
+  raw.once('close', () => clearTimeout(timer));
+}

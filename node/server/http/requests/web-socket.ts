@@ -1,0 +1,67 @@
+import { type IncomingMessage, type RequestListener, type Server, ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { WebSocket } from 'ws';
+import { TOKEN_PROTOCOL_PREFIX } from '../../../../src/api/exec-messages.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+
+interface Upgrade {
+  readonly socket: Duplex;
+  /** What has arrived after the request. */
+  readonly head: Buffer;
+}
+
+const upgrades = new WeakMap<IncomingMessage, Upgrade>();
+
+/** Whether the request is for a WebSocket that this API has. Others are answered as if they did not ask for it. */
+export function isForWebSocket({ url = '', headers }: Pick<IncomingMessage, 'url' | 'headers'>): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket' && /^\/v1\/jobs\/[^/?]+\/exec(\?|$)/.test(url);
+}
+
+/** Passes requests for a WebSocket to the router, like all others, so that they are checked and refused alike. */
+export function routeWebSockets(server: Server, route: RequestListener): void {
+  server.on('upgrade', (request, socket, head) => {
+    socket.on('error', () => socket.destroy());
+    upgrades.set(request, { socket, head });
+    const response = new ServerResponse(request);
+    response.shouldKeepAlive = false;
+    response.assignSocket(socket as Parameters<ServerResponse['assignSocket']>[0]);
+    response.once('finish', () => socket.end());
+    route(request, response);
+  });
+}
+
+/** The token that a web page puts among the subprotocols; null when there is none. */
+export function tokenOfWebSocket(request: IncomingMessage): string | null {
+  if (!upgrades.has(request)) return null;
+  const token = subprotocolsOf(request).find((name) => name.startsWith(TOKEN_PROTOCOL_PREFIX));
+  return token?.slice(TOKEN_PROTOCOL_PREFIX.length) ?? null;
+}
+
+function subprotocolsOf({ headers }: IncomingMessage): readonly string[] {
+  return (headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
+}
+
+/** @throws Rejection `invalidRequest` when the request is not for a WebSocket with this subprotocol */
+export async function acceptWebSocket(
+  request: IncomingMessage,
+  { protocol, messageBytesMax }: { readonly protocol: string; readonly messageBytesMax: number },
+): Promise<WebSocket> {
+  const upgrade = upgrades.get(request);
+  if (upgrade === undefined) throw new Rejection('invalidRequest', 'this path must be opened as a WebSocket');
+  if (!subprotocolsOf(request).includes(protocol))
+    throw new Rejection('invalidRequest', `the WebSocket must have the subprotocol ${protocol}`);
+  // Loaded on first use, because most nodes never need it.
+  const { WebSocketServer } = await import('ws');
+  const server = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    maxPayload: messageBytesMax,
+    perMessageDeflate: false,
+    handleProtocols: () => protocol,
+  });
+  const { socket, head } = upgrade;
+  return await new Promise((resolve, reject) => {
+    socket.once('close', () => reject(new Rejection('invalidRequest', 'the client is gone')));
+    server.handleUpgrade(request, socket, head, resolve);
+  });
+}

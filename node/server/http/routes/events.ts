@@ -1,0 +1,112 @@
+import type { z } from 'zod';
+import { followEvents } from '../../../../src/api/endpoints/events.ts';
+import type { EventFilter } from '../../../../src/api/event-filter.ts';
+import { EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';
+import { type EventPosition, parsePosition } from '../../../../src/api/views/to-event-view.ts';
+import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
+import { allowsSomewhere } from '../../../../src/access/grants.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { Followers } from '../../../platform/async/followers.ts';
+import type { Core, EventQuery, Named } from '../../service/core.ts';
+import { problemEvent } from './log-events.ts';
+import { limitOf } from './limit-of.ts';
+import { problemOf } from '../requests/problem.ts';
+import { handle, type Headers, type Route } from '../requests/route.ts';
+
+const NEEDED: Readonly<Record<EventKind, Scope>> = {
+  job: 'jobs:read',
+  group: 'jobs:read',
+  queue: 'jobs:read',
+  runner: 'runners:read',
+  member: 'cluster:read',
+};
+
+export const EVENT_STREAM: Headers = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' };
+
+type Query = z.output<NonNullable<typeof followEvents.query>>;
+
+export function eventRoutes(core: Core, followers: Followers): readonly Route[] {
+  return [
+    handle(followEvents, async ({ query, identity, headers, requestId, signal }) => {
+      await core.checkOwn(identity, ownPart(query));
+      const wanted: EventQuery = {
+        after: lastEventId(headers['last-event-id']) ?? query.after ?? null,
+        filter: filterOf(query, identity),
+      };
+      const ended = signal();
+      followers.admit(ended);
+      return {
+        kind: 'stream',
+        status: 200,
+        headers: EVENT_STREAM,
+        pieces: encodeBatches(core.events(wanted, ended), encode, ended),
+        onError: (error) => problemEvent(problemOf(error, requestId)),
+      };
+    }),
+  ];
+}
+
+/** The text of an event stream from batches of its items. */
+export async function* encodeBatches<Item>(
+  batches: AsyncIterable<readonly Item[]>,
+  encode: (item: Item) => string,
+  signal: AbortSignal,
+): AsyncGenerator<string, void> {
+  for await (const items of batches) yield items.map(encode).join('');
+  // The stream ends only when the client is gone or this node stops.
+  signal.throwIfAborted();
+}
+
+function encode(item: FeedItem): string {
+  switch (item.kind) {
+    case 'event':
+      return `id: ${item.event.id}\nevent: event\ndata: ${JSON.stringify(item.event)}\n\n`;
+    case 'gap':
+      return `id: ${item.gap.resumed}\nevent: gap\ndata: ${JSON.stringify(item.gap)}\n\n`;
+    case 'alive':
+      return `id: ${item.id}\nevent: alive\ndata: {}\n\n`;
+  }
+}
+
+/** The part of the filter that limits the events to what one job may own. */
+function ownPart({ job, parent, group }: Query): Named | null {
+  const id = job ?? parent;
+  if (id !== undefined) return { kind: 'job', id };
+  return group === undefined ? null : { kind: 'jobsOfGroup', id: group };
+}
+
+/** Queues, runners and members belong to no project. */
+function mayFollow(identity: Identity, kind: EventKind): boolean {
+  const isInProject = kind === 'job' || kind === 'group';
+  return isInProject ? allowsSomewhere(identity, NEEDED[kind]) : allows(identity.scopes, NEEDED[kind]);
+}
+
+/** @throws Rejection `forbidden` when the query names a kind that the token may not read */
+function filterOf(
+  { kind: kinds, state, label: labels, after: _after, ...given }: Query,
+  identity: Identity,
+): EventFilter {
+  const refused = kinds?.find((kind) => !mayFollow(identity, kind));
+  if (refused !== undefined) {
+    throw new Rejection('forbidden', `events of the kind ${refused} need the scope ${NEEDED[refused]}`, {
+      field: 'kind',
+    });
+  }
+  return {
+    ...given,
+    kinds: new Set(kinds ?? EVENT_KINDS.filter((kind) => mayFollow(identity, kind))),
+    states: state && new Set(state),
+    ...limitOf(identity, 'jobs:read'),
+    labels,
+  };
+}
+
+/** @throws Rejection `invalidRequest` */
+function lastEventId(header: string | string[] | undefined): EventPosition | null {
+  if (header === undefined || header === '') return null;
+  const parsed = typeof header === 'string' ? parsePosition(header) : null;
+  if (parsed === null) {
+    throw new Rejection('invalidRequest', 'Last-Event-ID must be the id of an event', { field: 'Last-Event-ID' });
+  }
+  return parsed;
+}

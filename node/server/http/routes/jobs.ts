@@ -1,0 +1,93 @@
+import {
+  cancelJob,
+  explainJob,
+  getJob,
+  type JobFilter,
+  listJobs,
+  retryJob,
+  submitJob,
+  waitForJob,
+} from '../../../../src/api/endpoints/jobs.ts';
+import type { JobView } from '../../../../src/api/views/job-view.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { toRejection } from '../../../../src/base/refusal.ts';
+import type { Core, Named } from '../../service/core.ts';
+import { idempotencyOf } from '../requests/idempotency-key.ts';
+import { limitOf, onlyProject } from './limit-of.ts';
+import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
+
+export function jobRoutes(core: Core): readonly Route[] {
+  return [
+    handle(submitJob, async ({ body, query, ...request }) => await submitOne(core, body, request, query.keyScope)),
+    handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...filter }, identity }) => {
+      await core.checkOwn(identity, ownPart(filter));
+      const project = filter.project ?? onlyProject(identity, 'jobs:read');
+      const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
+      return json(await core.jobs({ ...wanted, ...limitOf(identity, 'jobs:read') }, consistency));
+    }),
+    handle(getJob, async ({ params, query }) => json(await core.job(params.id, query.consistency))),
+    handle(waitForJob, async ({ params, query, signal }) => {
+      const abort = signal();
+      const job = await core.waitForJob(params.id, query.timeout, abort).catch((error: unknown) => {
+        abort.throwIfAborted();
+        throw error;
+      });
+      return json(job);
+    }),
+    handle(explainJob, async ({ params, query }) => json(await core.explainJob(params.id, query.consistency))),
+    handle(cancelJob, async ({ params, query, identity }) =>
+      json(await core.cancelJob(identity, params.id, query.mode)),
+    ),
+    handle(retryJob, async ({ params, identity }) => json(await core.retryJob(identity, params.id))),
+  ];
+}
+
+export async function submitOne(
+  core: Core,
+  spec: JobSpec,
+  { identity, headers }: Pick<RouteInput<unknown, unknown, unknown>, 'identity' | 'headers'>,
+  keyScope: 'token' | 'group' = 'token',
+): Promise<Answer<JobView>> {
+  const item = { spec, idempotency: idempotencyOf(headers, spec), ...(keyScope === 'group' && { keyScope }) };
+  const [result] = await core.submit(identity, [item]);
+  if (result === undefined) throw new Error('the core gave no answer to a submission');
+  if (!result.ok) throw toRejection(result);
+  const job = result.existed ? await readKept(core, result.id) : await readBack(core, result.id);
+  return {
+    kind: 'json',
+    status: result.existed ? 200 : 201,
+    body: job,
+    headers: { location: `/v1/jobs/${result.id}` },
+  };
+}
+
+/** This node has applied the entry, so its own state normally has the job; otherwise it has to ask the leader. */
+async function readBack(core: Core, id: JobId): Promise<JobView> {
+  try {
+    return await core.job(id, 'stale');
+  } catch (error) {
+    if (error instanceof Rejection && error.code === 'notFound') return await core.job(id, 'linearizable');
+    throw error;
+  }
+}
+
+/** @throws Rejection `gone`: a job that was submitted under a key is not created again after it was purged */
+async function readKept(core: Core, id: JobId): Promise<JobView> {
+  try {
+    return await core.job(id, 'linearizable');
+  } catch (error) {
+    if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
+    const what = `the job ${id}, which was submitted under this key, has ended and is purged`;
+    throw new Rejection('gone', `${what}; to run it once more, submit it under another key`, {
+      field: 'Idempotency-Key',
+    });
+  }
+}
+
+/** The part of the filter that limits the list to what one job may own. */
+function ownPart({ parent, group }: JobFilter): Named | null {
+  if (parent !== undefined) return { kind: 'job', id: parent };
+  return group === undefined ? null : { kind: 'jobsOfGroup', id: group };
+}

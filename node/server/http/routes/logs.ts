@@ -1,0 +1,78 @@
+import { readLogs } from '../../../../src/api/endpoints/logs.ts';
+import type { LogEvent } from '../../../../src/api/views/views.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { Followers } from '../../../platform/async/followers.ts';
+import type { Core, LogQuery } from '../../service/core.ts';
+import { eventStream, problemEvent } from './log-events.ts';
+import type { LogEncoding } from './log-events.ts';
+import { problemOf } from '../requests/problem.ts';
+import { handle } from '../requests/route.ts';
+import type { Answer, Headers, Route, RouteInput } from '../requests/route.ts';
+
+const TEXT_HEADERS: Headers = { 'content-type': 'text/plain; charset=utf-8' };
+const EVENT_HEADERS: Headers = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' };
+
+export function logRoutes(core: Core, followers: Followers): readonly Route[] {
+  return [
+    handle(readLogs, async (input) => {
+      const { stream, follow, tail, attempt } = input.query;
+      const { id } = input.params;
+      const { requestId } = input;
+      const signal = input.signal();
+      if (follow) followers.admit(signal);
+      const query: LogQuery = { stream, follow, tail: tail ?? null, attempt: attempt ?? null, ...goneOn(input) };
+      const events = await core.logs(id, query, signal);
+      const encoding = wantedEvents(input);
+      return encoding === null ? asText(events, signal) : asEvents(events, { signal, encoding, requestId });
+    }),
+  ];
+}
+
+/** Reads the position from the id of the last event that the client received. @throws Rejection `invalidRequest` */
+function goneOn({ headers }: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): Pick<LogQuery, 'from'> {
+  const id = headers['last-event-id'];
+  if (id === undefined || id === '') return {};
+  const [, attempt, stdout, stderr] = /^([1-9]\d{0,14})\.(\d{1,15})\.(\d{1,15})$/.exec(String(id)) ?? [];
+  if (attempt === undefined) {
+    throw new Rejection('invalidRequest', 'Last-Event-ID: that is no id of an event of a log', {
+      field: 'last-event-id',
+    });
+  }
+  return { from: { attempt: Number(attempt), stdout: Number(stdout), stderr: Number(stderr) } };
+}
+
+/** Null: the client wants plain text. */
+function wantedEvents(input: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): LogEncoding | null {
+  const wanted = (input.headers.accept ?? '')
+    .toLowerCase()
+    .split(',')
+    .find((range) => range.trim().startsWith('text/event-stream'));
+  if (wanted === undefined) return null;
+  return /;\s*encoding=base64\s*(;|$)/.test(wanted) ? 'base64' : 'text';
+}
+
+function asText(events: AsyncIterable<LogEvent>, signal: AbortSignal): Answer<never> {
+  return { kind: 'stream', status: 200, headers: TEXT_HEADERS, pieces: octets(events, signal) };
+}
+
+async function* octets(events: AsyncIterable<LogEvent>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
+  for await (const { data } of events) if (data.length > 0) yield data;
+  // An output that is incomplete because this node stops must not look complete.
+  signal.throwIfAborted();
+}
+
+interface EventOptions {
+  readonly signal: AbortSignal;
+  readonly encoding: LogEncoding;
+  readonly requestId: string;
+}
+
+function asEvents(events: AsyncIterable<LogEvent>, { signal, encoding, requestId }: EventOptions): Answer<never> {
+  return {
+    kind: 'stream',
+    status: 200,
+    headers: EVENT_HEADERS,
+    pieces: eventStream(events, signal, { encoding }),
+    onError: (error) => problemEvent(problemOf(error, requestId)),
+  };
+}

@@ -1,0 +1,136 @@
+import { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { toContentNameView } from '../../../../src/api/views/content-name-view.ts';
+import { deleteName, findName as findNameEndpoint, setName } from '../../../../src/api/endpoints/names.ts';
+import type { Identity, Scope } from '../../../../src/access/auth.ts';
+import { type Digest, formatName, parseName, type WantedBlob } from '../../../../src/content/cas/digest.ts';
+import { TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { allowsIn } from '../../../../src/access/grants.ts';
+import { type NamedContent, nameKey, type NameReference } from '../../../../src/content/names/content-name.ts';
+import { findName } from '../../../../src/content/names/find-name.ts';
+import { permitNames } from '../../../../src/content/names/permit-names.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import { readDirectory } from '../../../blobs/trees/read-directory.ts';
+import type { Core } from '../../service/core.ts';
+import { NameUses } from '../../service/name-uses.ts';
+import type { ServedBlobs } from './blobs.ts';
+import { handle, json, type Route } from '../requests/route.ts';
+import type { HttpLogger } from '../requests/serve.ts';
+
+type ReadBlobs = Pick<ServedBlobs, 'open' | 'missing' | 'stat'>;
+
+export interface NameDependencies {
+  readonly core: Pick<Core, 'read' | 'propose'>;
+  readonly blobs: ReadBlobs;
+  readonly logger: HttpLogger;
+}
+
+/** Files and folders that are read before other work of this thread continues, such as consensus. */
+const ENTRIES_PER_TURN = 1000;
+/** Sizes of blobs that are asked for concurrently. */
+const STATS_AT_ONCE = 16;
+
+/** Names for content. What only lists them is in their definition. */
+export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly Route[] {
+  const uses = new NameUses(core, logger);
+  return [
+    handle(findNameEndpoint, async ({ query, identity }) => {
+      const { space, project, name, fallback: fallbacks = [], consistency } = query;
+      expectPermission(identity, 'blobs:read', query);
+      const found = await core.read(consistency, ({ names }) =>
+        findName(names.in(space, project), { name, fallbacks }),
+      );
+      if (found === null) throw unknownName(query, fallbacks);
+      uses.record(identity, found);
+      return json(toContentNameView(found));
+    }),
+    handle(setName, async ({ body: { ttl, ...named }, identity }) => {
+      // Reading a large tree takes a while.
+      expectPermission(identity, 'blobs:write', named);
+      const bytes = await expectContent(blobs, named);
+      const set = [{ ...named, bytes, ttlMs: ttl ?? null }];
+      return await core.propose(
+        identity,
+        { kind: 'changeNames', set, deleted: [], owner: null },
+        (state, { result }) => ({
+          kind: 'json',
+          status: result.existed === true ? 200 : 201,
+          body: toContentNameView(expectName(state, named)),
+        }),
+      );
+    }),
+    handle(deleteName, async ({ query, identity }) => {
+      expectPermission(identity, 'blobs:write', query);
+      await core.read('linearizable', (state) => expectName(state, query));
+      const command = { kind: 'changeNames', set: [], deleted: [query], owner: null } as const;
+      await core.propose(identity, command, () => undefined);
+      return { kind: 'empty', status: 204 };
+    }),
+  ];
+}
+
+/** @throws Rejection `forbidden` */
+function expectPermission(identity: Identity, scope: Scope, name: NameReference): void {
+  if (!allowsIn(identity, scope, name.project)) {
+    throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${name.project}`);
+  }
+  const refusal = scope === 'blobs:read' ? null : permitNames(identity, [name]);
+  if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
+}
+
+function expectName({ names }: ClusterState, name: NameReference) {
+  const found = names.get(nameKey(name));
+  if (found === undefined) throw unknownName(name);
+  return found;
+}
+
+function unknownName({ space, project, name }: NameReference, fallbacks: readonly string[] = []): Rejection {
+  const others = fallbacks.length === 0 ? '' : ', and none that begins with a fallback';
+  return new Rejection('notFound', `the project ${project} has no ${space} with the name ${name}${others}`);
+}
+
+/**
+ * Expects all blobs of the content to exist. That also protects them from eviction until the name does.
+ * @returns the size of all files
+ * @throws Rejection `notFound` with the name of a blob that is missing; `invalidTree`, `tooLarge`
+ */
+async function expectContent(
+  blobs: ReadBlobs,
+  { digest, content, parts }: Pick<NamedContent, 'digest' | 'content' | 'parts'>,
+): Promise<number> {
+  const root = parseName(digest);
+  const others = parts.map(parseName);
+  const named = content === 'tree' ? others : [root, ...others];
+  await expectAll(blobs, named);
+  const sizes = Readable.from(named).map(async (name: WantedBlob) => (await blobs.stat(name))?.size ?? 0, {
+    concurrency: STATS_AT_ONCE,
+  });
+  const bytes = await sizes.reduce((sum: number, size: number) => sum + size, 0);
+  return content === 'tree' ? bytes + (await expectTree(blobs, root)) : bytes;
+}
+
+async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {
+  const folders = new TreeFolders((name) => readDirectory(blobs, name));
+  let files: Digest[] = [];
+  let [bytes, entries] = [0, 0];
+  for await (const entry of walkTree(root, folders)) {
+    if (entry.kind === 'file') {
+      bytes += entry.digest.size;
+      files.push(entry.digest);
+    }
+    if ((entries += 1) % ENTRIES_PER_TURN > 0) continue;
+    await expectAll(blobs, files);
+    files = [];
+    await nextTurn();
+  }
+  await expectAll(blobs, files);
+  return bytes;
+}
+
+async function expectAll(blobs: ReadBlobs, names: readonly WantedBlob[]): Promise<void> {
+  const [first, ...more] = names.length === 0 ? [] : await blobs.missing(names);
+  if (first === undefined) return;
+  const others = more.length === 0 ? '' : ` and ${more.length} others`;
+  throw new Rejection('notFound', `the cluster lacks the blob ${formatName(first)}${others}: upload the content first`);
+}

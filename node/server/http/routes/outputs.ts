@@ -1,0 +1,122 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { listOutputs, readOutput } from '../../../../src/api/endpoints/outputs.ts';
+import type { OutputItem } from '../../../../src/api/views/outputs-view.ts';
+import type { JobView } from '../../../../src/api/views/views.ts';
+import { type BlobName, parseName } from '../../../../src/content/cas/digest.ts';
+import type { Directory, FileNode } from '../../../../src/content/cas/directory.ts';
+import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
+import type { Outputs } from '../../../../src/jobs/job.ts';
+import { readDirectory } from '../../../blobs/trees/read-directory.ts';
+import type { Core } from '../../service/core.ts';
+import { bytesOf, type ServedBlobs } from './blobs.ts';
+import { type Answer, handle, json, type Route } from '../requests/route.ts';
+import { tarOf } from './tar.ts';
+import { throwGone } from './throw-gone.ts';
+
+/** Folders and entries that are read before the event loop may serve other requests. */
+const STEPS_PER_TURN = 1000;
+
+/** The outputs of jobs, listed from their trees and read as blobs, at any node. */
+export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
+  const open: LeftBlobs['open'] = (name, range) => blobs.open(name, range).catch(throwGone('what the job left'));
+  // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
+  const left: LeftBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
+  return [listRoute(core, left), readRoute(core, left)];
+}
+
+interface LeftBlobs extends Pick<ServedBlobs, 'open'> {
+  readonly folders: TreeFolders;
+}
+
+function listRoute(core: Core, blobs: LeftBlobs): Route {
+  return handle(listOutputs, async ({ params, query }) => {
+    const outputs = outputsOf(await core.job(params.id, query.consistency), query.attempt);
+    if (query.format === 'tar') return asTar(blobs, outputs, params.id);
+    const { cursor, limit, path } = query;
+    if (path !== undefined) {
+      const item = toItem({ kind: 'file', ...(await findFile(blobs, outputs, path)), path });
+      return json({ rootDigest: null, entries: 0, bytes: 0, ...outputs, items: [item], nextCursor: null });
+    }
+    const items: OutputItem[] = [];
+    let nextCursor: string | null = null;
+    for await (const entry of walk(blobs, outputs, cursor)) {
+      if (items.length === limit) {
+        nextCursor = String(cursor + limit);
+        break;
+      }
+      items.push(toItem(entry));
+    }
+    return json({ rootDigest: null, entries: 0, bytes: 0, ...outputs, items, nextCursor });
+  });
+}
+
+function readRoute(core: Core, blobs: LeftBlobs): Route {
+  return handle(readOutput, async ({ params, query, ...request }) => {
+    const outputs = outputsOf(await core.job(params.id, query.consistency), query.attempt);
+    const { digest } = await findFile(blobs, outputs, params['*']);
+    return await bytesOf(blobs, digest, request);
+  });
+}
+
+/** Null: it left nothing. @throws Rejection `notFound` when the job had no such attempt */
+function outputsOf(job: JobView, wanted: number | undefined): Outputs | null {
+  if (wanted === undefined) return job.attempts.at(-1)?.outputs ?? null;
+  const found = job.attempts.find((one) => one.attempt === wanted);
+  if (found === undefined) throw new Rejection('notFound', `there was no attempt ${wanted}`, { field: 'attempt' });
+  return found.outputs;
+}
+
+async function* walk({ folders }: LeftBlobs, outputs: Outputs | null, skip = 0): AsyncGenerator<TreeEntry, void> {
+  if (outputs === null) return;
+  let steps = 0;
+  // Consensus runs in this thread, and cached folders are returned without waiting: so the loop has to yield by itself.
+  const step = async (): Promise<void> => {
+    if ((steps += 1) % STEPS_PER_TURN === 0) await nextTurn();
+  };
+  const get = async (folder: BlobName): Promise<Directory> => {
+    await step();
+    return await folders.get(folder);
+  };
+  for await (const entry of walkTree(parseName(outputs.rootDigest), { get }, skip)) {
+    yield entry;
+    await step();
+  }
+}
+
+/** Reads only the folders on the path. @throws Rejection `notFound` unless it is a file */
+async function findFile({ folders }: LeftBlobs, outputs: Outputs | null, path: string): Promise<FileNode> {
+  if (outputs === null) throw new Rejection('notFound', 'the job left nothing');
+  let folder: BlobName = parseName(outputs.rootDigest);
+  const names = path.split('/');
+  const last = names.pop();
+  for (const name of names) {
+    const next = (await folders.get(folder)).directories.find((one) => one.name === name);
+    if (next === undefined) throw new Rejection('notFound', `there is no folder of ${path} in what the job left`);
+    folder = next.digest;
+  }
+  const { files, directories, symlinks } = await folders.get(folder);
+  const file = files.find(({ name }) => name === last);
+  if (file !== undefined) return file;
+  const link = symlinks.find(({ name }) => name === last);
+  if (link !== undefined) throw new Rejection('notFound', `${path} is a symbolic link to ${link.target}`);
+  if (directories.some(({ name }) => name === last)) throw new Rejection('notFound', `${path} is a folder`);
+  throw new Rejection('notFound', `there is no ${path} in what the job left`);
+}
+
+function asTar(blobs: LeftBlobs, outputs: Outputs | null, id: JobId): Answer<never> {
+  return {
+    kind: 'stream',
+    status: 200,
+    headers: { 'content-type': 'application/x-tar', 'content-disposition': `attachment; filename="${id}.tar"` },
+    pieces: tarOf(walk(blobs, outputs), async (digest) => (await blobs.open(digest)).stream),
+  };
+}
+
+function toItem(entry: TreeEntry): OutputItem {
+  if (entry.kind !== 'file') return entry;
+  const { path, kind, digest, executable, mode } = entry;
+  const item = { path, kind, size: digest.size, hash: digest.hash, executable };
+  return mode === null ? item : { ...item, mode: mode.toString(8) };
+}

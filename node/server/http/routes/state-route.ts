@@ -1,0 +1,48 @@
+import { v7 as uuidv7 } from 'uuid';
+import type { Endpoint, StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import { allowsIn } from '../../../../src/access/grants.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import type { Core } from '../../service/core.ts';
+import { idempotencyOf } from '../requests/idempotency-key.ts';
+import { type Answer, json, type Route } from '../requests/route.ts';
+
+/** Serves an endpoint whose definition says which command it proposes, or what it answers from the state. */
+export function stateRoute(core: Pick<Core, 'read' | 'propose' | 'seal'>, endpoint: Endpoint): Route {
+  return {
+    ...endpoint,
+    async handle({ identity, headers, params, query, body }) {
+      const { scope } = endpoint;
+      const sees = (project: string): boolean =>
+        scope === 'public' || scope === 'anyToken' || allowsIn(identity, scope, project);
+      const input = { params, query, body };
+      if (endpoint.command === undefined) {
+        const { consistency = 'linearizable' } = (query ?? {}) as { readonly consistency?: Consistency };
+        return json(
+          await core.read(consistency, (state, moment) => endpoint.answer?.(state, input, { ...moment, sees })),
+        );
+      }
+      const command = endpoint.command(input, {
+        newId: uuidv7,
+        idempotencyOf: (request) => idempotencyOf(headers, request),
+        seal: (secret, value) => core.seal(secret, value),
+      });
+      return await core.propose(identity, command, (state, moment) =>
+        answerOf(endpoint, input, state, { ...moment, sees }),
+      );
+    },
+  };
+}
+
+function answerOf(
+  endpoint: Endpoint,
+  input: Parameters<NonNullable<Endpoint['answer']>>[1],
+  state: ClusterState,
+  moment: StateMoment,
+): Answer {
+  if (endpoint.answer === undefined) return { kind: 'empty', status: 204 };
+  const body = endpoint.answer(state, input, moment);
+  const isNew = 201 in endpoint.responses && moment.result.existed !== true;
+  const headers = endpoint.location === undefined ? {} : { headers: { location: endpoint.location(body) } };
+  return { kind: 'json', status: isNew ? 201 : 200, body, ...headers };
+}

@@ -1,0 +1,118 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { type Access, ACCESSES_MAX } from '../../../src/state/commands/note-access.ts';
+import { AUDIT_LEVEL } from '../../../src/state/tables/audit-trail.ts';
+import type { RefusedRequest } from '../service/core.ts';
+import type { Replica } from '../replica/replica.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+
+/** What a client does that changes no state. */
+export type NotedAction = Pick<Access, 'action' | 'kind' | 'objects' | 'project'>;
+
+export interface AccessNotesOptions {
+  /** How long refusals are collected before they are proposed. */
+  readonly gatherMs: number;
+  /** Entries that are proposed then; the others wait and are counted further. */
+  readonly entries: number;
+  /** Different refusals that may wait. Those beyond it are counted together. */
+  readonly waiting: number;
+}
+
+/** One node that is flooded with requests adds at most some 40,000 entries a day. */
+const OPTIONS: AccessNotesOptions = { gatherMs: 10_000, entries: 5, waiting: 1000 };
+/** How long the end of the node may be delayed. */
+const STOP_MS = 500;
+/** Objects that are named of what is refused again and again. */
+const OBJECTS = 10;
+const MISSING = 'refused requests are missing in the audit log';
+const TEXT_LENGTH = 256;
+
+type Waiting = Omit<Access, 'objects' | 'count'> & { readonly objects: Set<string>; count: number };
+
+/** Adds to the audit log what no command of a client does: access that changes no state, and refused requests. */
+export class AccessNotes {
+  readonly #replica: Pick<Replica, 'state' | 'propose'>;
+  readonly #logger: Pick<Logger, 'warn'>;
+  readonly #options: AccessNotesOptions;
+  readonly #waiting = new Map<string, Waiting>();
+  #timer: NodeJS.Timeout | null = null;
+  #stopped = false;
+
+  constructor(
+    {
+      replica,
+      logger,
+    }: { readonly replica: Pick<Replica, 'state' | 'propose'>; readonly logger: Pick<Logger, 'warn'> },
+    options = OPTIONS,
+  ) {
+    this.#replica = replica;
+    this.#logger = logger;
+    this.#options = options;
+  }
+
+  /** Resolves once a quorum has the entry, so that nothing is done without one. @throws as `Proposer.propose` */
+  async record({ id, token, address }: Principal, noted: NotedAction): Promise<void> {
+    await this.#propose([{ ...noted, principal: id, token, address: address ?? null, count: 1, refused: null }]);
+  }
+
+  /** Counts it with equal ones, so that nobody can fill the log with refused requests. */
+  refused({ principal, address, action, kind, object, code }: RefusedRequest): void {
+    if (this.#stopped || levelOf(this.#replica.state) < AUDIT_LEVEL) return;
+    const { id = 'nobody', token = null } = principal ?? {};
+    const isKnown = this.#waiting.size < this.#options.waiting || this.#waiting.has(keyOf(id, address, action, code));
+    const who = isKnown ? { principal: id, token, address } : { principal: 'several', token: null, address: null };
+    const what = isKnown ? { action, kind } : { action: 'several', kind: '' };
+    const key = keyOf(who.principal, who.address, what.action, code);
+    const waiting: Waiting = this.#waiting.get(key) ?? {
+      ...who,
+      ...what,
+      project: null,
+      refused: code,
+      objects: new Set(),
+      count: 0,
+    };
+    this.#waiting.set(key, waiting);
+    waiting.count += 1;
+    if (object !== null && waiting.objects.size < OBJECTS)
+      waiting.objects.add(object.slice(0, TEXT_LENGTH).toWellFormed());
+    this.#timer ??= setTimeout(() => void this.flush(), this.#options.gatherMs);
+  }
+
+  /** Proposes the refusals that have waited longest. Never rejects. */
+  async flush(): Promise<void> {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    // Nothing waits for a node that stops.
+    const first = [...this.#waiting].slice(0, this.#stopped ? ACCESSES_MAX : this.#options.entries);
+    for (const [key] of first) this.#waiting.delete(key);
+    this.#timer =
+      this.#waiting.size === 0 || this.#stopped ? null : setTimeout(() => void this.flush(), this.#options.gatherMs);
+    if (first.length === 0) return;
+    try {
+      await this.#propose(first.map(([, waiting]) => ({ ...waiting, objects: [...waiting.objects] })));
+    } catch (error) {
+      const refusals = first.reduce((sum, [, { count }]) => sum + count, 0);
+      this.#logger.warn({ err: error, refusals }, MISSING);
+    }
+  }
+
+  /** Writes what has waited, if the cluster accepts it soon. */
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    const late = new AbortController();
+    await Promise.race([this.flush(), sleep(STOP_MS, undefined, { signal: late.signal }).catch(() => undefined)]);
+    late.abort();
+    const left = this.#waiting.values().reduce((sum, { count }) => sum + count, 0);
+    if (left > 0) this.#logger.warn({ refusals: left }, MISSING);
+  }
+
+  async #propose(accesses: readonly Access[]): Promise<void> {
+    if (levelOf(this.#replica.state) < AUDIT_LEVEL) return;
+    throwIfRefused(await this.#replica.propose(SYSTEM, [{ kind: 'noteAccess', accesses }]));
+  }
+}
+
+function keyOf(...parts: readonly (string | null)[]): string {
+  return JSON.stringify(parts);
+}

@@ -1,0 +1,181 @@
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
+import { type Identity, JOB_SCOPES, type JobAttempt, jobPrincipal, SCOPES } from '../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { TokenId } from '../../../src/base/ids.ts';
+import type { Job } from '../../../src/jobs/job.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { TokenRequest } from '../service/core.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { JobTokens } from './job-tokens.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+
+/** `qt_` ID `_` SECRET. The state holds the SHA-256 of the secret only. */
+const TOKEN = /^qt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/;
+
+/** Requests with an unknown token that wait until this node has the newest state. */
+const UNKNOWN_TOKENS_IN_FLIGHT = 16;
+
+export interface NewToken {
+  readonly id: TokenId;
+  readonly secret: string;
+  readonly hash: string;
+}
+
+export function makeToken(): NewToken {
+  const id = randomBytes(8).toString('hex') as TokenId;
+  const secret = randomBytes(32).toString('base64url');
+  return { id, secret, hash: hashSecret(secret) };
+}
+
+export function hashSecret(secret: string): string {
+  return createHash('sha256').update(secret).digest('hex');
+}
+
+export function formatToken(token: Pick<NewToken, 'id' | 'secret'>): string {
+  return `qt_${token.id}_${token.secret}`;
+}
+
+/** The beginning by which gitlab-runner recognises a token that needs no registration token. */
+const RUNNER_TOKEN_START = 'glrt-';
+
+function formatRunnerToken({ id, secret }: Pick<NewToken, 'id' | 'secret'>): string {
+  return `${RUNNER_TOKEN_START}${id}_${secret}`;
+}
+
+/** A token for runners in the form of others; null: it is none. */
+export function plainRunnerToken(text: string): string | null {
+  return text.startsWith(RUNNER_TOKEN_START) ? `qt_${text.slice(RUNNER_TOKEN_START.length)}` : null;
+}
+
+/** Whether this is a valid token for hosted runners, in a state that may be old. */
+export function isRunnerToken({ tokens }: Pick<ClusterState, 'tokens'>, text: string): boolean {
+  const token = parseToken(plainRunnerToken(text) ?? '');
+  const record = token === null ? undefined : tokens.get(token.id);
+  if (token === null || record?.runners === undefined || !isSame(token.hash, record.hash)) return false;
+  return record.expiresAt === null || record.expiresAt > Date.now();
+}
+
+export function parseToken(text: string): NewToken | null {
+  const match = TOKEN.exec(text);
+  if (match === null) return null;
+  const [, id, secret] = match as unknown as [string, TokenId, string];
+  return { id, secret, hash: hashSecret(secret) };
+}
+
+/** Creates the text of a join token, which also contains the key of the cluster and addresses of nodes. */
+export type JoinTokenFormat = (token: NewToken, expiresAt: number) => string;
+
+export class TokenService {
+  readonly #replica: Replica;
+  readonly #jobTokens: JobTokens;
+  readonly #formatJoinToken: JoinTokenFormat;
+  #catchingUp = 0;
+
+  constructor(
+    dependencies: { readonly replica: Replica; readonly jobTokens: JobTokens },
+    formatJoinToken: JoinTokenFormat,
+  ) {
+    this.#replica = dependencies.replica;
+    this.#jobTokens = dependencies.jobTokens;
+    this.#formatJoinToken = formatJoinToken;
+  }
+
+  async authenticate(bearer: string | null): Promise<Identity> {
+    const attempt = bearer === null ? null : this.#jobTokens.parse(bearer);
+    return attempt === null ? this.#authenticateClient(bearer) : this.#authenticateJob(attempt);
+  }
+
+  async #authenticateJob(attempt: JobAttempt): Promise<Identity> {
+    // This node may not have applied yet that the attempt was assigned. It may not have applied its end either, but
+    // `apply` checks every command of the job again.
+    if (!isCurrent(this.#replica.state, attempt)) await this.#replica.barrier();
+    const job = this.#replica.state.jobs.get(attempt.id);
+    if (job === undefined || !isCurrent(this.#replica.state, attempt)) {
+      throw new Rejection('unauthenticated', 'the attempt that this token belongs to has ended');
+    }
+    return jobIdentity(attempt, job);
+  }
+
+  async #authenticateClient(bearer: string | null): Promise<Identity> {
+    const { cluster, tokens } = this.#replica.state;
+    if (cluster === null) throw new Fault('noLeader', 'this node does not know its cluster yet');
+    if (bearer === null) {
+      if (cluster.auth === 'loopbackOpen') return { principal: LOCAL, scopes: ['admin'] };
+      throw new Rejection('unauthenticated', 'a token is needed: Authorization: Bearer …');
+    }
+    const token = parseToken(bearer);
+    // This node may not have applied yet that the token was created through another one.
+    if (token !== null && !tokens.has(token.id)) await this.catchUp();
+    const record = token === null ? undefined : this.#replica.state.tokens.get(token.id);
+    if (token === null || record === undefined || !isSame(token.hash, record.hash)) {
+      throw new Rejection('unauthenticated', 'the token is not known to this cluster');
+    }
+    if (record.expiresAt !== null && record.expiresAt <= Date.now()) {
+      throw new Rejection('tokenExpired', 'the token has expired');
+    }
+    this.#replica.principals.remember(token);
+    const { name, id, scopes, grants = [] } = record;
+    return { principal: { id: `token:${name}`, token: id, kind: 'token' }, scopes, grants };
+  }
+
+  /** Waits for the newest state. Beyond the limit the state is used as it is, so that requests without a valid token do not displace reads. */
+  async catchUp(): Promise<void> {
+    if (this.#catchingUp >= UNKNOWN_TOKENS_IN_FLIGHT) return;
+    this.#catchingUp += 1;
+    await this.#replica.barrier().catch(() => undefined);
+    this.#catchingUp -= 1;
+  }
+
+  async create(identity: Identity, request: TokenRequest): Promise<CreatedToken> {
+    const token = makeToken();
+    const scopes = SCOPES.filter((scope) => request.scopes.includes(scope));
+    const expiresAt = request.ttlMs === null ? null : Date.now() + request.ttlMs;
+    const { id, hash } = token;
+    const { name, grants, runners } = request;
+    // Members of earlier versions do not know the field.
+    const record = {
+      id,
+      hash,
+      name,
+      scopes,
+      ...(grants.length > 0 && { grants }),
+      expiresAt,
+      ...(runners && { runners }),
+    };
+    throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'createToken', ...record }]));
+    return { ...toTokenView(record), token: runners === undefined ? formatToken(token) : formatRunnerToken(token) };
+  }
+
+  async createJoinToken(
+    identity: Identity,
+    request: { readonly uses: number; readonly ttlMs: number },
+  ): Promise<CreatedJoinToken> {
+    const token = makeToken();
+    const expiresAt = Date.now() + request.ttlMs;
+    const { id, hash } = token;
+    const { uses } = request;
+    throwIfRefused(
+      await this.#replica.propose(identity.principal, [{ kind: 'createJoinToken', id, hash, uses, expiresAt }]),
+    );
+    return { token: this.#formatJoinToken(token, expiresAt), uses, expiresAt: new Date(expiresAt).toISOString() };
+  }
+}
+
+/** A job of a token that is limited to projects has rights in its own project only. */
+export function jobIdentity(attempt: JobAttempt, { limits, plan }: Pick<Job, 'limits' | 'plan'>): Identity {
+  const principal = jobPrincipal(attempt);
+  if (limits === undefined) return { principal, scopes: JOB_SCOPES };
+  return { principal, scopes: [], grants: [{ projects: [plan.project], scopes: JOB_SCOPES, ...limits }] };
+}
+
+const LOCAL: Identity['principal'] = { id: 'local', token: null, kind: 'local' };
+
+function isCurrent({ jobs }: Replica['state'], { id, attempt }: JobAttempt): boolean {
+  const job = jobs.get(id);
+  return (job?.state === 'assigned' || job?.state === 'running') && job.current.attempt === attempt;
+}
+
+function isSame(a: string, b: string): boolean {
+  return a.length === b.length && timingSafeEqual(Buffer.from(a), Buffer.from(b));
+}

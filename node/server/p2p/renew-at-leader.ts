@@ -1,0 +1,36 @@
+import type { Logger } from 'pino';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import { decodeDispatchAnswer, type DispatchAnswer, encodeDispatchRequest } from './dispatch-messages.ts';
+import type { PeerNetwork } from './network.ts';
+
+export interface RenewalRequest {
+  readonly runner: NodeId;
+  readonly incarnation: Incarnation;
+  /** At a hosted runner: those that it has reported about. */
+  readonly jobs?: readonly JobId[];
+}
+
+interface LeaderAccess {
+  readonly self: NodeId;
+  readonly network: Pick<PeerNetwork, 'request'>;
+  readonly logger: Logger;
+  readonly leader: NodeId | null;
+  readonly renewHere: () => DispatchAnswer;
+}
+
+/** Renews the lease of a runner at the leader, which may be this node. `notLeader` also if it does not answer. */
+export async function renewAtLeader(
+  { self, network, logger, leader, renewHere }: LeaderAccess,
+  { jobs, ...runner }: RenewalRequest,
+  options: { readonly timeoutMs: number },
+): Promise<DispatchAnswer> {
+  if (leader === null) return 'notLeader';
+  if (leader === self) return renewHere();
+  const request = encodeDispatchRequest({ kind: 'renewLease', ...runner, ...(jobs && { jobs: [...jobs] }) });
+  try {
+    return decodeDispatchAnswer(await network.request(leader, 'dispatch', request, options));
+  } catch (error) {
+    logger.debug({ err: error, leader }, 'the lease was not renewed');
+    return 'notLeader';
+  }
+}

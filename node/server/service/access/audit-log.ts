@@ -1,0 +1,203 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { toAuditView, type AuditEntryView, type AuditPageView } from '../../../../src/api/views/audit-view.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import {
+  AUDIT_CHAINS,
+  type AuditChain,
+  type AuditEnds,
+  type AuditEntry,
+  compareEntries,
+  NO_AUDIT,
+  ofEachChain,
+} from '../../../../src/access/audit/entry.ts';
+import { type AuditFilter, matchesAudit } from '../../../../src/access/audit/filter.ts';
+import { type AuditPosition, formatAuditPosition } from '../../../../src/access/audit/position.ts';
+import { AUDIT_LIMITS } from '../../../../src/access/audit/verify.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { auditKey } from '../../../../src/state/tables/audit-trail.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { toEntry } from './audit-record.ts';
+
+export interface AuditQuery {
+  readonly filter: AuditFilter;
+  readonly limit: number;
+  /** Its numbers are those of the last entries that the caller has. Null: it has none. */
+  readonly cursor: AuditPosition | null;
+}
+
+export interface AuditItem {
+  /** Null: up to `id`, nothing else matches. */
+  readonly entry: AuditEntryView | null;
+  readonly id: string;
+}
+
+export interface AuditLogTimes {
+  /** Followers look for new entries at most once in this time. */
+  readonly gatherMs: number;
+  readonly aliveMs: number;
+}
+
+const TIMES: AuditLogTimes = { gatherMs: 100, aliveMs: 15_000 };
+/** Entries that are read together. */
+const FIRST_STEP = 32;
+const LAST_STEP = 512;
+
+type Order = 'newestFirst' | 'oldestFirst';
+
+/** Those of entries, without the first. */
+interface Numbers {
+  readonly after: number;
+  readonly through: number;
+}
+
+/** Reads the audit log from the database of this node. */
+export class AuditLog {
+  readonly #replica: Pick<Replica, 'state' | 'barrier' | 'applier'>;
+  readonly #times: AuditLogTimes;
+  #changed = Promise.withResolvers<void>();
+  #known: AuditEnds | undefined;
+  #waking: NodeJS.Timeout | null = null;
+
+  constructor(replica: Pick<Replica, 'state' | 'barrier' | 'applier'>, times = TIMES) {
+    this.#replica = replica;
+    this.#times = times;
+  }
+
+  /** Examines a bounded number of entries and returns the cursor for the next ones. */
+  async list({ filter, limit, cursor }: AuditQuery, consistency: Consistency): Promise<AuditPageView> {
+    if (consistency === 'linearizable') await this.#replica.barrier();
+    const ends = this.#ends;
+    const position = ofEachChain((chain) => Math.min(cursor?.[chain] ?? Infinity, ends[chain].number + 1));
+    const items: AuditEntryView[] = [];
+    const older = merge('newestFirst', (chain) =>
+      this.#read(
+        chain,
+        { after: ends[chain].number - AUDIT_LIMITS[chain], through: position[chain] - 1 },
+        'newestFirst',
+      ),
+    );
+    let looked = 0;
+    for await (const entry of older) {
+      position[entry.chain] = entry.number;
+      looked += 1;
+      if (matchesAudit(entry, filter)) items.push(toAuditView(entry));
+      if (items.length >= limit || looked >= LIMITS.listScanMax) {
+        return { items, nextCursor: formatAuditPosition(position), ends };
+      }
+      if (filter.since !== undefined && entry.at < filter.since) break;
+    }
+    return { items, nextCursor: null, ends };
+  }
+
+  /**
+   * Yields new entries as this node applies them, in batches, until the signal aborts.
+   * @param after null: it starts with the next one
+   */
+  async *follow(
+    after: AuditPosition | null,
+    filter: AuditFilter,
+    signal: AbortSignal,
+  ): AsyncGenerator<readonly AuditItem[], void> {
+    const now = this.#ends;
+    const position = { ...(after ?? ofEachChain((chain) => now[chain].number)) };
+    yield [{ entry: null, id: formatAuditPosition(position) }];
+    while (!signal.aborted) {
+      const changed = this.#changed.promise;
+      const ends = this.#ends;
+      let items: AuditItem[] = [];
+      for await (const entry of this.#between(position, ends)) {
+        position[entry.chain] = entry.number;
+        if (matchesAudit(entry, filter)) items.push({ entry: toAuditView(entry), id: formatAuditPosition(position) });
+        if (items.length < FIRST_STEP) continue;
+        yield items;
+        items = [];
+        signal.throwIfAborted();
+      }
+      if (items.length > 0) yield items;
+      if (ends !== this.#ends) await nextTurn();
+      else if ((await this.#wait(changed, signal)) === 'late' && !signal.aborted) {
+        yield [{ entry: null, id: formatAuditPosition(position) }];
+      }
+    }
+  }
+
+  /** To be called when entries of the log were applied, or a snapshot replaced the state. */
+  changed(): void {
+    const { audit } = this.#replica.state.cluster ?? {};
+    if (audit === this.#known) return;
+    this.#known = audit;
+    this.#waking ??= setTimeout(() => {
+      this.#waking = null;
+      this.#changed.resolve();
+      this.#changed = Promise.withResolvers();
+    }, this.#times.gatherMs);
+  }
+
+  stop(): void {
+    if (this.#waking !== null) clearTimeout(this.#waking);
+  }
+
+  get #ends(): AuditEnds {
+    return this.#replica.state.cluster?.audit ?? NO_AUDIT;
+  }
+
+  #between(position: AuditPosition, ends: AuditEnds): AsyncGenerator<AuditEntry, void> {
+    const known = { ...position };
+    return merge('oldestFirst', (chain) => {
+      const through = ends[chain].number;
+      return this.#read(
+        chain,
+        { after: Math.max(known[chain], through - AUDIT_LIMITS[chain]), through },
+        'oldestFirst',
+      );
+    });
+  }
+
+  async *#read(chain: AuditChain, { after, through }: Numbers, order: Order): AsyncGenerator<AuditEntry, void> {
+    const first = Math.max(after, 0) + 1;
+    const count = through - first + 1;
+    const numberAt = (at: number): number => (order === 'oldestFirst' ? first + at : through - at);
+    for (let done = 0, step = FIRST_STEP; done < count; done += step, step = Math.min(step * 2, LAST_STEP)) {
+      const begin = done;
+      const keys = Array.from({ length: Math.min(step, count - done) }, (_, i) => auditKey(chain, numberAt(begin + i)));
+      const records = await this.#replica.applier.read((store) => store.auditEntries(keys));
+      for (const [i, record] of records.entries()) {
+        if (record !== null) yield toEntry(record, { chain, number: numberAt(begin + i) });
+      }
+    }
+  }
+
+  async #wait(changed: Promise<void>, signal: AbortSignal): Promise<'changed' | 'late'> {
+    const late = Promise.withResolvers<'late'>();
+    const timer = setTimeout(late.resolve, this.#times.aliveMs, 'late');
+    const end = (): void => late.resolve('late');
+    signal.addEventListener('abort', end, { once: true });
+    if (signal.aborted) end();
+    try {
+      return await Promise.race([changed.then(() => 'changed' as const), late.promise]);
+    } finally {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', end);
+    }
+  }
+}
+
+/** The entries of all chains in the order in which they were written, or in reverse. */
+async function* merge(
+  order: Order,
+  read: (chain: AuditChain) => AsyncGenerator<AuditEntry, void>,
+): AsyncGenerator<AuditEntry, void> {
+  const sign = order === 'oldestFirst' ? 1 : -1;
+  const chains = AUDIT_CHAINS.map(read);
+  const heads = await Promise.all(chains.map((entries) => entries.next()));
+  for (;;) {
+    let first: { readonly at: number; readonly entry: AuditEntry } | null = null;
+    for (const [at, { value: entry }] of heads.entries()) {
+      if (entry !== undefined && (first === null || sign * compareEntries(entry, first.entry) < 0))
+        first = { at, entry };
+    }
+    if (first === null) return;
+    yield first.entry;
+    heads[first.at] = (await chains[first.at]?.next()) ?? { done: true, value: undefined };
+  }
+}

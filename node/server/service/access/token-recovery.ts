@@ -1,0 +1,49 @@
+import { type Identity, systemFor } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
+import { isSignedBy } from '../../../platform/libp2p/identity.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+
+/** A token that its owner has created. The secret does not leave the command line. */
+export interface RecoveryRequest {
+  readonly id: TokenId;
+  /** SHA-256 of the secret part, hex. */
+  readonly hash: string;
+  readonly at: Timestamp;
+  /** By the key of the node, which only those can read who can read its data folder. */
+  readonly signature: string;
+}
+
+/** What is signed. */
+export function recoveryText({ id, hash, at }: Omit<RecoveryRequest, 'signature'>): string {
+  return `quorate token recovery 1 ${id} ${hash} ${at}`;
+}
+
+export class TokenRecovery {
+  readonly #self: NodeId;
+  readonly #replica: Pick<Replica, 'propose'>;
+  readonly #now: () => Timestamp;
+
+  constructor(dependencies: {
+    readonly self: NodeId;
+    readonly replica: Pick<Replica, 'propose'>;
+    readonly now: () => Timestamp;
+  }) {
+    this.#self = dependencies.self;
+    this.#replica = dependencies.replica;
+    this.#now = dependencies.now;
+  }
+
+  /** @throws Rejection `unauthenticated` without a valid signature of this node from just now */
+  async recover({ principal }: Identity, { signature, ...request }: RecoveryRequest): Promise<void> {
+    const { id, hash, at } = request;
+    const isNew = Math.abs(this.#now() - at) < LIMITS.clockDifferenceMs;
+    if (!isNew || !(await isSignedBy(this.#self, recoveryText(request), signature))) {
+      throw new Rejection('unauthenticated', 'this needs a signature with the key of this node: quorate token recover');
+    }
+    throwIfRefused(await this.#replica.propose(systemFor(principal), [{ kind: 'recoverToken', id, hash }]));
+  }
+}

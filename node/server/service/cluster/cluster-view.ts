@@ -1,0 +1,172 @@
+import type { AdviceView, ClusterView, MemberView } from '../../../../src/api/views/views.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { isAllHeldByParents } from '../../../../src/scheduling/parents.ts';
+import { LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import { upgradePolicyOf } from '../../../../src/state/cluster/upgrade-policy.ts';
+import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
+import { formatDuration } from '../../../../src/base/units.ts';
+import type { MemberPosition, MemberReport } from '../../p2p/member-messages.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { clockWarnings } from './clock-warnings.ts';
+import { clusterWarnings, faultTolerance, type MemberPicture } from './cluster-warnings.ts';
+
+export interface ClusterSources {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'consensus' | 'state' | 'applier'>;
+  readonly connected: readonly NodeId[];
+  /** Null: the leader was not asked, or did not answer. */
+  readonly report: MemberReport | null;
+  /** Those of the other members. */
+  readonly positions: ReadonlyMap<NodeId, MemberPosition>;
+  /** As in `MemberPosition`, for this node. */
+  readonly rootJobs: boolean;
+  /** Milliseconds since 1970. */
+  readonly now: number;
+  /** Milliseconds of the monotonic clock at the same moment. */
+  readonly monotonic: number;
+}
+
+/** Combines what this node, the leader and the members themselves know of the cluster. */
+export function describeCluster(sources: ClusterSources): ClusterView {
+  const { self, replica } = sources;
+  const { consensus, state } = replica;
+  const picture = pictureOf(sources);
+  const { voters, learners, learnersNext } = consensus.configuration;
+  const policy = voterPolicyOf(state);
+  return {
+    clusterId: state.cluster?.clusterId ?? '',
+    node: self,
+    leader: consensus.leader,
+    term: consensus.term,
+    commitIndex: consensus.commitIndex,
+    appliedIndex: replica.applier.applied,
+    members: [
+      ...voters.map((id) => memberView(sources, id, 'voter')),
+      ...[...learners, ...learnersNext].map((id) => memberView(sources, id, 'learner')),
+    ],
+    level: levelOf(state),
+    upgrade: upgradeOf(sources),
+    faultTolerance: faultTolerance(picture),
+    warnings: [...clusterWarnings(picture), ...clockWarnings(clocksOf(sources), state.cluster?.clock ?? 0)],
+    advice: rootJobsAdvice(sources),
+    settings: {
+      voters: policy.voters,
+      replaceDeadAfter: durationText(policy.replaceDead),
+      upgradeAfter: durationText(upgradePolicyOf(state).after),
+      ...(state.cluster?.issuerUrl !== undefined && { issuerUrl: state.cluster.issuerUrl }),
+    },
+  };
+}
+
+/**
+ * What a node can still say that has removed itself: who the others are. It no longer hears from them, so it must not
+ * report them as dead.
+ */
+export function withoutSelf(view: ClusterView): ClusterView {
+  const others = view.members.filter(({ id }) => id !== view.node);
+  const voters = others.filter(({ role }) => role === 'voter').length;
+  return {
+    ...view,
+    leader: null,
+    members: others.map((member) => ({ ...member, health: 'unknown' })),
+    faultTolerance: Math.max(0, Math.ceil(voters / 2) - 1),
+    warnings: [],
+    advice: [],
+  };
+}
+
+/** What the clocks of the members show now, as far as they reported it. */
+function clocksOf({ self, positions, now, monotonic }: ClusterSources): ReadonlyMap<NodeId, Timestamp> {
+  const others = [...positions].flatMap(([id, { clock }]) =>
+    clock === null ? [] : [[id, clock + monotonic] as const],
+  );
+  return new Map([[self, now], ...others]);
+}
+
+/** None for a cluster of one member, such as that of a developer: its log has said it. */
+function rootJobsAdvice({ self, rootJobs, positions }: ClusterSources): AdviceView[] {
+  const others = [...positions].flatMap(([id, position]) => (position.rootJobs ? [id] : []));
+  const members = [...(rootJobs ? [self] : []), ...others];
+  const [first] = members;
+  if (first === undefined || positions.size === 0) return [];
+  const detail = `jobs run as root on ${members.join(', ')} and can read all data there, also the admin token: start ${members.length === 1 ? 'it' : 'them'} with --job-user USER, or with --job-user root if that is intended`;
+  return [{ code: 'rootJobs', detail, member: members.length === 1 ? first : null }];
+}
+
+function upgradeOf({ replica: { consensus, state }, report, now }: ClusterSources): ClusterView['upgrade'] {
+  if (levelOf(state) >= LATEST_LEVEL) return null;
+  const { voters, learners, learnersNext } = consensus.configuration;
+  const supports = (id: NodeId): boolean => levelOfVersion(state.nodes.get(id)?.version ?? '') >= LATEST_LEVEL;
+  const inMs = report?.upgradeInMs ?? null;
+  return {
+    level: LATEST_LEVEL,
+    tooOld: [...voters, ...learners, ...learnersNext].filter((id) => !supports(id)),
+    at: inMs === null ? null : new Date(now + inMs).toISOString(),
+  };
+}
+
+/** Uses the report of the leader if there is one, else the connections of this node. */
+export function pictureOf({
+  self,
+  replica,
+  connected,
+  report,
+}: Pick<ClusterSources, 'self' | 'replica' | 'connected' | 'report'>): MemberPicture {
+  const { consensus, state } = replica;
+  const heard = report?.members.filter(({ isAlive }) => isAlive).map(({ id }) => id) ?? [...connected, self];
+  const living = new Set<NodeId>(heard);
+  if (report !== null && consensus.leader !== null) living.add(consensus.leader);
+  return {
+    configuration: consensus.configuration,
+    isAlive: (node) => living.has(node),
+    desiredRoleOf: (node) => desiredRoleOf(state, node),
+    stateDifference: report?.stateDifference ?? null,
+    isHeldByParents: () => isAllHeldByParents(state),
+    pausedRunners: () =>
+      [...state.runners.values()].flatMap(({ id, state: mode, paused }) =>
+        paused === undefined || mode === 'lost' ? [] : [{ id, reason: paused.reason }],
+      ),
+  };
+}
+
+function memberView(sources: ClusterSources, id: NodeId, role: MemberView['role']): MemberView {
+  const { self, replica, report, positions, now } = sources;
+  const { consensus, state, applier } = replica;
+  const node = state.nodes.get(id);
+  const isHere = id === self;
+  const reported = report?.members.find((member) => member.id === id);
+  const position = isHere ? { commitIndex: consensus.commitIndex, appliedIndex: applier.applied } : positions.get(id);
+  const isAlive = pictureOf(sources).isAlive(id);
+  const heardMsAgo = isHere || positions.has(id) ? 0 : (reported?.heardMsAgo ?? null);
+  return {
+    id,
+    role,
+    addresses: node?.addresses ?? [],
+    http: node?.http ?? null,
+    health: isAlive || isHere || positions.has(id) ? 'alive' : 'unreachable',
+    version: node?.version ?? 'unknown',
+    wish: desiredRoleOf(state, id),
+    commitIndex: position?.commitIndex ?? null,
+    appliedIndex: position?.appliedIndex ?? null,
+    lag: lagOf(sources, id),
+    lastSeen: heardMsAgo === null ? null : new Date(now - heardMsAgo).toISOString(),
+  };
+}
+
+/** Entries of the leader's log that the member does not hold; null when the leader was not asked. */
+function lagOf({ replica, report }: ClusterSources, id: NodeId): number | null {
+  if (report === null) return null;
+  if (id === replica.consensus.leader) return 0;
+  const member = report.members.find((reported) => reported.id === id);
+  return member === undefined ? null : Math.max(0, report.lastIndex - member.matchIndex);
+}
+
+function desiredRoleOf(state: ClusterState, node: NodeId): MemberView['wish'] {
+  return state.nodes.get(node)?.desiredRole ?? null;
+}
+
+function durationText(after: number | 'automatic' | 'never'): string {
+  return typeof after === 'number' ? formatDuration(after) : after;
+}

@@ -1,0 +1,47 @@
+import { getHeapStatistics } from 'node:v8';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+
+/**
+ * V8 collects garbage at the latest when the used memory is halfway between what was live and its limit. So above this
+ * value at least 0.7 of the limit is live, and the rest is needed to keep working.
+ */
+const FULL = 0.85;
+/** The limit of V8 includes the space of new objects, on 64 bits; the process dies when old ones fill the rest. */
+const YOUNG_BYTES = 96 * 2 ** 20;
+
+export interface HeapUse {
+  readonly node: NodeId;
+  /** The used part of the heap that the process may use, from 0 to 1. */
+  readonly share: number;
+}
+
+export function heapShare(): number {
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+  return used / Math.max(1, limit - YOUNG_BYTES);
+}
+
+/**
+ * Every replica has all jobs that are not final in memory. A submission is refused while one of them has no room for
+ * more, because a process that runs out of memory dies, and dies again at each start.
+ */
+export class HeapRoom {
+  readonly #heaps: () => Iterable<HeapUse>;
+
+  /** @param heaps the use of this node, and of others as far as it is known */
+  constructor(heaps: () => Iterable<HeapUse>) {
+    this.#heaps = heaps;
+  }
+
+  /** @throws Fault `overloaded` */
+  expectRoom(): void {
+    for (const { node, share } of this.#heaps()) {
+      if (share < FULL) continue;
+      const percent = Math.round(share * 100);
+      throw new Fault(
+        'overloaded',
+        `the node ${node} uses ${percent} % of the memory that it may: it takes jobs again when others have ended`,
+      );
+    }
+  }
+}

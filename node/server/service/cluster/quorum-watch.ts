@@ -1,0 +1,107 @@
+import type { Logger } from 'pino';
+import { Gauge, type Registry } from 'prom-client';
+import { type WarningView, warningView } from '../../../../src/api/views/cluster-view.ts';
+import { clusterWarnings, faultTolerance, type MemberPicture } from './cluster-warnings.ts';
+
+const REVIEW_MS = 1_000;
+/** A warning that is seen fewer times in a row may resolve itself, as after a restart or an election. */
+const SEEN_BEFORE_REPORTED = 3;
+
+export interface QuorumWatchDependencies {
+  readonly logger: Logger;
+  readonly registry: Registry;
+  readonly look: () => MemberPicture;
+  /** The leader warns, and nodes without a leader do. */
+  readonly role: () => 'leads' | 'follows' | 'leaderless';
+}
+
+/** Logs each warning about the quorum once when it appears; the metrics always have the current values. */
+export class QuorumWatch {
+  readonly #parts: QuorumWatchDependencies;
+  readonly #seen = new Map<string, { readonly warning: WarningView; readonly times: number }>();
+  readonly #reported = new Map<string, WarningView>();
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(dependencies: QuorumWatchDependencies) {
+    this.#parts = dependencies;
+    registerGauges(dependencies.registry, dependencies.look);
+  }
+
+  start(): void {
+    this.#timer ??= setInterval(() => this.review(), REVIEW_MS);
+  }
+
+  stop(): void {
+    if (this.#timer !== null) clearInterval(this.#timer);
+    this.#timer = null;
+  }
+
+  review(): void {
+    const { look, role } = this.#parts;
+    if (role() === 'follows') {
+      this.#seen.clear();
+      this.#reported.clear();
+      return;
+    }
+    const now = new Map(clusterWarnings(look()).map((warning) => [keyOf(warning), warning]));
+    this.#takeBack(now);
+    for (const [key, warning] of now) this.#see(key, warning);
+  }
+
+  #see(key: string, warning: WarningView): void {
+    const times = (this.#seen.get(key)?.times ?? 0) + 1;
+    this.#seen.set(key, { warning, times });
+    if (times < SEEN_BEFORE_REPORTED || this.#reported.has(key)) return;
+    this.#reported.set(key, warning);
+    const { code, detail, member } = warning;
+    this.#parts.logger.warn({ code, detail, member }, 'the cluster needs attention');
+  }
+
+  #takeBack(now: ReadonlyMap<string, WarningView>): void {
+    for (const key of this.#seen.keys()) if (!now.has(key)) this.#seen.delete(key);
+    for (const [key, { code, member }] of this.#reported) {
+      if (now.has(key)) continue;
+      this.#reported.delete(key);
+      this.#parts.logger.info({ code, member }, 'a warning about the cluster is over');
+    }
+  }
+}
+
+function keyOf({ code, member }: WarningView): string {
+  return `${code} ${member ?? ''}`;
+}
+
+function registerGauges(registry: Registry, look: () => MemberPicture): void {
+  const registers = [registry];
+  new Gauge({
+    name: 'quorate_cluster_fault_tolerance',
+    help: 'Voters that may still fail before the cluster stops accepting changes, as this node sees it.',
+    registers,
+    collect() {
+      this.set(faultTolerance(look()));
+    },
+  });
+  new Gauge({
+    name: 'quorate_cluster_voters',
+    help: 'Voters, by whether this node hears from them; the leader is the most reliable source.',
+    labelNames: ['health'],
+    registers,
+    collect() {
+      const { configuration, isAlive } = look();
+      const alive = configuration.voters.filter(isAlive).length;
+      this.set({ health: 'alive' }, alive);
+      this.set({ health: 'unreachable' }, configuration.voters.length - alive);
+    },
+  });
+  new Gauge({
+    name: 'quorate_cluster_warnings',
+    help: 'Warnings about the members, by code, as this node sees them.',
+    labelNames: ['code'],
+    registers,
+    collect() {
+      const warnings = clusterWarnings(look());
+      for (const code of warningView.shape.code.options)
+        this.set({ code }, warnings.filter((warning) => warning.code === code).length);
+    },
+  });
+}

@@ -1,0 +1,43 @@
+import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import type { Consistency, StateView } from '../core.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { CapacityView } from './capacity.ts';
+import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+
+export interface StateServiceDependencies {
+  readonly replica: Pick<Replica, 'state' | 'applier' | 'propose' | 'barrier'>;
+  readonly capacity: Pick<CapacityView, 'loadOf'>;
+}
+
+/** Reads and changes the replicated state for all that needs nothing else of the node. */
+export class StateService {
+  readonly #parts: StateServiceDependencies;
+
+  constructor(dependencies: StateServiceDependencies) {
+    this.#parts = dependencies;
+  }
+
+  async read<Value>(consistency: Consistency, view: StateView<Value>): Promise<Value> {
+    if (consistency === 'linearizable') await this.#parts.replica.barrier();
+    return this.#view(view, { ok: true });
+  }
+
+  async propose<Value>({ principal }: Identity, command: Command, view: StateView<Value>): Promise<Value> {
+    const results = await this.#parts.replica.propose(principal, [command]);
+    throwIfRefused(results);
+    const [result] = results;
+    return this.#view(view, result?.ok === true ? result : { ok: true });
+  }
+
+  #view<Value>(view: StateView<Value>, result: StateMoment['result']): Value {
+    const { replica, capacity } = this.#parts;
+    return view(replica.state, {
+      index: replica.applier.applied,
+      loadOf: (id) => capacity.loadOf(id),
+      result,
+      sees: () => true,
+    });
+  }
+}

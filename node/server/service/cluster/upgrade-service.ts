@@ -1,0 +1,91 @@
+import { allows, type Identity } from '../../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { LATEST_LEVEL, refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
+import type { LevelRequest } from '../../p2p/member-messages.ts';
+import type { Upgrader } from '../../leader/upgrader.ts';
+import type { PeerNetwork } from '../../p2p/network.ts';
+import { decodePrepared, encodeDispatchRequest } from '../../p2p/dispatch-messages.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { DataFolder } from '../../storage/data-folder.ts';
+
+const TOO_OLD = 'is too old';
+const PREPARE_MS = 10_000;
+/** Every member may write to its disk first. */
+const RAISE_MS = 20_000;
+
+export interface UpgradeServiceDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'leader' | 'state' | 'barrier'>;
+  readonly network: Pick<PeerNetwork, 'request'>;
+  readonly folder: Pick<DataFolder, 'prepareLevel'>;
+  /** The highest level whose jobs this machine's runner process can run. */
+  readonly runnerLevel: () => number;
+}
+
+/** Raises the level of the cluster when a user asks for it at any node. */
+export class UpgradeService {
+  readonly #parts: UpgradeServiceDependencies;
+
+  constructor(dependencies: UpgradeServiceDependencies) {
+    this.#parts = dependencies;
+  }
+
+  /**
+   * Resolves once the cluster has the highest level that this program supports.
+   * @throws Rejection `forbidden`, `needsUpgrade`, `memberUnreachable`, `changeInProgress`; Fault `noLeader`, `timedOut`
+   */
+  async upgrade(identity: Identity, upgrader: Pick<Upgrader, 'raise'>): Promise<void> {
+    if (!allows(identity.scopes, 'cluster:write')) {
+      throw new Rejection('forbidden', 'this needs the scope cluster:write');
+    }
+    const { self, replica, network } = this.#parts;
+    await replica.barrier();
+    const { leader } = replica;
+    if (leader === null) throw new Fault('noLeader', 'no leader is known at this node');
+    if (leader === self) await upgrader.raise();
+    else await this.#askLeader(network, leader);
+    await replica.barrier();
+    const tooOld = refuseBelow(LATEST_LEVEL, replica.state);
+    if (tooOld !== null) throw new Rejection(tooOld.code, tooOld.message);
+  }
+
+  /** @returns why this node cannot accept data of that level; null when it can, or does */
+  async prepareHere(level: number, mode: LevelRequest): Promise<string | null> {
+    const { runnerLevel, folder } = this.#parts;
+    const runner = runnerLevel();
+    if (runner === 0) return 'is not connected to its runner process at the moment';
+    if (runner < level) {
+      return 'still runs jobs in a process of its former version, which is replaced as soon as none runs: quorate drain';
+    }
+    if (level > LATEST_LEVEL) return TOO_OLD;
+    if (mode === 'prepare') await folder.prepareLevel(level);
+    return null;
+  }
+
+  /** Asks a member or this node. @returns as `prepareHere` */
+  async prepare(member: NodeId, level: number, mode: LevelRequest): Promise<string | null> {
+    const { self, network } = this.#parts;
+    if (member === self) return this.prepareHere(level, mode);
+    const request = encodeDispatchRequest({ kind: 'prepareLevel', level, mode });
+    try {
+      return decodePrepared(await network.request(member, 'dispatch', request, { timeoutMs: PREPARE_MS })).obstacle;
+    } catch (error) {
+      if (isUnknownRequest(error)) return TOO_OLD;
+      throw error;
+    }
+  }
+
+  async #askLeader(network: Pick<PeerNetwork, 'request'>, leader: NodeId): Promise<void> {
+    try {
+      await network.request(leader, 'dispatch', encodeDispatchRequest({ kind: 'raiseLevel' }), { timeoutMs: RAISE_MS });
+    } catch (error) {
+      // A leader of an older version. What is left to do is found below: the members that are too old.
+      if (!isUnknownRequest(error)) throw error;
+    }
+  }
+}
+
+function isUnknownRequest(error: unknown): boolean {
+  return error instanceof Rejection && error.code === 'invalidRequest';
+}

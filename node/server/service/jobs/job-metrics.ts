@@ -1,0 +1,82 @@
+import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import type { ChangeEvent } from '../../../../src/state/apply.ts';
+import { countsByState, queuedByQueue } from '../../../../src/state/tables/queries.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
+
+const LATENCY_BUCKETS = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.3, 1, 3, 10, 60, 600];
+
+/** Clients make up names of queues, and each one would add a series to the monitoring. */
+export const QUEUE_SERIES = 1000;
+
+/** Metrics of the queue by the state of this node. Times are those of the leader, from entry to entry. */
+export class JobMetrics {
+  readonly #finished: Counter<'state'>;
+  readonly #queueSeconds: Histogram;
+  readonly #totalSeconds: Histogram;
+
+  constructor(registry: Registry, state: () => ClusterState) {
+    const registers = [registry];
+    new Gauge({
+      name: 'quorate_jobs',
+      help: 'Jobs that are not final, by state.',
+      labelNames: ['state'],
+      registers,
+      collect() {
+        for (const [name, count] of Object.entries(countsByState(state()))) this.set({ state: name }, count);
+      },
+    });
+    new Gauge({
+      name: 'quorate_queue_length',
+      help: `Jobs that wait for a runner, by queue. Beyond ${QUEUE_SERIES}, small ones without settings share "".`,
+      labelNames: ['queue'],
+      registers,
+      collect() {
+        this.reset();
+        for (const [queue, length] of queueLengths(state())) this.set({ queue }, length);
+      },
+    });
+    this.#finished = new Counter({
+      name: 'quorate_jobs_finished_total',
+      help: 'Jobs that became final, by state, since this node started.',
+      labelNames: ['state'],
+      registers,
+    });
+    this.#queueSeconds = new Histogram({
+      name: 'quorate_job_queue_seconds',
+      help: 'Time from submission to the assignment of the first attempt.',
+      buckets: LATENCY_BUCKETS,
+      registers,
+    });
+    this.#totalSeconds = new Histogram({
+      name: 'quorate_job_total_seconds',
+      help: 'Time from submission to the final state.',
+      buckets: LATENCY_BUCKETS,
+      registers,
+    });
+  }
+
+  changed(events: readonly ChangeEvent[]): void {
+    for (const event of events) {
+      if (event.kind !== 'job') continue;
+      const { job, before } = event;
+      if (job.state === 'assigned' && job.past.length === 0 && before !== 'assigned') {
+        this.#queueSeconds.observe((job.current.assignedAt - job.submittedAt) / 1000);
+      }
+      if ('finalAt' in job) {
+        this.#finished.inc({ state: job.state });
+        this.#totalSeconds.observe((job.finalAt - job.submittedAt) / 1000);
+      }
+    }
+  }
+}
+
+/** The lengths to report. The empty name, which no queue has, stands for all queues that have no series of their own. */
+function queueLengths(state: ClusterState): ReadonlyMap<string, number> {
+  const lengths = [...queuedByQueue(state)].map(([name, { size }]) => ({ name, size, isSet: state.queues.has(name) }));
+  if (lengths.length > QUEUE_SERIES) {
+    lengths.sort((a, b) => Number(b.isSet) - Number(a.isSet) || b.size - a.size || (a.name < b.name ? -1 : 1));
+    const others = lengths.splice(QUEUE_SERIES);
+    lengths.push({ name: '', size: others.reduce((sum, { size }) => sum + size, 0), isSet: false });
+  }
+  return new Map(lengths.map(({ name, size }) => [name, size]));
+}

@@ -1,0 +1,322 @@
+import { allowsIn } from '../../../../src/access/grants.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { v7 as uuidv7 } from 'uuid';
+import { toExplanationView } from '../../../../src/api/views/explanation-view.ts';
+import { toJobView } from '../../../../src/api/views/job-view.ts';
+import type { ExplanationView, JobView, Page } from '../../../../src/api/views/views.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { batchBase, type JobId, type NodeId } from '../../../../src/base/ids.ts';
+import { type FinalState, isFinal, type Job, type JobState, type Placement } from '../../../../src/jobs/job.ts';
+import { planOf } from '../../../../src/jobs/plan.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import type { LoadOf } from '../../../../src/scheduling/measured-load.ts';
+import { placeOne } from '../../../../src/scheduling/place.ts';
+import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
+import { idempotencyKey } from '../../../../src/state/jobs/idempotency.ts';
+import { withoutPools } from '../../../../src/state/jobs/limited-jobs.ts';
+import { identify } from '../../../../src/state/access/permissions.ts';
+import type { Consistency, FollowedJob, ListQuery, SubmitItem, SubmitResult } from '../core.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { HeapRoom } from '../cluster/heap-room.ts';
+import type { JobStore } from './job-store.ts';
+import type { JobWatch } from './job-watch.ts';
+import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
+import { retryJob } from './retry-job.ts';
+import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+
+/** Characters of JSON in the submissions that are proposed together. */
+const PROPOSAL_CHARACTERS = 1024 * 1024;
+
+export interface JobServiceDependencies {
+  readonly replica: Replica;
+  readonly jobs: JobStore;
+  readonly watch: JobWatch;
+  readonly room: Pick<HeapRoom, 'expectRoom'>;
+  /** Returns how much busier a machine is than the state says. */
+  readonly loadOf: LoadOf;
+  readonly inquiry: Pick<MemberInquiry, 'attemptWait'>;
+}
+
+type IdentifiedItem = SubmitItem & { readonly id: JobId };
+type KnownEnd = { readonly job: JobId; readonly state: FinalState };
+
+export class JobService {
+  readonly #replica: Replica;
+  readonly #jobs: JobStore;
+  readonly #watch: JobWatch;
+  /**
+   * Submissions that are not applied yet. Apply sees earlier ones first, so they need not be read from the database.
+   */
+  readonly #underWay = new Set<JobId>();
+  readonly #room: JobServiceDependencies['room'];
+  readonly #loadOf: LoadOf;
+  readonly #inquiry: JobServiceDependencies['inquiry'];
+
+  constructor(dependencies: JobServiceDependencies) {
+    this.#replica = dependencies.replica;
+    this.#jobs = dependencies.jobs;
+    this.#watch = dependencies.watch;
+    this.#room = dependencies.room;
+    this.#loadOf = dependencies.loadOf;
+    this.#inquiry = dependencies.inquiry;
+  }
+
+  async submit(identity: Identity, given: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
+    this.#room.expectRoom();
+    const parent = identity.principal.job?.id;
+    const items = given.map((item) => ({
+      ...item,
+      id: item.id ?? (uuidv7() as JobId),
+      spec: parent === undefined ? item.spec : { parent, ...item.spec },
+    }));
+    for (const { id } of items) this.#underWay.add(id);
+    try {
+      const far = dependenciesOf(items).filter((id) => !this.#underWay.has(id) && !this.#replica.state.jobs.has(id));
+      const first = await this.#submitOnce(identity, items, await this.#endsOf(far, identity));
+      const results = await this.#submitLate(identity, items, first);
+      return await Promise.all(results.map((result, i) => this.#checkRepeated(items[i] as IdentifiedItem, result)));
+    } finally {
+      for (const { id } of items) this.#underWay.delete(id);
+    }
+  }
+
+  async batchBase({ principal }: Identity, key: string): Promise<JobId> {
+    await this.#replica.barrier();
+    const { state } = this.#replica;
+    const asker = identify(state, principal, state.cluster?.clock ?? 0);
+    const known = 'code' in asker ? undefined : state.idempotency.get(idempotencyKey(state, asker, key));
+    return known !== undefined && 'batch' in known ? known.batch : batchBase(uuidv7() as JobId);
+  }
+
+  /** A line that was already accepted under the key of its batch must be the same job. */
+  async #checkRepeated(item: IdentifiedItem, result: SubmitResult): Promise<SubmitResult> {
+    if (item.batch === undefined || !result.ok || !result.existed) return result;
+    const job = await this.#jobs.find(result.id);
+    const field = 'Idempotency-Key';
+    if (job === null) {
+      const message = `the job ${result.id}, which was made of this line under the key, has ended and is purged`;
+      return { ok: false, code: 'gone', message, field };
+    }
+    // If the job has another id than planned, the ids that it depends on differ as well, so the specs cannot be
+    // compared.
+    if (result.id !== item.id || isSameSubmission(job, item.spec)) return result;
+    const message = `line ${item.batch.line} was another job when the batch was sent under this key before`;
+    return { ok: false, code: 'idempotencyConflict', message, field };
+  }
+
+  /**
+   * Submits the jobs again that were refused because a job that they depend on became final just before: then its end is
+   * in the database. The next dependency may end in the same moment, so this is repeated as long as further ends are
+   * found. What was refused had no effect, so that its id may be proposed again.
+   */
+  async #submitLate(
+    identity: Identity,
+    items: readonly IdentifiedItem[],
+    first: readonly SubmitResult[],
+  ): Promise<readonly SubmitResult[]> {
+    let results = first;
+    const ends = new Map<JobId, KnownEnd>();
+    for (let round = 1; results.some(isUnknownDependency); round += 1) {
+      const refused = items.filter((_, i) => isUnknownDependency(results[i]));
+      const known = ends.size;
+      for (const [id, end] of await this.#endsOf(dependenciesOf(refused), identity)) ends.set(id, end);
+      const coming = this.#withKnownDependencies(refused, ends);
+      if (coming.size === 0 || (round > 1 && ends.size === known)) return results;
+      const again = items.filter(({ id }) => coming.has(id));
+      const further = new Map(
+        (await this.#submitOnce(identity, again, ends)).map((result, i) => [again[i]?.id, result]),
+      );
+      results = results.map((result, i) => further.get(items[i]?.id) ?? result);
+    }
+    return results;
+  }
+
+  #withKnownDependencies(refused: readonly IdentifiedItem[], ends: ReadonlyMap<JobId, KnownEnd>): ReadonlySet<JobId> {
+    const coming = new Set<JobId>();
+    const isKnown = (id: JobId) => ends.has(id) || coming.has(id) || this.#replica.state.jobs.has(id);
+    for (const { id, spec } of refused) if (spec.dependsOn?.every(({ job }) => isKnown(job)) === true) coming.add(id);
+    return coming;
+  }
+
+  /** @param ends how jobs ended that are final */
+  async #submitOnce(
+    identity: Identity,
+    items: readonly IdentifiedItem[],
+    ends: ReadonlyMap<JobId, KnownEnd>,
+  ): Promise<readonly SubmitResult[]> {
+    const commands = items.map((item): Command => {
+      const outcomes = (item.spec.dependsOn ?? []).flatMap(({ job }) => ends.get(job) ?? []);
+      return {
+        kind: 'submit',
+        ...item,
+        placement: items.length === 1 ? this.#place(item.spec) : null,
+        ...(outcomes.length === 0 ? {} : { outcomes }),
+      };
+    });
+    const proposals = inProposals(commands).map((part) => this.#replica.propose(identity.principal, part));
+    const results = (await Promise.all(proposals)).flat();
+    return results.map((result, i) => submitResult(result, items[i]?.id as JobId));
+  }
+
+  /**
+   * Returns how the final ones of these jobs ended.
+   * @param asks the job whose token the caller uses, which may see only itself and its children
+   */
+  async #endsOf(jobs: readonly JobId[], { principal, ...rights }: Identity): Promise<ReadonlyMap<JobId, KnownEnd>> {
+    const ends = new Map<JobId, KnownEnd>();
+    if (jobs.length === 0) return ends;
+    await this.#replica.barrier();
+    for (const id of new Set(jobs)) {
+      const job = await this.#jobs.find(id);
+      if (job === null || !isFinal(job)) continue;
+      const asks = principal.job?.id;
+      const { parent, project } = job.plan;
+      const mayRead = allowsIn(rights, 'jobs:read', project) || allowsIn(rights, 'jobs:write', project);
+      const isVisible = asks === undefined ? mayRead : parent === asks;
+      if (isVisible) ends.set(id, { job: id, state: job.state });
+    }
+    return ends;
+  }
+
+  async explain(id: JobId, consistency: Consistency): Promise<ExplanationView> {
+    await this.#settle(consistency);
+    const explanation = toExplanationView(this.#replica.state, await this.#jobs.get(id));
+    // It became final while the database was read.
+    if (explanation === null) return this.explain(id, consistency);
+    if (explanation.state !== 'assigned') return explanation;
+    const { runner, attempt } = explanation;
+    const waitsFor = await this.#inquiry.attemptWait(runner as NodeId, { job: id, attempt });
+    return waitsFor === null ? explanation : { ...explanation, waitsFor };
+  }
+
+  async get(id: JobId, consistency: Consistency): Promise<JobView> {
+    await this.#settle(consistency);
+    return toJobView(await this.#jobs.get(id));
+  }
+
+  async list(query: ListQuery, consistency: Consistency): Promise<Page<JobView>> {
+    await this.#settle(consistency);
+    const { jobs, nextCursor } = await this.#jobs.list(query);
+    return { items: jobs.map(toJobView), nextCursor };
+  }
+
+  async wait(id: JobId, timeoutMs: number, signal: AbortSignal): Promise<JobView> {
+    const over = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+    await this.#replica.barrier();
+    const final = await this.#watch.until(id, over, async (changed) => {
+      const job = changed ?? (await this.#jobs.get(id));
+      return isFinal(job) ? job : undefined;
+    });
+    return toJobView(final ?? (await this.#jobs.get(id)));
+  }
+
+  /**
+   * Uses the state of this node, which has every job that was submitted here.
+   * @throws Rejection `notFound`; at the abort
+   */
+  async changed(id: JobId, from: JobState | null, lastingMs: number, signal: AbortSignal): Promise<FollowedJob> {
+    signal.throwIfAborted();
+    const over = new AbortController();
+    const end = (): void => over.abort(null);
+    let timer: NodeJS.Timeout | undefined;
+    signal.addEventListener('abort', end);
+    try {
+      const final = await this.#watch.until(id, over.signal, async (changed) => {
+        const now = changed ?? (await this.#jobs.get(id));
+        if (isFinal(now)) return now;
+        if (now.state !== from) timer ??= setTimeout(end, lastingMs);
+        return undefined;
+      });
+      signal.throwIfAborted();
+      return toFollowedJob(final ?? (await this.#jobs.get(id)));
+    } finally {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', end);
+    }
+  }
+
+  async addWaiter(identity: Identity, id: JobId): Promise<void> {
+    throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'addWaiter', job: id }]));
+  }
+
+  async removeWaiter(identity: Identity, id: JobId): Promise<void> {
+    throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'removeWaiter', job: id }]));
+  }
+
+  async cancel(identity: Identity, id: JobId, mode: 'any' | 'queued'): Promise<JobView> {
+    await this.#replica.barrier();
+    const job = await this.#jobs.get(id);
+    const hasChildren = mode === 'any' && this.#replica.state.relations.childrenOf(id).size > 0;
+    if (isFinal(job) && !hasChildren) throw new Rejection('alreadyFinal', `the job is ${job.state} already`);
+    throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'cancel', job: id, mode }]));
+    return toJobView(await this.#jobs.get(id));
+  }
+
+  async retry(identity: Identity, id: JobId): Promise<JobView> {
+    await retryJob({ replica: this.#replica, jobs: this.#jobs }, identity.principal, id);
+    return toJobView(await this.#jobs.get(id));
+  }
+
+  async #settle(consistency: Consistency): Promise<void> {
+    if (consistency === 'linearizable') await this.#replica.barrier();
+  }
+
+  /** The fast path: proposes a placement by the state of this node, which apply accepts or ignores. */
+  #place(spec: JobSpec): Placement | null {
+    return placeOne(this.#replica.state, planOf(spec), Math.random, this.#loadOf);
+  }
+}
+
+function toFollowedJob(job: Job): FollowedJob {
+  const isSilent = isFinal(job) && job.past.at(-1)?.silent === true;
+  return { ...toJobView(job), ...(isSilent && { isSilent }), ...(job.shared && { isShared: true }) };
+}
+
+/** Splits large jobs into several proposals, because an entry of the log is sent as a whole. */
+function inProposals(commands: readonly Command[]): readonly (readonly Command[])[] {
+  if (commands.length === 1) return [commands];
+  const parts: Command[][] = [];
+  let room = 0;
+  for (const command of commands) {
+    const characters = JSON.stringify(command).length;
+    const last = parts.at(-1);
+    if (last === undefined || characters > room) {
+      parts.push([command]);
+      room = PROPOSAL_CHARACTERS - characters;
+    } else {
+      last.push(command);
+      room -= characters;
+    }
+  }
+  return parts;
+}
+
+function dependenciesOf(items: readonly SubmitItem[]): readonly JobId[] {
+  return items.flatMap(({ spec }) => spec.dependsOn ?? []).map(({ job }) => job);
+}
+
+function isUnknownDependency(result: SubmitResult | undefined): boolean {
+  return result?.ok === false && result.code === 'unknownDependency';
+}
+
+function submitResult(result: CommandResult, id: JobId): SubmitResult {
+  return result.ok ? { ok: true, id: result.job ?? id, existed: result.existed ?? false } : result;
+}
+
+/**
+ * Whether a job was made of the spec that was sent. The cluster adds the isolation to one that leaves it open, and for a
+ * token that is limited to projects also the project, the priority and the pools.
+ */
+function isSameSubmission(job: Job, sent: JobSpec): boolean {
+  const { limits } = job;
+  const { isolation, network, project, priority, ...stored } = withoutPools(job);
+  const isLimited = limits !== undefined;
+  const chosen = {
+    ...(sent.isolation !== undefined && { isolation }),
+    ...(sent.network !== undefined && { network }),
+    ...((isLimited ? sent.project : project) !== undefined && { project }),
+    ...((isLimited ? sent.priority : priority) !== undefined && { priority }),
+  };
+  return isDeepStrictEqual({ ...stored, ...chosen }, withoutPools({ ...job, spec: sent }));
+}

@@ -1,0 +1,153 @@
+import TinyQueue from 'tinyqueue';
+import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
+import { isFinalState, isUnmet, type Job } from '../../../../src/jobs/job.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { copiedLogKey, logKey } from '../../../../src/state/jobs/log-key.ts';
+import type { LogRecord } from '../../../../src/state/tables/records.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import type { ListQuery } from '../core.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { StateStore } from '../../storage/ports.ts';
+
+/** Finds jobs in memory, where all live ones are, or in the database. */
+export class JobStore {
+  readonly #replica: Replica;
+
+  constructor(replica: Replica) {
+    this.#replica = replica;
+  }
+
+  async find(id: JobId): Promise<Job | null> {
+    const { state, applier } = this.#replica;
+    const live = state.jobs.get(id);
+    if (live !== undefined) return live;
+    const stored = await applier.read((store) => store.get('job', id));
+    // It may have been retried while the database was read.
+    return this.#replica.state.jobs.get(id) ?? stored;
+  }
+
+  /** @throws Rejection `notFound` */
+  async get(id: JobId): Promise<Job> {
+    const job = await this.find(id);
+    if (job === null) throw new Rejection('notFound', `no job has the id ${id}`);
+    return job;
+  }
+
+  /** The blob with the archived log of an attempt; null while there is none. */
+  async findLog(id: JobId, attempt: number): Promise<LogRecord | null> {
+    const whole = await this.findWholeLog(id, attempt);
+    return whole ?? (await this.#replica.applier.read((store) => store.get('log', copiedLogKey(id, attempt))));
+  }
+
+  /** The same, but only if the machine of the attempt archived it. */
+  async findWholeLog(id: JobId, attempt: number): Promise<LogRecord | null> {
+    return await this.#replica.applier.read((store) => store.get('log', logKey(id, attempt)));
+  }
+
+  /** Newest first. Reads a bounded number of jobs and returns the cursor for the next ones. */
+  async list(query: ListQuery): Promise<JobPage> {
+    const { filter, cursor } = query;
+    if (filter.state === 'assigned' || filter.state === 'running') {
+      return readPage(jobsAtRunners(this.#replica.state, cursor), query);
+    }
+    const page = await this.#replica.applier.read((store) =>
+      readPage(candidates(store, this.#replica.state, query), query),
+    );
+    return { ...page, jobs: page.jobs.map((job) => this.#asItWaits(job)) };
+  }
+
+  /** The database is not updated each time that a job has fewer dependencies to wait for, so this uses the live job. */
+  #asItWaits(stored: Job): Job {
+    if (!isUnmet(stored)) return stored;
+    const live = this.#replica.state.jobs.get(stored.id);
+    return live !== undefined && isUnmet(live) ? live : stored;
+  }
+}
+
+interface JobPage {
+  readonly jobs: readonly Job[];
+  readonly nextCursor: string | null;
+}
+
+/** A superset of the jobs that match the filter, the smallest one that an index of the database gives. */
+function candidates(store: StateStore, live: ClusterState, { filter, cursor }: ListQuery): AsyncIterable<Job> {
+  const { state, queue, project, group, parent, schedule, label } = filter;
+  if (group !== undefined) return store.jobsAmong({ by: 'group', value: group }, cursor);
+  if (label?.['invocation'] !== undefined) {
+    return store.jobsAmong({ by: 'invocation', value: label['invocation'] }, cursor);
+  }
+  if (parent !== undefined) return store.jobsAmong({ by: 'parent', value: parent }, cursor);
+  if (schedule !== undefined) return store.jobsAmong({ by: 'schedule', value: schedule }, cursor);
+  if (state !== undefined) {
+    return isFinalState(state)
+      ? store.jobsAmong({ by: 'finalState', value: state }, cursor)
+      : waitingJobs(store, live, cursor);
+  }
+  if (project !== undefined && project !== DEFAULT_NAME)
+    return store.jobsAmong({ by: 'project', value: project }, cursor);
+  if (queue !== undefined && queue !== DEFAULT_NAME) return store.jobsAmong({ by: 'queue', value: queue }, cursor);
+  return store.jobs(cursor);
+}
+
+/**
+ * Jobs that are in memory, newest first. The database only has their order: to decode them again would take most of the
+ * time of a page, above all where many others come before those that are wanted.
+ */
+async function* waitingJobs(store: StateStore, { jobs }: ClusterState, before: string | null): AsyncGenerator<Job> {
+  for await (const ids of store.liveJobIds(before)) {
+    for (const id of ids) {
+      const job = jobs.get(id);
+      if (job !== undefined) yield job;
+    }
+  }
+}
+
+/** Newest first. A heap orders only the jobs that the page reads: with many runners there are a lot of others. */
+function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | null): Generator<Job, void> {
+  const ids: JobId[] = [];
+  for (const allocation of allocations.values()) {
+    for (const id of allocation.jobs) if (before === null || id < before) ids.push(id);
+  }
+  const newestFirst = new TinyQueue(ids, (a, b) => (a < b ? 1 : -1));
+  for (let id = newestFirst.pop(); id !== undefined; id = newestFirst.pop()) {
+    const job = jobs.get(id);
+    if (job !== undefined) yield job;
+  }
+}
+
+async function readPage(jobsInOrder: AsyncIterable<Job> | Iterable<Job>, query: ListQuery): Promise<JobPage> {
+  const jobs: Job[] = [];
+  let looked = 0;
+  let characters = 0;
+  for await (const job of jobsInOrder) {
+    looked += 1;
+    if (query.sees?.(job.plan.project) !== false && matches(job, query.filter)) {
+      jobs.push(job);
+      characters += sizeOf(job);
+    }
+    const isFull = jobs.length >= query.limit || characters >= LIMITS.listCharacters;
+    if (isFull || looked >= LIMITS.listScanMax) return { jobs, nextCursor: job.id };
+  }
+  return { jobs, nextCursor: null };
+}
+
+/** The size of the large parts of a job. A page is encoded at once, which blocks the event loop. */
+function sizeOf({ spec, past }: Job): number {
+  return JSON.stringify(spec).length + JSON.stringify(past).length;
+}
+
+function matches(job: Job, filter: JobFilter): boolean {
+  return (
+    (filter.state === undefined || job.state === filter.state) &&
+    (filter.queue === undefined || job.plan.queue === filter.queue) &&
+    (filter.project === undefined || job.plan.project === filter.project) &&
+    (filter.group === undefined || job.plan.group === filter.group) &&
+    (filter.parent === undefined || job.plan.parent === filter.parent) &&
+    (filter.schedule === undefined || job.schedule?.name === filter.schedule) &&
+    (filter.name === undefined || job.spec.name === filter.name) &&
+    Object.entries(filter.label ?? {}).every(([name, value]) => job.spec.labels?.[name] === value)
+  );
+}

@@ -1,0 +1,158 @@
+import type { LogEvent } from '../../../../src/api/views/views.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { JobId, NodeId } from '../../../../src/base/ids.ts';
+import { type EndedAttempt, isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
+import type { BlobStore } from '../../../blobs/port/port.ts';
+import type { LogOffsets, LogReader } from '../../../runner/protocol/ports.ts';
+import type { LogQuery } from '../core.ts';
+import { ArchivedLogs } from '../../logs/archived-logs.ts';
+import type { PeerNetwork } from '../../p2p/network.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { JobStore } from '../jobs/job-store.ts';
+import type { JobWatch } from '../jobs/job-watch.ts';
+import { LogSources } from './log-sources.ts';
+import { type LogName, SharedLogs } from './shared-logs.ts';
+import { isLive } from '../../../../src/state/tables/state.ts';
+
+export interface LogServiceDependencies {
+  readonly self: NodeId;
+  readonly replica: Replica;
+  readonly jobs: JobStore;
+  readonly watch: JobWatch;
+  readonly network: PeerNetwork;
+  readonly reader: LogReader;
+  readonly blobs: Pick<BlobStore, 'open'>;
+}
+
+type Attempt = LiveAttempt | EndedAttempt;
+
+/** Reads the output of jobs, at whichever node it is. */
+export class LogService {
+  readonly #parts: LogServiceDependencies;
+  readonly #sources: LogSources;
+  readonly #shared: SharedLogs;
+
+  constructor(dependencies: LogServiceDependencies) {
+    this.#parts = dependencies;
+    const { blobs, jobs } = dependencies;
+    const archive = new ArchivedLogs(blobs);
+    this.#sources = new LogSources({
+      ...dependencies,
+      archive,
+      findLog: (job, attempt) => jobs.findLog(job, attempt),
+      movedTo: ({ job: id, attempt }) => {
+        const job = dependencies.replica.state.jobs.get(id);
+        return job !== undefined && isLive(job) && job.current.attempt === attempt ? job.current.via : undefined;
+      },
+    });
+    this.#shared = new SharedLogs({ open: (name, range, signal) => this.#sources.open(name, range, signal) });
+  }
+
+  /** See `Core.logs`. Without an attempt, following continues through retries until the job is final. */
+  async read(id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> {
+    await this.#parts.replica.barrier();
+    const job = await this.#parts.jobs.get(id);
+    const wanted = query.from?.attempt ?? query.attempt ?? (lastAttempt(job)?.attempt || 1);
+    const attempt = findAttempt(job, wanted);
+    if (attempt === null && query.attempt !== null && (isFinal(job) || !query.follow)) {
+      throw new Rejection('notFound', `the job has no attempt ${query.attempt}`, { field: 'attempt' });
+    }
+    if (query.follow) return this.#follow(id, wanted, query, signal);
+    if (attempt === null || !hasOutput(attempt)) return nothing();
+    return begin(this.#readOnce(job.id, attempt, query, signal));
+  }
+
+  async *#readOnce(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
+    yield* this.#open(id, attempt, query, signal);
+    yield* cutsOf(attempt, query);
+  }
+
+  async *#follow(id: JobId, first: number, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
+    for (let number = first; !signal.aborted; number += 1) {
+      const attempt = await this.#waitFor(id, number, signal, hasOutput);
+      if (attempt === null) return;
+      try {
+        if (hasOutput(attempt)) yield* this.#open(id, attempt, query, signal);
+      } catch (error) {
+        // The log was lost with its machine. If the job has a later attempt, reading continues there.
+        const isLost = error instanceof Fault && error.code === 'logUnavailable' && query.attempt === null;
+        if (!isLost || (await this.#waitFor(id, number + 1, signal, () => true)) === null) throw error;
+        continue;
+      }
+      const over = await this.#waitFor(id, number, signal, (shown) => shown.state === 'ended');
+      if (over === null) return;
+      yield* cutsOf(over, query);
+      if (query.attempt !== null) return;
+    }
+  }
+
+  /** Returns the attempt once it has the wanted state or has ended; null when it never will, or the reader left. */
+  async #waitFor(
+    id: JobId,
+    number: number,
+    signal: AbortSignal,
+    isReady: (attempt: Attempt) => boolean,
+  ): Promise<Attempt | null> {
+    const found = await this.#parts.watch.until<Attempt | 'never'>(id, signal, async (changed) => {
+      const job = changed ?? (await this.#parts.jobs.get(id));
+      const attempt = findAttempt(job, number);
+      if (attempt !== null && (attempt.state === 'ended' || isReady(attempt))) return attempt;
+      return isFinal(job) ? 'never' : undefined;
+    });
+    return found === 'never' ? null : found;
+  }
+
+  async *#open(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
+    const { stream, follow, tail, from: position } = query;
+    const name: LogName = { runner: attempt.via ?? attempt.runner, job: id, attempt: attempt.attempt, stream, follow };
+    const isGoneOn = position?.attempt === attempt.attempt;
+    const last = tail === null || isGoneOn ? BEGINNING : await this.#sources.tail(name, tail, signal);
+    const from = isGoneOn ? position : last;
+    // A request for what exists by now differs for each reader; all others share one log.
+    if (follow || attempt.state === 'ended') yield* this.#shared.read(name, from, signal);
+    else yield* this.#sources.open(name, { from, maxBytes: null }, signal);
+  }
+}
+
+const BEGINNING: LogOffsets = { stdout: 0, stderr: 0 };
+
+function lastAttempt(job: Job): Attempt | undefined {
+  return 'current' in job ? job.current : job.past.at(-1);
+}
+
+function findAttempt(job: Job, number: number): Attempt | null {
+  if ('current' in job && job.current.attempt === number) return job.current;
+  return job.past.find((attempt) => attempt.attempt === number) ?? null;
+}
+
+/** An attempt that ended before it started wrote nothing. */
+function hasOutput(attempt: Attempt): boolean {
+  if (attempt.state !== 'ended') return attempt.state === 'running';
+  return attempt.startedAt !== null && attempt.silent !== true;
+}
+
+/** Reports requested output that was not kept. */
+function cutsOf(attempt: Attempt, { stream: wanted }: LogQuery): readonly LogEvent[] {
+  if (attempt.state !== 'ended') return [];
+  const at = new Date(attempt.endedAt).toISOString();
+  const cut = (attempt.cut ?? []).filter((stream) => wanted === 'both' || wanted === stream);
+  return cut.map((stream) => ({ stream, at, data: new Uint8Array(0), truncated: true }));
+}
+
+async function* nothing(): AsyncIterable<LogEvent> {}
+
+/** Waits for the first event, so that an error before it can still be answered with a status. */
+async function begin(events: AsyncIterable<LogEvent>): Promise<AsyncIterable<LogEvent>> {
+  const iterator = events[Symbol.asyncIterator]();
+  let first: IteratorResult<LogEvent> | null = await iterator.next();
+  return {
+    [Symbol.asyncIterator]: () => ({
+      next: async () => {
+        const result = first ?? (await iterator.next());
+        first = null;
+        return result;
+      },
+      return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
+    }),
+  };
+}

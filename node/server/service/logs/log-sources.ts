@@ -1,0 +1,142 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { JobId, NodeId } from '../../../../src/base/ids.ts';
+import type { LogRecord } from '../../../../src/state/tables/records.ts';
+import type { LogOffsets, LogPiece, LogReader } from '../../../runner/protocol/ports.ts';
+import type { ArchivedLogs } from '../../logs/archived-logs.ts';
+import type { PeerNetwork } from '../../p2p/network.ts';
+import { decodeLogOffsets, decodeLogPieces, encodeOpen } from '../../p2p/open-messages.ts';
+import type { LogName } from './shared-logs.ts';
+
+export interface LogSourcesDependencies {
+  readonly self: NodeId;
+  readonly network: Pick<PeerNetwork, 'open'>;
+  readonly reader: LogReader;
+  readonly archive: Pick<ArchivedLogs, 'read' | 'tail'>;
+  /** The blob with the archived log of an attempt; null while there is none. */
+  readonly findLog: (job: JobId, attempt: number) => Promise<LogRecord | null>;
+  /** The member that has the log of a hosted runner now; undefined: it does not move. */
+  readonly movedTo: (name: LogName) => NodeId | undefined;
+}
+
+interface LogRange {
+  readonly from: LogOffsets;
+  /** Null: the whole log, or as much as exists when it does not follow. */
+  readonly maxBytes: number | null;
+}
+
+/** Longer than it takes until a machine counts as lost and the copied part of its logs is archived. */
+const PATIENCE_MS = 30_000;
+const RETRY_MS = 500;
+
+/** `machine`: the one that ran the attempt, this one or another. `archive`: the blobs, wherever they are. */
+type Source = 'machine' | 'archive';
+
+/** Finds a log, and continues at another source when one fails. */
+export class LogSources {
+  readonly #parts: LogSourcesDependencies;
+
+  constructor(dependencies: LogSourcesDependencies) {
+    this.#parts = dependencies;
+  }
+
+  /**
+   * A reader that follows waits for an unreachable machine, or until the copied part of the log is archived.
+   * @throws Fault `logUnavailable`
+   */
+  async *open(wanted: LogName, range: LogRange, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
+    let { from, maxBytes } = range;
+    let giveUpAt = performance.now() + PATIENCE_MS;
+    for (;;) {
+      let failure: unknown = null;
+      const name = { ...wanted, runner: this.#parts.movedTo(wanted) ?? wanted.runner };
+      for (const source of await this.#sourcesOf(name)) {
+        try {
+          for await (const piece of this.#openAt(source, name, { from, maxBytes }, signal)) {
+            from = { ...from, [piece.stream]: piece.offset + piece.data.length };
+            if (maxBytes !== null) maxBytes = Math.max(0, maxBytes - piece.data.length);
+            giveUpAt = performance.now() + PATIENCE_MS;
+            yield piece;
+          }
+          return;
+        } catch (error) {
+          if (signal.aborted || maxBytes === 0) return;
+          failure = worse(failure, error);
+        }
+      }
+      const isAway = failure instanceof Fault && failure.code === 'peerUnreachable';
+      if (!name.follow || !isAway || performance.now() > giveUpAt) throw unavailable(failure);
+      await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  /** Where the last lines of each output begin. @throws Fault `logUnavailable` */
+  async tail(name: LogName, lines: number, signal: AbortSignal): Promise<LogOffsets> {
+    let failure: unknown = null;
+    for (const source of await this.#sourcesOf(name)) {
+      try {
+        return await this.#tailAt(source, name, lines, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        failure = worse(failure, error);
+      }
+    }
+    throw unavailable(failure);
+  }
+
+  /** The local disk comes first. Blobs come before another machine, which may be gone and should not be loaded. */
+  async #sourcesOf({ runner, job, attempt }: LogName): Promise<readonly Source[]> {
+    if (runner === this.#parts.self) return ['machine', 'archive'];
+    const isArchived = (await this.#parts.findLog(job, attempt)) !== null;
+    return isArchived ? ['archive', 'machine'] : ['machine', 'archive'];
+  }
+
+  async *#openAt(source: Source, name: LogName, range: LogRange, signal: AbortSignal): AsyncIterable<LogPiece> {
+    const { self, network, reader, archive } = this.#parts;
+    const { runner, job, attempt, stream, follow } = name;
+    const { from, maxBytes } = range;
+    if (source === 'archive') {
+      yield* archive.read(await this.#find(name), { stream, from, maxBytes }, signal);
+    } else if (runner === self) {
+      yield* reader.read({ job, attempt }, { stream, follow, tail: null, from }, signal);
+    } else {
+      const request = encodeOpen({ kind: 'log', job, attempt, stream, follow, from: offsetsOf(from), maxBytes });
+      yield* decodeLogPieces(network.open(runner, request, signal));
+    }
+  }
+
+  async #tailAt(source: Source, name: LogName, lines: number, signal: AbortSignal): Promise<LogOffsets> {
+    const { self, network, reader, archive } = this.#parts;
+    const { runner, job, attempt } = name;
+    if (source === 'archive') return await archive.tail(await this.#find(name), lines);
+    if (runner === self) return await reader.tail({ job, attempt }, lines);
+    const chunks = network.open(runner, encodeOpen({ kind: 'logTail', job, attempt, lines }), signal);
+    return decodeLogOffsets(Buffer.concat(await Array.fromAsync(chunks)));
+  }
+
+  async #find({ job, attempt }: LogName): Promise<LogRecord> {
+    const log = await this.#parts.findLog(job, attempt);
+    if (log === null) throw new NotArchived();
+    return log;
+  }
+}
+
+class NotArchived extends Error {}
+
+function offsetsOf({ stdout, stderr }: LogOffsets): LogOffsets {
+  return { stdout, stderr };
+}
+
+/** The error of the machine says more than that the log is not archived. */
+function worse(before: unknown, error: unknown): unknown {
+  return before === null || before instanceof NotArchived ? error : before;
+}
+
+function unavailable(cause: unknown): Error {
+  if (cause instanceof Fault && cause.code === 'logUnavailable') return cause;
+  const isAway = cause instanceof Fault && (cause.code === 'peerUnreachable' || cause.code === 'blobUnavailable');
+  const isNowhere = cause instanceof Rejection && cause.code === 'notFound';
+  if (!isAway && !isNowhere && cause instanceof Error) return cause;
+  const why = isAway ? 'the machine that holds this log cannot be reached' : 'no machine has this log any longer';
+  return new Fault('logUnavailable', why, { cause });
+}

@@ -1,0 +1,72 @@
+import { isAbsolute, join } from 'node:path/posix';
+import { type Attributes, readXml, type XmlReader } from '../results/read-xml.ts';
+import { type FileCoverage, fileIn, type LineCoverage, parseCount, type Tally } from './line-coverage.ts';
+
+/** Each becomes a record of LCOV, so a damaged count could fill the memory. */
+const BRANCHES_PER_LINE_MAX = 65_536;
+
+/** Reads Cobertura or JaCoCo XML. @throws Error if the file is damaged or has another format */
+export async function readXmlCoverage(file: string): Promise<LineCoverage> {
+  const coverage: LineCoverage = new Map();
+  let reader: XmlReader | undefined;
+  await readXml(file, {
+    open: (name, attributes) => (reader ??= readerFor(name, attributes, coverage)).open(name, attributes),
+    text: (piece) => reader?.text?.(piece),
+    close: (name) => reader?.close?.(name),
+  });
+  return coverage;
+}
+
+function readerFor(root: string, { generated }: Attributes, coverage: LineCoverage): XmlReader {
+  if (root === 'report') return jacocoReader(coverage);
+  // Clover has the same root, with this attribute.
+  if (root === 'coverage' && generated === undefined) return coberturaReader(coverage);
+  throw new Error('it is neither Cobertura nor JaCoCo XML');
+}
+
+function coberturaReader(coverage: LineCoverage): XmlReader {
+  const open: string[] = [];
+  const sources: string[] = [];
+  let file: FileCoverage | undefined;
+  return {
+    open(name, { filename = '', number, hits, 'condition-coverage': conditions = '' }) {
+      open.push(name);
+      if (name === 'source') sources.push('');
+      if (name === 'class') file = fileIn(coverage, pathIn(sources, filename));
+      // Methods repeat the lines of their class.
+      if (name !== 'line' || open.includes('method')) return;
+      const [, covered = 0, total = 0] = /\((\d+)\/(\d+)\)/.exec(conditions)?.map(Number) ?? [];
+      file?.addLine(parseCount(number), parseCount(hits));
+      file?.addBranchCount(parseCount(number), branchesOf(covered, total));
+    },
+    text(piece) {
+      if (open.at(-1) === 'source') sources.push(`${sources.pop()}${piece}`);
+    },
+    close: () => open.pop(),
+  };
+}
+
+/** The format does not say which of several source folders has a file. */
+function pathIn([source = '', ...others]: readonly string[], filename: string): string {
+  return others.length > 0 || isAbsolute(filename) ? filename : join(source.trim(), filename);
+}
+
+/** JaCoCo counts covered (`c`) and missed (`m`) instructions (`i`) and branches (`b`), but no hits. */
+function jacocoReader(coverage: LineCoverage): XmlReader {
+  let folder = '';
+  let file: FileCoverage | undefined;
+  return {
+    open(element, { name = '', nr, ci = '0', cb = '0', mb = '0' }) {
+      if (element === 'package') folder = name;
+      if (element === 'sourcefile') file = fileIn(coverage, join(folder, name));
+      if (element !== 'line') return;
+      file?.addLine(parseCount(nr), Math.min(parseCount(ci), 1));
+      file?.addBranchCount(parseCount(nr), branchesOf(parseCount(cb), parseCount(cb) + parseCount(mb)));
+    },
+  };
+}
+
+function branchesOf(covered: number, total: number): Tally {
+  if (total > BRANCHES_PER_LINE_MAX) throw new Error(`a line has more than ${BRANCHES_PER_LINE_MAX} branches`);
+  return { covered, total };
+}

@@ -1,0 +1,99 @@
+import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { z } from 'zod';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
+import { clipOutput } from '../../results/clip-output.ts';
+import type { FrameworkRequest, StepResult } from './framework.ts';
+import { linesIn } from './lines-in.ts';
+
+/** The exit code of all frameworks with a plugin if tests have failed. */
+const TESTS_FAILED = 1;
+
+const Text = z.string().transform((text) => clipOutput(stripVTControlCharacters(text)));
+const Listed = z.object({
+  id: z.string(),
+  suite: z.string(),
+  name: z.string().nullable(),
+  group: z.string(),
+  tags: z.array(z.string()).exactOptional(),
+});
+const Case = z.object({
+  suite: z.string(),
+  name: z.string(),
+  status: z.enum(['passed', 'failed', 'skipped']),
+  ms: z.number(),
+  file: z.string().exactOptional(),
+  message: Text.transform((text) => text.trim().replace(/\n.*/s, '')).exactOptional(),
+  output: Text.exactOptional(),
+  outside: z.literal(true).exactOptional(),
+});
+
+/**
+ * A plugin in the framework reads `request.json`, and appends these to `events.jsonl` as they happen. Unlike a report
+ * that is written at the end, they survive a crash and show which test hangs.
+ */
+const Event = z.discriminatedUnion('event', [
+  z.object({ event: z.literal('list'), tests: z.array(Listed) }),
+  z.object({ event: z.literal('start'), test: z.string(), name: z.string().exactOptional() }),
+  z.object({ event: z.literal('end'), test: z.string(), ms: z.number(), cases: z.array(Case) }),
+  z.object({ event: z.enum(['error', 'problem']), text: Text }),
+]);
+type Event = z.infer<typeof Event>;
+
+/** The file with the request to the plugin. @param tests null to list them */
+export function requestFile(tests: readonly Test[] | null, split: FrameworkRequest['split']): Record<string, string> {
+  return { 'request.json': JSON.stringify({ split, tests: tests?.map(({ id, group }) => ({ id, group })) ?? null }) };
+}
+
+export async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
+  if (exitCode !== 0) throw new Rejection('invalidRequest', `listing the tests failed with exit code ${exitCode}`);
+  const lists = (await Array.fromAsync(eventsIn(folder))).filter((one) => one.event === 'list');
+  if (lists.length > 0) return lists.flatMap(({ tests }) => tests);
+  throw new Rejection(
+    'invalidRequest',
+    'the command did not list its tests; a script must pass its arguments and environment on to the framework',
+  );
+}
+
+export async function readResults(tests: readonly Test[], step: StepResult): Promise<BatchResults> {
+  const ids = new Set(tests.map(({ id }) => id));
+  const results = new Map<string, TestResult>();
+  const running = new Map<string, NonNullable<BatchResults['unfinished']>>();
+  const notes: { error?: string; problem?: string } = {};
+  for await (const one of eventsIn(step.folder)) {
+    if ('text' in one) notes[one.event] ??= one.text;
+    else if (one.event === 'start') running.set(one.test, { test: one.test, ...(one.name && { name: one.name }) });
+    else if (one.event === 'end' && ids.has(one.test)) {
+      const { ms, cases } = results.get(one.test) ?? { ms: 0, cases: [] };
+      results.set(one.test, { ms: ms + one.ms, cases: [...cases, ...one.cases] });
+      running.delete(one.test);
+    }
+  }
+  const unfinished = [...running.values()].at(-1);
+  const hasFailed = step.exitCode === TESTS_FAILED && results.values().some(({ cases }) => cases.some(isFailed));
+  const isExplained = hasFailed || results.size < ids.size;
+  return { results, ...(unfinished && { unfinished }), ...(!isExplained && unexplainedExit(step)), ...notes };
+}
+
+export function isFailed({ status }: CaseResult): boolean {
+  return status === 'failed';
+}
+
+/** For a step whose tests give it no reason to fail. */
+export function unexplainedExit({ exitCode, output }: StepResult): Pick<BatchResults, 'error'> {
+  if (exitCode === 0 || exitCode === null) return {};
+  return { error: `the command ended with exit code ${exitCode}, which no failed test explains\n${output}` };
+}
+
+async function* eventsIn(folder: string): AsyncGenerator<Event, void> {
+  for await (const line of linesIn(join(folder, 'events.jsonl'))) yield parseEvent(line);
+}
+
+function parseEvent(line: string): Event {
+  try {
+    return Event.parse(JSON.parse(line));
+  } catch {
+    return { event: 'problem', text: 'the file with the results is truncated or damaged' };
+  }
+}

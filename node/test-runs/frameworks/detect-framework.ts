@@ -1,0 +1,33 @@
+import { UsageError } from '../../client/usage-error.ts';
+import { COMPILED } from './compiled/compiled-frameworks.ts';
+import type { Detect, Framework, FrameworkRequest } from './common/framework.ts';
+import { genericFramework } from './generic/generic.ts';
+import { detectJest } from './javascript/jest.ts';
+import { detectPlaywright } from './javascript/playwright.ts';
+import { detectPytest } from './pytest.ts';
+import { detectVitest } from './javascript/vitest.ts';
+
+const FRAMEWORKS: Readonly<Record<string, Detect>> = {
+  pytest: detectPytest,
+  vitest: detectVitest,
+  jest: detectJest,
+  playwright: detectPlaywright,
+  ...COMPILED,
+};
+
+/** @throws UsageError if the framework is unknown, or cannot work with this command */
+export async function detectFramework(request: FrameworkRequest): Promise<Framework> {
+  const { command, name, list } = request;
+  if (list !== null) {
+    if (name !== null) throw new UsageError('--list cannot be used with --framework', 'remove one of them');
+    return genericFramework(command, list);
+  }
+  const next = `use --framework with one of ${Object.keys(FRAMEWORKS).join(', ')}, or --list with a command that prints one test per line`;
+  const candidates = Object.entries(FRAMEWORKS).filter(([known]) => name === null || known === name);
+  if (candidates.length === 0) throw new UsageError(`there is no framework ${name}`, next);
+  for (const [, detect] of candidates) {
+    const framework = await detect(request);
+    if (framework !== null) return framework;
+  }
+  throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);
+}

@@ -1,0 +1,46 @@
+import { readFileSync } from 'node:fs';
+import type { Test } from '../../../../src/testing/test.ts';
+import { UsageError } from '../../../client/usage-error.ts';
+import { readList, readResults } from '../common/events.ts';
+import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
+import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import { findNodeTool } from './node-invocation.ts';
+import { batchFiles, RETURN_COVERAGE } from './node-plugin.ts';
+
+const VITEST_REPORTER = readFileSync(new URL('../plugins/vitest-reporter.mjs', import.meta.url), 'utf8');
+
+const REMOVED: Flags = {
+  '--run': 0,
+  '--watch': 0,
+  '-w': 0,
+  '--ui': 0,
+  '--reporter': 1,
+  '--outputFile': 1,
+  '--coverage.reporter': 1,
+  '--coverage.reportsDirectory': 1,
+  '--coverage.reportOnFailure': 0,
+};
+
+const ADDED = [
+  '--run',
+  '--reporter="$QUORATE_TEST_IN/reporter.mjs"',
+  '--coverage.reporter=lcovonly',
+  '--coverage.reportsDirectory="$QUORATE_TEST_IN/coverage"',
+  '--coverage.reportOnFailure',
+].join(' ');
+
+export async function detectVitest(request: FrameworkRequest): Promise<Framework | null> {
+  const found = await findNodeTool(request, 'vitest');
+  if (found === null) return null;
+  const [mode = ''] = found.args;
+  if (['bench', 'list', 'init'].includes(mode))
+    throw new UsageError(`\`vitest ${mode}\` runs no tests`, 'use `vitest run`');
+  const args = withoutFlags(['watch', 'dev'].includes(mode) ? found.args.with(0, 'run') : found.args, REMOVED)
+    // vitest does not accept the short form together with other options of the coverage.
+    .map((word) => word.replace(/^--no-coverage$/, '--coverage=false').replace(/^--coverage(?==|$)/, '$&.enabled'));
+  const step = (tests: readonly Test[] | null): Step => ({
+    script: `${found.start} ${shellWords(args)} ${ADDED}\n${RETURN_COVERAGE}`,
+    files: { 'reporter.mjs': VITEST_REPORTER, ...batchFiles(tests, request.split) },
+  });
+  return { name: 'vitest', startupMs: 700, ...found.needs, list: step(null), readList, run: step, readResults };
+}

@@ -1,0 +1,59 @@
+import { hash } from 'node:crypto';
+import { basename, posix, resolve } from 'node:path';
+import type { CommandContext } from '../../cli/terminal/command-context.ts';
+import { askGit } from '../../client/git.ts';
+import { parseRemote } from '../../pipelines/event.ts';
+
+export interface SuiteIdentity {
+  readonly suite: string;
+  readonly branch: string;
+}
+
+type Env = CommandContext['env'];
+
+const SUITE_LENGTH = 128;
+/** CI checks out a commit, so git knows no branch there. The source of a merge request comes first. */
+const BRANCH_VARIABLES = {
+  gitlab: ['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME', 'CI_COMMIT_REF_NAME'],
+  github: ['GITHUB_HEAD_REF', 'GITHUB_REF_NAME'],
+  buildkite: ['BUILDKITE_BRANCH'],
+  jenkins: ['CHANGE_BRANCH', 'BRANCH_NAME', 'GIT_BRANCH'],
+};
+
+/** Under which names the history of a folder is kept. The defaults are the same in every clone and in CI. */
+export async function identifySuite(
+  folder: string,
+  env: Env,
+  given: { readonly suite?: string | undefined; readonly branch?: string | undefined },
+): Promise<SuiteIdentity> {
+  const [suite, branch] = await Promise.all([given.suite || suiteOf(folder), given.branch || branchOf(folder, env)]);
+  return { suite: shorten(suite), branch };
+}
+
+/** What the default branch may be called, the most likely name first. */
+export function defaultBranches(env: Env): readonly string[] {
+  const named = env['CI_DEFAULT_BRANCH'] || env['BUILDKITE_PIPELINE_DEFAULT_BRANCH'];
+  return [...(named ? [named] : []), 'main', 'master'];
+}
+
+async function suiteOf(folder: string): Promise<string> {
+  const [origin, subfolder] = await Promise.all([
+    askGit(folder, ['config', '--get', 'remote.origin.url']),
+    askGit(folder, ['rev-parse', '--show-prefix']),
+  ]);
+  const remote = parseRemote(origin ?? '');
+  return remote === null ? basename(resolve(folder)) || '/' : posix.join(remote.path, subfolder ?? '', '.');
+}
+
+async function branchOf(folder: string, env: Env): Promise<string> {
+  const values = Object.values(BRANCH_VARIABLES).flatMap((names) => names.map((name) => env[name]));
+  const named = values.find(Boolean)?.replace(/^(?:refs\/heads|(?:refs\/remotes\/)?origin)\//, '');
+  return named ?? (await askGit(folder, ['branch', '--show-current'])) ?? 'HEAD';
+}
+
+/** Long names with the same beginning stay different. */
+function shorten(suite: string): string {
+  if (suite.length <= SUITE_LENGTH) return suite;
+  const end = `-${hash('sha256', suite).slice(0, 12)}`;
+  return suite.slice(0, SUITE_LENGTH - end.length).toWellFormed() + end;
+}

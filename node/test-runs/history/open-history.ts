@@ -1,0 +1,90 @@
+import { randomUUID } from 'node:crypto';
+import { isClientError } from '../../../src/client/http/client-error.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import type { Report } from '../../../src/testing/report.ts';
+import type { CaseResult, History, Sample } from '../../../src/testing/test.ts';
+import type { CommandContext } from '../../cli/terminal/command-context.ts';
+import { plain } from '../../client/plain-text.ts';
+import type { RunReport } from '../results/run-report.ts';
+import { BranchHistory, caseKey, testKey } from './branch-history.ts';
+import { defaultBranches, type SuiteIdentity } from './identify-suite.ts';
+import { clusterStore, localStore } from './segment-store.ts';
+import { buildSegment, type Run, type RunSample, type Segment } from './segment.ts';
+import { StoredHistory } from './stored-history.ts';
+
+type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
+
+export interface SuiteHistory {
+  /** For a test that this branch has not run, those of the default or the most recent branch. */
+  readonly samplesOf: History;
+  /** @throws the error of the client or the file system */
+  record(report: Results): Promise<void>;
+}
+
+export interface HistoryPlace extends SuiteIdentity {
+  readonly project?: string | undefined;
+}
+
+/** A history that cannot be read is empty, with a warning. @param client null: the history of this machine */
+export async function openHistory(
+  { env, stderr }: Pick<CommandContext, 'env' | 'stderr'>,
+  client: QuorateClient | null,
+  place: HistoryPlace,
+): Promise<SuiteHistory> {
+  const stored = locateHistory(env, client, place);
+  const [own, fallback] = await Promise.all([stored.read(), stored.readFallback()]).catch(async (error: unknown) => {
+    if (!isClientError(error) && !(error instanceof Error && 'code' in error)) throw error;
+    await stderr.line(`quorate: the history was not read: ${plain(error.message)}`);
+    return [];
+  });
+  return {
+    samplesOf(test) {
+      const samples = own?.samplesOf(test) ?? [];
+      return samples.length > 0 ? samples : (fallback?.samplesOf(test) ?? []);
+    },
+    record: (report) => stored.append(segmentOfReport(report)),
+  };
+}
+
+export function locateHistory(
+  env: CommandContext['env'],
+  client: QuorateClient | null,
+  { suite, branch, project }: HistoryPlace,
+): StoredHistory {
+  const store = client === null ? localStore(env, suite) : clusterStore(client, suite, project);
+  return new StoredHistory(store, { branch, defaults: defaultBranches(env) });
+}
+
+/** A skipped attempt says nothing about its case. */
+export function toSamples(run: Run, attempts: readonly Pick<CaseResult, 'status' | 'ms'>[]): readonly RunSample[] {
+  const executed = attempts.filter(({ status }) => status !== 'skipped');
+  return executed.map(({ status, ms }) => ({ run, at: run.at, ms, passed: status === 'passed' }));
+}
+
+/** Each pool is a run of its own, because a test that passes in one and fails in another is not flaky. */
+function segmentOfReport({ startedAt, cases, tests }: Results): Segment {
+  const segments = Array.from(
+    Map.groupBy(tests, ({ pool }) => pool),
+    ([pool, own]) => {
+      const run = { id: randomUUID(), at: Date.parse(startedAt), pool };
+      return segmentOfRun(run, { tests: own, cases: cases.filter((one) => one.pool === pool && one.test !== null) });
+    },
+  );
+  return new BranchHistory(segments).toSegment();
+}
+
+/** A test that equals its case is not stored a second time. */
+function segmentOfRun(run: Run, { cases, tests }: Pick<Report, 'cases' | 'tests'>): Segment {
+  const series = new Map(cases.map((one) => [caseKey(one), toSamples(run, one.attempts)]));
+  for (const { test, runs } of tests) {
+    const { suite, name } = test;
+    const samples = runs.map(({ ms, passed }) => ({ run, at: run.at, ms, passed }));
+    if (name === null || !areEqual(samples, series.get(caseKey({ suite, name })) ?? []))
+      series.set(testKey(test), samples);
+  }
+  return buildSegment(series);
+}
+
+function areEqual(a: readonly Sample[], b: readonly Sample[]): boolean {
+  return a.length === b.length && a.every(({ ms, passed }, at) => ms === b[at]?.ms && passed === b[at].passed);
+}

@@ -1,0 +1,120 @@
+import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument, visit } from 'yaml';
+import type { z } from 'zod';
+import { UsageError } from '../../client/usage-error.ts';
+import { readLines } from '../settings/read-lines.ts';
+import { UNSUPPORTED_FILTERS, UNSUPPORTED_OPTIONS } from './unsupported.ts';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+type Path = readonly PropertyKey[];
+
+interface Problem {
+  readonly offset: number;
+  readonly message: string;
+}
+
+/** `${NAME}` or `${NAME:-default}`; a second `$` before it makes it text. */
+const VARIABLE = /(\$?)\$\{(\w+)(?::-([^}\n]*))?\}/g;
+const NULL = /^(~|null|)$/i;
+
+/** @throws UsageError with all problems, each with its line */
+export async function parseMarathonfile<Value>(
+  file: string,
+  env: Environment,
+  schema: z.ZodType<Value>,
+): Promise<Value> {
+  const { source, unset } = substitute((await readLines(file)).join('\n'), env);
+  const lineCounter = new LineCounter();
+  const document = parseDocument(source, { schema: 'failsafe', merge: true, prettyErrors: false, lineCounter });
+  const errorOf = (problems: readonly Problem[]): UsageError => {
+    const lines = problems
+      .toSorted((a, b) => a.offset - b.offset)
+      .map(({ offset, message }) => `  line ${lineCounter.linePos(offset).line}: ${message}`);
+    return new UsageError([`${file} cannot be used:`, ...lines].join('\n'));
+  };
+  // Further errors of syntax are mostly consequences of the first.
+  const [error] = document.errors;
+  if (error !== undefined) throw errorOf([{ offset: error.pos[0], message: `invalid YAML: ${error.message}` }]);
+  const result = await schema.safeParseAsync(valueOf(document, file));
+  const problems = [
+    ...findUnset(document, unset),
+    ...(result.error?.issues ?? []).flatMap((issue) => problemsOf(issue, document)),
+  ];
+  if (!result.success || problems.length > 0) throw errorOf(problems);
+  return result.data;
+}
+
+/** Marathon replaces variables before it parses, so one can hold a whole list. */
+function substitute(text: string, env: Environment): { source: string; unset: ReadonlySet<string> } {
+  const unset = new Set<string>();
+  const source = text.replaceAll(VARIABLE, (reference, escape: string, name: string, fallback: string | undefined) => {
+    const value = escape === '' ? (env[name] ?? fallback) : reference.slice(1);
+    if (value === undefined) unset.add(reference);
+    return value ?? reference;
+  });
+  return { source, unset };
+}
+
+/** Variables in comments need no value. */
+function findUnset(document: Document, unset: ReadonlySet<string>): readonly Problem[] {
+  const problems: Problem[] = [];
+  visit(document, {
+    Scalar(_key, { source = '', range }) {
+      for (const reference of unset) {
+        if (source.includes(reference))
+          problems.push({ offset: range?.[0] ?? 0, message: `the variable ${reference} is not set` });
+      }
+    },
+  });
+  return problems;
+}
+
+/** A key without a value counts as absent. */
+function valueOf(document: Document, file: string): unknown {
+  const isNull = (node: unknown): boolean => isScalar(node) && node.type === 'PLAIN' && NULL.test(node.source ?? '');
+  visit(document, { Pair: (_key, { value }) => (isNull(value) ? visit.REMOVE : undefined) });
+  try {
+    // The copy fails for an anchor that contains its own alias.
+    return JSON.parse(JSON.stringify(document.toJS())) || {};
+  } catch (error) {
+    throw new UsageError(`${file} is invalid YAML: ${(error as Error).message}`);
+  }
+}
+
+function problemsOf(issue: z.core.$ZodIssue, document: Document): readonly Problem[] {
+  const at = (path: Path, message: string): Problem => ({
+    offset: offsetOf(document, path),
+    message: `${path.filter((key) => typeof key === 'string').join('.') || 'the file'} ${message}`,
+  });
+  if (issue.code !== 'unrecognized_keys') return [at(issue.path, messageOf(issue, document.getIn(issue.path)))];
+  return issue.keys.map((key) => {
+    const instead = UNSUPPORTED_OPTIONS.get(key);
+    return at(
+      [...issue.path, key],
+      instead === undefined ? 'is unknown: check its spelling and indentation' : `is not supported: ${instead}`,
+    );
+  });
+}
+
+function messageOf(issue: z.core.$ZodIssue, value: unknown): string {
+  const instead = UNSUPPORTED_FILTERS.get(value);
+  if (instead !== undefined && issue.code === 'invalid_union') return `${String(value)} is not supported: ${instead}`;
+  const rule = ruleOf(issue);
+  return typeof value === 'string' && rule.startsWith('must ') ? `${rule}, not ${JSON.stringify(value)}` : rule;
+}
+
+function ruleOf(issue: z.core.$ZodIssue): string {
+  if (issue.message.startsWith('must ')) return issue.message;
+  if (issue.code === 'invalid_type') return `must be a ${issue.expected === 'array' ? 'list' : 'map'}`;
+  if (issue.code === 'invalid_value') return `must be one of ${issue.values.join(', ')}`;
+  return 'options' in issue ? `must be one of ${issue.options?.join(', ')}` : issue.message;
+}
+
+/** Where the key or item is written; for a missing one, its parent. */
+function offsetOf(document: Document, path: Path): number {
+  if (path.length === 0) return 0;
+  const parent = document.getIn(path.slice(0, -1), true);
+  const node = isMap(parent)
+    ? parent.items.find(({ key }) => isScalar(key) && key.value === path.at(-1))?.key
+    : document.getIn(path, true);
+  return (isNode(node) ? node.range?.[0] : undefined) ?? offsetOf(document, path.slice(0, -1));
+}

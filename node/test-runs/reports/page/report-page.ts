@@ -1,0 +1,124 @@
+import { hash } from 'node:crypto';
+import { type CaseReport, countVerdicts, type Verdict } from '../../../../src/testing/report.ts';
+import { formatCommand, formatCount, formatDuration } from '../../../client/format.ts';
+import type { RunReport } from '../../results/run-report.ts';
+import { durationOf, titleOf, VERDICT_WORDS } from '../../results/describe-case.ts';
+import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
+import { FailureDetails } from './failure-details.ts';
+import { type Row, searchTests } from './search-tests.ts';
+import { STYLE } from './style.ts';
+import { timeline } from './timeline.ts';
+
+const SLOWEST_SHOWN = 10;
+const VERDICTS = Object.keys(VERDICT_WORDS) as readonly Verdict[];
+const HEADLINES: Readonly<Record<RunReport['result'], string>> = {
+  passed: 'Passed',
+  failed: 'Failed',
+  interrupted: 'Interrupted',
+  incomplete: 'Incomplete',
+};
+const SCRIPT = `(${searchTests.toString()})(document, ${JSON.stringify(VERDICT_WORDS)});`;
+
+/** One HTML file that loads nothing else. Only the list of all tests needs its script. */
+export function* reportPage(report: RunReport): Generator<string, void> {
+  const details = new FailureDetails(report);
+  const sections = [
+    section('Failed tests', details.of('failed')),
+    section('Timeline', report.batches.length > 0 && timeline(report)),
+    section('Flaky tests', details.of('flaky')),
+    section('Quarantined tests', details.of('quarantined')),
+    section('Slowest tests', slowest(report.cases)),
+    section('All tests', searchForm()),
+  ];
+  yield `<!doctype html>\n<html lang="en">${head(report).source}<body>\n`;
+  yield `${header(report).source}\n${element('main', {}, sections).source}\n`;
+  yield '<script type="application/json" id="data">[';
+  const ordered = VERDICTS.flatMap((verdict) => report.cases.filter((one) => one.verdict === verdict));
+  for (const [at, one] of ordered.entries())
+    yield `${at === 0 ? '' : ','}\n${JSON.stringify(rowOf(one, details)).replaceAll('<', '\\u003c')}`;
+  yield `]</script>\n<script>${SCRIPT}</script>\n</body></html>\n`;
+}
+
+function rowOf(one: CaseReport, details: FailureDetails): Row {
+  const time = one.verdict === 'notRun' ? '' : formatDuration(durationOf(one));
+  return [titleOf(one), one.verdict, time, details.anchorOf(one), one.test ?? ''];
+}
+
+function headlineOf({ result, cases }: RunReport): string {
+  return result === 'passed' && cases.length === 0 ? 'No tests' : HEADLINES[result];
+}
+
+function head(report: RunReport): Markup {
+  const policy = `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', SCRIPT, 'base64')}'`;
+  return element('head', {}, [
+    startTag('meta', { charset: 'utf-8' }),
+    startTag('meta', { 'http-equiv': 'Content-Security-Policy', content: policy }),
+    startTag('meta', { name: 'viewport', content: 'width=device-width, initial-scale=1' }),
+    element('title', {}, `${headlineOf(report)} · ${report.suite}`),
+    element('style', {}, { source: STYLE }),
+  ]);
+}
+
+function header(report: RunReport): Markup {
+  const { suite, branch, result, command, cases, totalMs, startedAt } = report;
+  const counts = countVerdicts(cases);
+  const started = `${new Date(startedAt).toISOString().slice(0, 'YYYY-MM-DD hh:mm'.length).replace('T', ' ')} UTC`;
+  const facts = [`${formatCount(cases.length, 'test')} in ${formatDuration(totalMs)}`, branch, started];
+  const tiles = VERDICTS.map((verdict) =>
+    element('div', { class: counts[verdict] > 0 ? verdict : undefined }, [
+      element('dt', {}, VERDICT_WORDS[verdict]),
+      element('dd', {}, counts[verdict]),
+    ]),
+  );
+  const shares = VERDICTS.map(
+    (verdict) => counts[verdict] > 0 && element('i', { class: verdict, style: `flex:${counts[verdict]}` }),
+  );
+  return element('header', {}, [
+    element('h1', {}, element('span', { class: `badge ${result}` }, headlineOf(report)), ' ', suite),
+    element('p', {}, element('code', {}, formatCommand(command)), ` · ${facts.join(' · ')}`),
+    element('div', { class: 'shares' }, shares),
+    element('dl', {}, tiles),
+  ]);
+}
+
+function section(title: string, content: Content): Content {
+  return (
+    content !== false && element('section', {}, element('h2', {}, title), element('div', { class: 'card' }, content))
+  );
+}
+
+function slowest(cases: readonly CaseReport[]): Content {
+  const timed = cases.map((one) => ({ one, ms: durationOf(one) })).filter(({ ms }) => ms > 0);
+  const shown = timed.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_SHOWN);
+  const rows = shown.map(({ one, ms }) =>
+    element('tr', {}, [
+      element('td', {}, titleOf(one)),
+      element('td', {}, element('meter', { value: ms, max: shown[0]?.ms, 'aria-hidden': 'true' })),
+      element('td', {}, formatDuration(ms)),
+    ]),
+  );
+  return rows.length > 0 && table(['Test', 'Relative', 'Time'], element('tbody', {}, rows));
+}
+
+function searchForm(): Content {
+  const options = VERDICTS.map((value) => element('option', { value }, VERDICT_WORDS[value]));
+  return [
+    element('search', {}, [
+      startTag('input', { id: 'query', type: 'search', placeholder: 'Search tests', 'aria-label': 'Search tests' }),
+      element(
+        'select',
+        { id: 'verdict', 'aria-label': 'Result' },
+        element('option', { value: '' }, 'all results'),
+        options,
+      ),
+      element('output', { id: 'found' }, 'This list needs JavaScript.'),
+    ]),
+    table(['Test', 'Result', 'Time'], element('tbody', { id: 'rows' })),
+    element('button', { id: 'more', type: 'button', hidden: '' }, 'Show more'),
+  ];
+}
+
+function table(columns: readonly string[], body: Markup): Markup {
+  const headings = columns.map((column) => element('th', { scope: 'col' }, column));
+  return element('table', {}, element('thead', {}, element('tr', {}, headings)), body);
+}

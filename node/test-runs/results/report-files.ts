@@ -1,0 +1,30 @@
+import { writeWhole } from '../../client/write-whole.ts';
+
+const CHUNK_LENGTH = 256 * 1024;
+
+/** All that a run writes into the folder of its reports. */
+export const REPORT_FILES = {
+  page: 'report.html',
+  junit: 'junit.xml',
+  json: 'results.json',
+  allure: 'allure-results',
+  lcov: 'lcov.info',
+  cobertura: 'cobertura.xml',
+  goProfile: 'coverage.out',
+} as const;
+
+/** Writes the file completely or not at all. Together the pieces may be longer than any string can be. */
+export async function writePieces(path: string, pieces: Iterable<string>): Promise<void> {
+  await writeWhole(path, chunksOf(pieces));
+}
+
+async function* chunksOf(pieces: Iterable<string>): AsyncGenerator<Uint8Array, void> {
+  let chunk = '';
+  for (const piece of pieces) {
+    chunk += piece;
+    if (chunk.length < CHUNK_LENGTH) continue;
+    yield Buffer.from(chunk);
+    chunk = '';
+  }
+  yield Buffer.from(chunk);
+}

@@ -1,0 +1,134 @@
+import { hash, randomUUID } from 'node:crypto';
+import { existsSync, realpathSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { Readable } from 'node:stream';
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import { formatName } from '../../../src/content/cas/digest.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { CACHE_SPACE, CACHE_TTL } from '../../../src/content/names/content-name.ts';
+import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
+import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
+import { folderRepository } from '../../client/folder-repository.ts';
+import { describeEnd } from '../../client/job-exit.ts';
+import { logLines } from '../../client/log-lines.ts';
+import { patiently } from '../../client/patiently.ts';
+import { sendMissing } from '../../client/upload-folder.ts';
+import { UsageError } from '../../client/usage-error.ts';
+import type { Step } from '../frameworks/common/framework.ts';
+import { CACHE, KEPT, OUTSIDE_PROJECT, PROJECT, RELOCATE, scriptInJob } from './job-layout.ts';
+import { keyOfPreparation, type SiteRequest } from './site-request.ts';
+import { addedTo, overlay } from './tree-edits.ts';
+import { StepFailed, WorkerLost } from './workspace.ts';
+
+export type JobTemplate = Omit<JobSpec, 'command'>;
+
+/** The end of the log that is shown when preparing or compiling fails. */
+const SHOWN_LINES = 200;
+
+/** The files that the workers of a run start with. Trees are given by their root digests. */
+export class ClusterInputs {
+  readonly #client: QuorateClient;
+  readonly #request: SiteRequest;
+  readonly #files: readonly ScannedEntry[];
+  readonly #sources: string;
+
+  private constructor(client: QuorateClient, request: SiteRequest, files: readonly ScannedEntry[], sources: string) {
+    this.#client = client;
+    this.#request = request;
+    this.#files = files;
+    this.#sources = sources;
+  }
+
+  static async upload(client: QuorateClient, request: SiteRequest): Promise<ClusterInputs> {
+    const { folder, framework, options, signal } = request;
+    const installed =
+      options.prepare === undefined ? (framework.installed ?? []).filter((path) => existsSync(join(folder, path))) : [];
+    const files = await folderRepository(folder).entries();
+    const ignored = await Array.fromAsync([...installed, ...(options.include ?? [])], (path) =>
+      entriesAt(folder, path, signal),
+    );
+    const all = new Map(
+      [...files, ...ignored.flat()].map((entry) => [entry.path, { ...entry, path: join(PROJECT, entry.path) }]),
+    );
+    const tree = await treeOf(Readable.from([{ kind: 'directory', path: PROJECT }, ...all.values()]));
+    await patiently(() => sendMissing(client, tree, { signal }), signal);
+    return new ClusterInputs(client, request, files, formatName(tree.root));
+  }
+
+  /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
+  async readyFor(template: JobTemplate): Promise<string> {
+    const { framework, suite, options, signal } = this.#request;
+    const prepared = options.prepare === undefined ? this.#sources : await this.#prepared(options.prepare, template);
+    if (framework.build === undefined) return prepared;
+    const place = hash('sha256', JSON.stringify([suite, template.constraints, template.image])).slice(0, 32);
+    const built = await this.#run('compiling', framework.build, prepared, {
+      ...template,
+      outputs: framework.buildsOutsideProject ? OUTSIDE_PROJECT : KEPT,
+      caches: [{ key: `test-${framework.name}-${place}`, path: CACHE }],
+    });
+    return framework.buildsOutsideProject ? patiently(() => overlay(this.#client, prepared, built), signal) : built;
+  }
+
+  /** Only the files that the command has added are cached, so that they can be combined with newer sources. */
+  async #prepared(script: string, template: JobTemplate): Promise<string> {
+    const [client, { options, signal }] = [this.#client, this.#request];
+    const key = await keyOfPreparation(this.#request, this.#files, [
+      template.constraints,
+      template.image,
+      template.isolation,
+    ]);
+    const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}` };
+    const cached = options.prepareAgain
+      ? null
+      : await patiently(() => client.names.find(name).catch(nullIfMissing), signal);
+    if (cached !== null) return patiently(() => overlay(client, cached.digest, this.#sources), signal);
+    const whole = await this.#run('preparing', { script }, this.#sources, { ...template, outputs: KEPT });
+    return patiently(async () => {
+      const digest = await addedTo(client, this.#sources, whole);
+      await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
+      return overlay(client, digest, this.#sources);
+    }, signal);
+  }
+
+  async #run(what: string, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
+    const [{ jobs }, { signal, notice, suite }] = [this.#client, this.#request];
+    const cache = `export QUORATE_TEST_CACHE="$_work/${CACHE}"\nmkdir -p ${CACHE}`;
+    const stdin = [RELOCATE, ...(template.caches ? [cache] : []), scriptInJob(step, 0, template)].join('\n');
+    const spec = {
+      ...template,
+      name: `${what} ${suite}`,
+      command: ['sh', '-s'],
+      stdin,
+      inputs: { rootDigest, writable: true },
+    };
+    const idempotencyKey = randomUUID();
+    const { id } = await patiently(() => jobs.submit(spec, { idempotencyKey, signal }), signal);
+    notice(`${what}; to watch: quorate logs -f ${id}`);
+    const job = await patiently(() => jobs.wait(id, { signal }), signal);
+    const result = job.attempts.at(-1)?.outputs?.rootDigest;
+    if (job.state === 'succeeded' && result !== undefined) return result;
+    if (job.state !== 'failed') throw new WorkerLost(`the job for ${what} ended as ${describeEnd(job)}`);
+    const lines = await Array.fromAsync(logLines(jobs.logs(id, { tail: SHOWN_LINES, signal })));
+    throw new StepFailed(`${what} ${describeEnd(job)}`, lines.flat().join('\n'));
+  }
+}
+
+/** A file, or a folder with all in it. The path itself may be a link, as to packages that several projects share. */
+async function entriesAt(folder: string, given: string, signal: AbortSignal): Promise<readonly ScannedEntry[]> {
+  const path = relative(folder, resolve(folder, given));
+  if (path.split('/')[0] === '..') throw new UsageError(`--include ${given} is not in ${folder}`);
+  const source = realpathSync(join(folder, path));
+  const entry = describeAt(source, path);
+  if (entry.kind !== 'directory') return [entry];
+  const inner = await Array.fromAsync(scanFolder(source, { signal }), (one) => ({
+    ...one,
+    path: join(path, one.path),
+  }));
+  return [entry, ...inner.filter(({ kind }) => kind !== 'other')];
+}
+
+function nullIfMissing(error: unknown): null {
+  if (error instanceof ApiError && error.code === 'notFound') return null;
+  throw error;
+}

@@ -1,0 +1,68 @@
+import { addAbortListener } from 'node:events';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { quote } from '../../../src/base/quote.ts';
+import { formatDuration } from '../../client/format.ts';
+import type { Step } from '../frameworks/common/framework.ts';
+import type { RanStep, StepLimits } from './workspace.ts';
+
+/** A longer timer would expire at once. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const EXCEEDED = { duration: 'did not end within', silence: 'printed nothing for' } as const;
+
+/** Words of a shell for the folders that a step finds. */
+export interface StepFolders {
+  readonly project: string;
+  readonly build: string;
+  readonly in: string;
+  readonly out: string;
+}
+
+/** For `sh -s`: unlike an argument, standard input has room for the names of any number of tests. */
+export function scriptOf({ script, files = {} }: Step, folders: StepFolders): string {
+  return [
+    'exec 2>&1',
+    `export QUORATE_TEST_IN=${folders.in} QUORATE_TEST_OUT=${folders.out} QUORATE_TEST_BUILD=${folders.build}`,
+    `mkdir -p "$QUORATE_TEST_IN" "$QUORATE_TEST_OUT" "$QUORATE_TEST_BUILD" && cd ${folders.project} || exit`,
+    ...Object.entries(files).map(
+      ([name, text]) => `printf %s ${quote(text)} >"$QUORATE_TEST_IN"/${quote(name)} || exit`,
+    ),
+    `eval ${quote(script)} </dev/null`,
+    '',
+  ].join('\n');
+}
+
+/** A shell that runs a step. */
+export interface Shell {
+  /** Returns its exit code; null if it was stopped. */
+  readonly output: AsyncGenerator<Uint8Array, number | null>;
+  /** Kills all its processes. */
+  stop(): void;
+}
+
+/** Waits for the end of a shell, and stops it at its limits. */
+export async function supervise(
+  shell: Shell,
+  { signal, batchTimeoutMs, outputTimeoutMs }: StepLimits,
+): Promise<Pick<RanStep, 'exitCode' | 'output' | 'timeout' | 'isHung'>> {
+  let end: Pick<RanStep, 'timeout' | 'isHung'> = { timeout: null, isHung: false };
+  const limit = (ms: number | undefined, what: keyof typeof EXCEEDED): NodeJS.Timeout | null => {
+    if (ms === undefined) return null;
+    const expire = (): void => {
+      if (end.timeout === null)
+        end = { timeout: `${EXCEEDED[what]} ${formatDuration(ms)}`, isHung: what === 'silence' };
+      shell.stop();
+    };
+    return setTimeout(expire, Math.min(ms, LONGEST_TIMER_MS));
+  };
+  using _whole = limit(batchTimeoutMs, 'duration');
+  using silence = limit(outputTimeoutMs, 'silence');
+  using _abort = addAbortListener(signal, () => shell.stop());
+  const decoder = new TextDecoder();
+  let output = '';
+  for (;;) {
+    const next = await shell.output.next();
+    if (next.done) return { exitCode: next.value, output: output.toWellFormed(), ...end };
+    silence?.refresh();
+    output = (output + decoder.decode(next.value, { stream: true })).slice(-LIMITS.testOutputLength);
+  }
+}

@@ -1,0 +1,63 @@
+import type { Step, StepResult } from '../frameworks/common/framework.ts';
+
+/** Where tests run: on this machine or on a cluster. */
+export interface Site {
+  readonly pools: readonly string[];
+  readonly slots: readonly Slot[];
+}
+
+/** Room for one worker at a time. */
+export interface Slot {
+  /** Null: it depends on the device that the worker gets. */
+  readonly pool: string | null;
+  /** @param onPlaced called when it has a machine, and will be ready soon @throws WorkerLost */
+  open(signal: AbortSignal, onPlaced: () => void): Promise<Workspace>;
+}
+
+/** The prepared project on one machine. It runs one step at a time. */
+export interface Workspace extends AsyncDisposable {
+  readonly machine: string;
+  readonly pool: string;
+  /** Replaces the values of secrets. */
+  mask(text: string): string;
+  /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
+  run(step: Step, folder: string, limits: StepLimits): Promise<RanStep>;
+}
+
+export interface StepLimits {
+  /** Stops the step. What it has written so far is still returned. */
+  readonly signal: AbortSignal;
+  readonly batchTimeoutMs?: number | undefined;
+  readonly outputTimeoutMs?: number | undefined;
+}
+
+export interface RanStep extends StepResult {
+  /** Which limit has stopped it, as a part of a sentence. */
+  readonly timeout: string | null;
+  /** Whether that limit was the one for silence. */
+  readonly isHung: boolean;
+}
+
+/** The machine or the connection has failed, which says nothing about the tests. */
+export class WorkerLost extends Error {
+  override readonly name = 'WorkerLost';
+  /** Whether another worker is to be started in its place. */
+  readonly next: 'replace' | 'giveUp';
+
+  /** @param options the `cause` is a refusal by the cluster, with which the run ends if it gets no worker at all */
+  constructor(message: string, next: WorkerLost['next'] = 'replace', options: ErrorOptions = {}) {
+    super(message, options);
+    this.next = next;
+  }
+}
+
+/** Preparing, compiling or listing has failed because of the project. */
+export class StepFailed extends Error {
+  override readonly name = 'StepFailed';
+  readonly output: string;
+
+  constructor(message: string, output: string) {
+    super(message);
+    this.output = output;
+  }
+}

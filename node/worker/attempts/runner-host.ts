@@ -1,0 +1,439 @@
+import type { Logger } from 'pino';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
+import { unreachable } from '../../../src/base/errors.ts';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { AttemptEnd, Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { ZERO } from '../../../src/resources/resources.ts';
+import type { ChangeEvent } from '../../../src/state/apply.ts';
+import { jobsOnRunner } from '../../../src/state/tables/queries.ts';
+import type { LogArchiver } from '../../server/logs/log-archiver.ts';
+import type { PeerNetwork } from '../../server/p2p/network.ts';
+import type { Replica } from '../../server/replica/replica.ts';
+import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import type { SecretSealer } from '../../server/secrets/sealer.ts';
+import type { DispatchAnswer } from '../../server/p2p/dispatch-messages.ts';
+import {
+  findObstacle,
+  isolationHere,
+  isolationLabels,
+  isolationsHere,
+  type Obstacle,
+  type RunnerAbilities,
+  type WantedIsolation,
+} from '../machine/isolation-here.ts';
+import type { JobImages } from '../images/images.ts';
+import type { JobCommandLine } from '../files/job-command-line.ts';
+import type { JobFiles } from '../files/job-files.ts';
+import { LeaseRenewal } from './lease-renewal.ts';
+import { MachineCheck } from '../machine/machine-check.ts';
+import { Reports } from './reports.ts';
+import { type DeclaredResources, resourceObstacle } from '../machine/resource-obstacle.ts';
+import { isToStop, Starter } from './starter.ts';
+import { StartQueue } from './start-queue.ts';
+
+type Ended = Extract<RunnerEvent, { kind: 'ended' }>;
+
+/** The connection to a runner process. */
+interface Session {
+  readonly incarnation: Incarnation;
+  readonly pid: number;
+  abilities: RunnerAbilities;
+  /** Stays `no` while its machine cannot run every job that it may get. */
+  registered: 'no' | 'asking' | 'yes';
+}
+
+const RETRY_PAUSE_MS = 500;
+/** How often it is looked whether the registration is complete, so that it can be changed. */
+const OFFER_PAUSE_MS = 20;
+/** How long the registration waits for the runner to report the attempts that it holds. */
+const REPORTS_TIMEOUT_MS = 2_000;
+const REPORTS_POLL_MS = 5;
+
+export interface RunnerHostDependencies {
+  readonly self: NodeId;
+  readonly replica: Replica;
+  readonly supervisor: RunnerSupervisor;
+  readonly network: PeerNetwork;
+  readonly sealer: Pick<SecretSealer, 'open'>;
+  readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'withOutputs' | 'canStore'>;
+  readonly commandLine: Pick<JobCommandLine, 'prepare'>;
+  readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
+  readonly logs: Pick<LogArchiver, 'ended'>;
+  readonly logger: Logger;
+  /** Renews the lease of this node's own runner while this node is the leader. */
+  readonly renewHere: (runner: NodeId, incarnation: Incarnation) => DispatchAnswer;
+}
+
+export interface RunnerHostOptions extends WantedIsolation, DeclaredResources {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly leaseMs: number;
+  /** Added to the environment of this attempt. */
+  readonly jobEnv: (attempt: JobAttempt) => Readonly<Record<string, string>>;
+}
+
+/**
+ * Connects the replicated state to this machine's runner process: it starts the attempts that the state assigns here,
+ * stops those that are no longer wanted, and reports their results. All operations are idempotent by (job, attempt), so
+ * after a restart of the node or the runner, or when the state is replaced, both sides are compared and work continues.
+ */
+export class RunnerHost {
+  readonly #dependencies: RunnerHostDependencies;
+  readonly #options: RunnerHostOptions;
+  readonly #reports: Reports;
+  readonly #starter: Starter;
+  readonly #startQueue: StartQueue;
+  readonly #renewal: LeaseRenewal;
+  readonly #machineCheck: MachineCheck;
+  #session: Session | null = null;
+  /** Attempts that the runner holds and has not reported since the connection was made. */
+  readonly #unreported = new Set<string>();
+  /** The jobs of ended attempts whose outputs are being stored, which may take any time. The keys are attempts. */
+  readonly #keeping = new Map<string, JobId>();
+  /** Resolves once the state includes everything from before the restart: the state on disk may be older. */
+  #caughtUp: Promise<void> = Promise.resolve();
+  #stopped = false;
+
+  constructor(dependencies: RunnerHostDependencies, options: RunnerHostOptions) {
+    const { self, replica, supervisor, logger } = dependencies;
+    this.#dependencies = dependencies;
+    this.#options = options;
+    this.#reports = new Reports({ runner: self, replica, logger, settled: (event) => this.#settled(event) });
+    this.#starter = new Starter(dependencies, {
+      env: options.jobEnv,
+      isolation: (spec) => resourceObstacle(spec, options, this.level) ?? this.#isolationOf(spec),
+      jobUser: options.jobUser,
+      devices: options.devices,
+      incarnation: () => (this.#stopped ? null : (this.#session?.incarnation ?? null)),
+      failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
+    });
+    this.#startQueue = new StartQueue({ replica, logger, begin: (job) => this.#starter.begin(job) });
+    this.#renewal = new LeaseRenewal(dependencies, options, {
+      leader: () => replica.leader,
+      isAlone: () => isAlone(replica, self),
+      renewHere: (incarnation) => dependencies.renewHere(self, incarnation),
+      renewed: (forMs) => supervisor.renew(forMs),
+      unknown: () => void this.#register(),
+    });
+    this.#machineCheck = new MachineCheck(dependencies, {
+      canStore: async () => this.obstacle === null && (await dependencies.files.canStore()),
+      incarnation: () => this.#session?.incarnation ?? null,
+      succeeded: (incarnation) => void this.#tryToRegister(incarnation),
+    });
+    supervisor.onEvent((event) => this.#machineCheck.takes(event) || this.#onEvent(event));
+  }
+
+  /** Resolves once the runner process is connected. The registration with the cluster continues in the background. */
+  async start(): Promise<{ readonly pid: number }> {
+    await this.#connect();
+    return { pid: this.#session?.pid ?? 0 };
+  }
+
+  get isRegistered(): boolean {
+    return this.#session?.registered === 'yes';
+  }
+
+  /** The highest level of a cluster whose jobs this runner can run. */
+  get level(): number {
+    return this.#dependencies.supervisor.level;
+  }
+
+  get supervisor(): Pick<RunnerSupervisor, 'openExec'> {
+    return this.#dependencies.supervisor;
+  }
+
+  /** Why the connected runner process cannot run every job that it may get; null if it can or there is none. */
+  get obstacle(): Obstacle | null {
+    return this.#session === null ? null : findObstacle(this.#options, this.#session.abilities);
+  }
+
+  get pid(): number | null {
+    return this.#session?.pid ?? null;
+  }
+
+  changed(events: readonly ChangeEvent[]): void {
+    for (const event of events) {
+      if (event.kind === 'job') this.#onJob(event.job, event.before);
+      if (event.kind === 'runner' && event.id === this.#dependencies.self) this.#machineCheck.review();
+    }
+  }
+
+  /** Compares the state with the runner after the state was replaced or the runner was registered. */
+  reconcile(held: readonly AttemptKey[]): void {
+    const { replica, self, supervisor } = this.#dependencies;
+    this.#machineCheck.review();
+    const wanted = new Set<string>();
+    const heldHere = new Set(held.map(nameOf));
+    for (const id of jobsOnRunner(replica.state, self)) {
+      const job = replica.state.jobs.get(id);
+      if (job === undefined || (job.state !== 'assigned' && job.state !== 'running')) continue;
+      if (job.current.incarnation !== this.#session?.incarnation) continue;
+      const name = nameOf({ job: job.id, attempt: job.current.attempt });
+      wanted.add(name);
+      this.#startQueue.found(job, heldHere.has(name) ? 'held' : 'notHeld');
+      if (isToStop(job)) this.#stop(job);
+    }
+    for (const attempt of held) {
+      if (!wanted.has(nameOf(attempt)) && !this.#keeping.has(nameOf(attempt))) supervisor.stop(attempt, 'lost');
+    }
+  }
+
+  async stop(mode: 'keep' | 'killJobs'): Promise<void> {
+    this.#stopped = true;
+    this.#renewal.stop();
+    this.#reports.stop();
+    this.#startQueue.stop();
+    this.#machineCheck.stop();
+    await this.#dependencies.supervisor.close(mode);
+  }
+
+  async #connect(): Promise<void> {
+    const { supervisor, replica, self } = this.#dependencies;
+    const connected = await supervisor.connect();
+    const { incarnation, pid } = connected;
+    this.#session = { incarnation, pid, abilities: this.#abilitiesOf(connected), registered: 'no' };
+    this.#unreported.clear();
+    this.#startQueue.clear();
+    this.#starter.connected(connected.held);
+    for (const attempt of connected.held) this.#unreported.add(nameOf(attempt));
+    if (isAlone(replica, self)) supervisor.renew(null);
+    if (connected.held.length > 0) this.#caughtUp = this.#catchUp();
+    void this.#register(connected.held);
+  }
+
+  async #register(held: readonly AttemptKey[] = []): Promise<void> {
+    const session = this.#session;
+    if (session === null || session.registered === 'asking') return;
+    if (session.registered === 'no') {
+      this.#logObstacle();
+      // Attempts that it holds need the lease that follows. It offers no resources then.
+      if (this.obstacle !== null && held.length === 0) return;
+    }
+    session.registered = 'asking';
+    if (held.length > 0) {
+      await this.#caughtUp;
+      await this.#awaitReports();
+    }
+    while (!this.#stopped && session === this.#session) {
+      if (await this.#tryToRegister(session.incarnation)) {
+        session.registered = 'yes';
+        this.#renewal.start(session.incarnation);
+        this.reconcile(held);
+        return;
+      }
+      await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
+    }
+  }
+
+  /** While it is being tried what the machine offers, the runner process keeps the job until that is known. */
+  #isolationOf(spec: JobSpec): Isolation | Obstacle {
+    const { obstacle } = this;
+    const isKnown = obstacle !== null && obstacle.kind !== 'trying';
+    return isKnown ? obstacle : isolationHere(spec, this.#options.isolations);
+  }
+
+  #logObstacle(): void {
+    const { obstacle } = this;
+    if (obstacle === null) return;
+    const { logger } = this.#dependencies;
+    const { kind, reason } = obstacle;
+    if (kind === 'missing') logger.error({ reason }, 'this machine gets no jobs; see docs/guides/isolation.md');
+    else logger.info({ reason }, 'this machine gets no jobs yet');
+  }
+
+  #abilitiesOf({ isolations, missing }: OfferedIsolations): RunnerAbilities {
+    return { level: this.level, isolations: isolationsHere(this.#options.isolations, isolations), missing };
+  }
+
+  /** Publishes what has become known after the connection was made. */
+  async #offer(abilities: RunnerAbilities): Promise<void> {
+    const session = this.#session;
+    if (session === null) return;
+    const offer = () => `${this.obstacle?.kind} ${session.abilities.isolations.join()}`;
+    const before = offer();
+    session.abilities = abilities;
+    this.#starter.resume();
+    if (session.registered === 'no') return this.#register();
+    const now = offer();
+    if (before === now) return;
+    this.#logObstacle();
+    // A registration that is under way may have read the earlier value.
+    const isCurrent = () => !this.#stopped && session === this.#session && offer() === now;
+    while (isCurrent() && (session.registered !== 'yes' || !(await this.#tryToRegister(session.incarnation)))) {
+      await new Promise((resolve) => setTimeout(resolve, OFFER_PAUSE_MS));
+    }
+  }
+
+  async #catchUp(): Promise<void> {
+    while (!this.#stopped) {
+      try {
+        return await this.#dependencies.replica.barrier();
+      } catch (error) {
+        this.#dependencies.logger.info({ err: error }, 'the state has not caught up yet');
+        await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
+      }
+    }
+  }
+
+  /**
+   * Waits for the ends that an earlier runner process left. They must be reported before the registration, which
+   * declares the remaining attempts lost.
+   */
+  async #awaitReports(): Promise<void> {
+    const until = performance.now() + REPORTS_TIMEOUT_MS;
+    while (this.#unreported.size > 0 || this.#reports.waitingEnds > 0) {
+      if (this.#stopped || performance.now() > until) return;
+      await new Promise((resolve) => setTimeout(resolve, REPORTS_POLL_MS));
+    }
+  }
+
+  async #tryToRegister(incarnation: Incarnation): Promise<boolean> {
+    const { replica, self, logger } = this.#dependencies;
+    // Other machines can run the jobs meanwhile. Attempts that run here are not affected.
+    const total = this.obstacle === null ? this.#options.total : ZERO;
+    const labels = { ...this.#options.labels, ...isolationLabels(this.#session?.abilities.isolations ?? []) };
+    const sentAt = performance.now();
+    const ended = [...this.#keeping.values(), ...this.#reports.uncommitted];
+    try {
+      const registration = { kind: 'registerRunner', runner: self, incarnation, total, labels } as const;
+      const [result] = await replica.propose(SYSTEM, [ended.length === 0 ? registration : { ...registration, ended }]);
+      if (result?.ok === false) logger.error({ code: result.code, detail: result.message }, 'the runner was refused');
+      if (result?.ok !== true) return false;
+      this.#grantFirstLease(sentAt);
+      return true;
+    } catch (error) {
+      logger.info({ err: error }, 'the runner is not registered yet');
+      return false;
+    }
+  }
+
+  /** Limits the jobs that are placed here from now on, even if the first renewal fails. */
+  #grantFirstLease(sentAt: number): void {
+    const { replica, self, supervisor } = this.#dependencies;
+    const left = Math.max(0, this.#options.leaseMs - (performance.now() - sentAt));
+    supervisor.renew(isAlone(replica, self) ? null : left);
+  }
+
+  #onJob(job: Job, before: Job['state'] | null): void {
+    const { self, supervisor } = this.#dependencies;
+    if (job.state === 'assigned' || job.state === 'running') {
+      if (job.current.runner !== self || job.current.incarnation !== this.#session?.incarnation) return;
+      if (isToStop(job)) this.#stop(job);
+      else if (job.state === 'assigned' && this.#isOfNow(job)) this.#startQueue.assigned(job);
+      return;
+    }
+    if (before !== 'assigned' && before !== 'running') return;
+    const last = job.past.at(-1);
+    this.#startQueue.gone({ job: job.id, attempt: last?.attempt ?? 0 });
+    if (last?.runner !== self || last.outcome !== 'lost') return;
+    this.#starter.stop({ job: job.id, attempt: last.attempt });
+    supervisor.stop({ job: job.id, attempt: last.attempt }, 'lost');
+  }
+
+  /**
+   * Whether an assignment is current. Before this run of the node is registered, an assignment may be from an earlier
+   * run, and a successor may have been handed back since. `reconcile` handles those.
+   */
+  #isOfNow({ current }: LiveJob): boolean {
+    return current.takesOverFrom === undefined || this.#session?.registered === 'yes';
+  }
+
+  /** The runner treats preemption like cancellation; the state holds the reason. */
+  #stop(job: LiveJob): void {
+    const attempt = { job: job.id, attempt: job.current.attempt };
+    this.#startQueue.stopped(job.id);
+    this.#starter.stop(attempt);
+    this.#dependencies.supervisor.stop(attempt, 'cancelled');
+  }
+
+  #onEvent(event: RunnerEvent): void {
+    switch (event.kind) {
+      case 'started':
+        this.#unreported.delete(nameOf(event));
+        if (this.#session !== null) this.#reports.started(event, this.#session.incarnation);
+        break;
+      case 'ended':
+        void this.#ended(event);
+        break;
+      case 'offers':
+        void this.#offer(this.#abilitiesOf(event));
+        break;
+      case 'gone':
+        void this.#replaceRunner();
+        break;
+      default:
+        unreachable(event);
+    }
+  }
+
+  /** Frees the attempt's capacity immediately, and reports the end once the outputs are stored. */
+  async #ended(event: Ended): Promise<void> {
+    const name = nameOf(event);
+    if (this.#keeping.has(name)) return;
+    const room = this.#startQueue.ended(event);
+    const job = this.#jobOf(event);
+    const isEarly = job === undefined && this.#session?.registered !== 'yes';
+    if (isEarly || mayHaveOutputs(event, job)) {
+      this.#keeping.set(name, event.job);
+      if (isEarly) await this.#caughtUp;
+      this.#unreported.delete(name);
+      const end = await this.#endWithOutputs(event);
+      this.#keeping.delete(name);
+      this.#reports.ended({ ...event, end }, room);
+    } else {
+      this.#reports.ended(event, room);
+    }
+    this.#unreported.delete(name);
+    this.#starter.ended(event);
+  }
+
+  #settled({ job, attempt, startedAt, end }: Ended): void {
+    const { supervisor, logs } = this.#dependencies;
+    supervisor.forget({ job, attempt });
+    if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });
+  }
+
+  async #endWithOutputs(event: Ended): Promise<AttemptEnd> {
+    const job = this.#jobOf(event);
+    if (job === undefined || !mayHaveOutputs(event, job)) return event.end;
+    return await this.#dependencies.files.withOutputs(event, job, event.end);
+  }
+
+  #jobOf({ job }: AttemptKey): UnfinishedJob | undefined {
+    return this.#dependencies.replica.state.jobs.get(job);
+  }
+
+  async #replaceRunner(): Promise<void> {
+    this.#renewal.stop();
+    this.#session = null;
+    while (!this.#stopped && this.#session === null) {
+      try {
+        await this.#connect();
+      } catch (error) {
+        this.#dependencies.logger.error({ err: error }, 'the runner process cannot be started');
+        await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
+      }
+    }
+  }
+}
+
+function nameOf({ job, attempt }: AttemptKey): string {
+  return `${job}/${attempt}`;
+}
+
+/** An attempt that has ended in the state, or whose job is final, is no longer live, and its end will be refused. */
+function mayHaveOutputs({ attempt, startedAt, end, left }: Ended, job: UnfinishedJob | undefined): boolean {
+  if (job === undefined || job.past.length >= attempt || startedAt === null || end.outcome === 'lost') return false;
+  return left !== 'nothing' || (job.spec.outputs ?? []).length > 0 || job.spec.caches !== undefined;
+}
+
+/**
+ * Whether this node is the whole cluster. A removed node is not, because the others may give its jobs to another
+ * runner.
+ */
+function isAlone(replica: Replica, self: NodeId): boolean {
+  const { voters, outgoing, learners } = replica.consensus.configuration;
+  return voters.length === 1 && voters[0] === self && outgoing.length === 0 && learners.length === 0;
+}

@@ -1,0 +1,220 @@
+import type { JobAttempt } from '../../../src/access/auth.ts';
+import type { Incarnation } from '../../../src/base/ids.ts';
+import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
+import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
+import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { type Device, deviceRequests } from '../../../src/resources/devices.ts';
+import { memoryRuleOf } from '../../../src/state/placement/memory-rule.ts';
+import { machineUnable } from '../../runner/launch/launch-failure.ts';
+import type { Replica } from '../../server/replica/replica.ts';
+import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import type { SecretSealer } from '../../server/secrets/sealer.ts';
+import type { JobCommandLine } from '../files/job-command-line.ts';
+import type { Obstacle } from '../machine/isolation-here.ts';
+import type { JobImages, PreparedImages } from '../images/images.ts';
+import { inputSharingOf } from '../files/input-sharing.ts';
+import type { JobFiles, Prepared } from '../files/job-files.ts';
+import { revealSecrets } from '../../server/secrets/reveal-secrets.ts';
+
+export interface StarterDependencies {
+  readonly replica: Pick<Replica, 'state'>;
+  readonly supervisor: Pick<RunnerSupervisor, 'start'>;
+  readonly sealer: Pick<SecretSealer, 'open'>;
+  readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard'>;
+  readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
+  readonly commandLine: Pick<JobCommandLine, 'prepare'>;
+}
+
+export interface StarterOptions {
+  /** Added to the environment of this attempt. */
+  readonly env: (attempt: JobAttempt) => Readonly<Record<string, string>>;
+  /** How a job runs on this machine, or why it cannot. */
+  readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
+  /** The user as which jobs run; null for that of this process. */
+  readonly jobUser: string | null;
+  readonly devices: readonly Device[];
+  /** The incarnation of the connected runner process, or null if there is none or the node is stopping. */
+  readonly incarnation: () => Incarnation | null;
+  /** Called for an attempt that could not start because inputs, secrets or an image are missing. */
+  readonly failed: (event: Extract<RunnerEvent, { kind: 'ended' }>) => void;
+}
+
+type PreparedParts = Pick<Assignment, 'inputs' | 'images' | 'commandLine'>;
+
+/** The result for an attempt that needs no preparation of this kind. */
+const NOTHING = { kind: 'ready' } as const;
+
+/**
+ * Passes attempts with their secrets to the runner, and those with inputs, an image or the command line once these are
+ * prepared. Repeated calls for the same attempt have no effect.
+ */
+export class Starter {
+  readonly #dependencies: StarterDependencies;
+  readonly #options: StarterOptions;
+  /**
+   * Attempts with secrets or a preparation that were started, and all attempts that the runner held when it was connected.
+   */
+  readonly #taken = new Set<string>();
+  /** Attempts that wait until the runner process of an earlier version is replaced. */
+  readonly #heldBack = new Map<string, LiveJob>();
+
+  constructor(dependencies: StarterDependencies, options: StarterOptions) {
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  /** A runner process that holds these attempts was connected. */
+  connected(held: readonly AttemptKey[]): void {
+    this.#taken.clear();
+    this.#heldBack.clear();
+    for (const attempt of held) this.#taken.add(attemptName(attempt));
+  }
+
+  begin(job: LiveJob): void {
+    const name = attemptName(keyOf(job));
+    if (this.#taken.has(name)) return;
+    const { inputs, caches, secrets, image, commandLine } = job.spec;
+    const isolation = this.#options.isolation(job.spec);
+    if (typeof isolation !== 'string' && isolation.kind === 'outdated') {
+      this.#heldBack.set(name, job);
+      return;
+    }
+    const isReady = inputs === undefined && caches === undefined && image === undefined && commandLine !== true;
+    if (!isReady || secrets !== undefined) this.#taken.add(name);
+    if (isReady) this.#handOver(job, {}, isolation);
+    else void this.#startPrepared(job, isolation);
+  }
+
+  /** Begins the attempts that were held back; to be called when the abilities of the runner process have changed. */
+  resume(): void {
+    const jobs = [...this.#heldBack.values()];
+    this.#heldBack.clear();
+    for (const job of jobs) if (this.#isWanted(job)) this.begin(job);
+  }
+
+  stop(attempt: AttemptKey): void {
+    this.#dependencies.files.stop(attempt);
+    this.#dependencies.images.stop(attempt);
+  }
+
+  ended(attempt: AttemptKey): void {
+    this.#dependencies.images.ended(attempt);
+    this.#taken.delete(attemptName(attempt));
+    this.#heldBack.delete(attemptName(attempt));
+  }
+
+  async #startPrepared(job: LiveJob, isolation: Isolation | Obstacle): Promise<void> {
+    const { files, images, commandLine } = this.#dependencies;
+    const { spec } = job;
+    const sharing =
+      spec.inputs?.writable === true
+        ? 'writable'
+        : inputSharingOf(typeof isolation === 'string' ? isolation : 'process', this.#options.jobUser);
+    const [inputs, pulled, installed] = await Promise.all([
+      spec.inputs === undefined && spec.caches === undefined
+        ? NOTHING
+        : this.#stopIfFailed(job, files.prepare(job, sharing)),
+      spec.image === undefined ? NOTHING : this.#stopIfFailed(job, images.prepare(job)),
+      spec.commandLine === true ? commandLine.prepare() : null,
+    ]);
+    const isWanted = this.#isWanted(job);
+    const failure = [inputs, pulled].find((prepared) => prepared.kind === 'failed');
+    if (isWanted && inputs.kind === 'ready' && pulled.kind === 'ready') {
+      const prepared: PreparedParts = {
+        ...('folder' in inputs && { inputs: inputs.folder }),
+        ...('images' in pulled && { images: pulled.images }),
+        ...(installed !== null && { commandLine: installed }),
+      };
+      // The files are prepared for this isolation and no other.
+      return this.#handOver(job, prepared, isolation);
+    }
+    if ('folder' in inputs) await files.discard(inputs.folder);
+    if (isWanted && failure !== undefined) this.#fail(job, failure.end);
+  }
+
+  /** The other preparation is not needed then. */
+  async #stopIfFailed<Result extends Prepared | PreparedImages>(
+    job: LiveJob,
+    preparing: Promise<Result>,
+  ): Promise<Result> {
+    const prepared = await preparing;
+    if (prepared.kind === 'failed') this.stop(keyOf(job));
+    return prepared;
+  }
+
+  #isWanted({ id, current }: LiveJob): boolean {
+    const now = this.#dependencies.replica.state.jobs.get(id);
+    return (
+      now?.state === 'assigned' &&
+      now.current.attempt === current.attempt &&
+      !isToStop(now) &&
+      current.incarnation === this.#options.incarnation()
+    );
+  }
+
+  #fail(job: LiveJob, end: AttemptEnd): void {
+    const { incarnation } = job.current;
+    this.ended(keyOf(job));
+    this.#options.failed({ kind: 'ended', ...keyOf(job), startedAt: null, endedAt: Date.now(), end, incarnation });
+  }
+
+  #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | Obstacle): void {
+    const { inputs } = prepared;
+    const { attempt, incarnation } = job.current;
+    const { replica, sealer, files } = this.#dependencies;
+    const { jobUser } = this.#options;
+    if (typeof isolation !== 'string') {
+      if (inputs !== undefined) void files.discard(inputs);
+      return this.#fail(job, machineUnable(isolation.reason));
+    }
+    const secrets = revealSecrets({ state: replica.state, sealer }, job);
+    if (secrets.kind === 'missing') {
+      if (inputs !== undefined) void files.discard(inputs);
+      return this.#fail(job, endWithoutSecrets(secrets.reason));
+    }
+    const devices = deviceRequests(job.plan.demand.custom, this.#options.devices);
+    this.#dependencies.supervisor.start({
+      job: job.id,
+      attempt,
+      incarnation,
+      spec: job.spec,
+      timeoutMs: job.plan.timeoutMs,
+      idleTimeoutMs: job.plan.idleTimeoutMs,
+      env: this.#envOf(job),
+      ...(isolation === 'process' ? {} : { isolation }),
+      ...(jobUser === null ? {} : { user: jobUser }),
+      limits: attemptLimits(job, memoryRuleOf(replica.state, job.plan.queue)),
+      ...(job.spec.secrets === undefined ? {} : { secrets: secrets.values }),
+      ...(devices.length === 0 ? {} : { devices }),
+      ...prepared,
+    });
+  }
+
+  /** A job with an empty base environment gets no extra variables, which also saves creating a token. */
+  #envOf(job: LiveJob): Readonly<Record<string, string>> {
+    if (job.spec.baseEnv === 'none') return {};
+    return { ...this.#options.env({ id: job.id, attempt: job.current.attempt }), ...scheduleOf(job) };
+  }
+}
+
+/** The job fails for good, because the secrets are missing on every machine. */
+function endWithoutSecrets(reason: string): AttemptEnd {
+  return { outcome: 'failed', exitCode: null, signal: null, reason: `its secrets: ${reason}`, usage: null };
+}
+
+function keyOf(job: LiveJob): AttemptKey {
+  return { job: job.id, attempt: job.current.attempt };
+}
+
+/** Environment variables that describe the schedule that submitted the job. */
+function scheduleOf({ schedule }: LiveJob): Readonly<Record<string, string>> {
+  if (schedule === undefined) return {};
+  const { name, due } = schedule;
+  return { QUORATE_SCHEDULE: name, ...(due === null ? {} : { QUORATE_SCHEDULE_DUE: new Date(due).toISOString() }) };
+}
+
+export function isToStop({ cancel, preempt }: LiveJob): boolean {
+  return cancel !== null || preempt !== undefined;
+}

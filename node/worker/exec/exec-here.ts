@@ -1,0 +1,79 @@
+import type { Duplex } from 'node:stream';
+import type { Logger } from 'pino';
+import { z } from 'zod';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { count, jobId, text } from '../../platform/messages/message-shapes.ts';
+import { decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import { refusal } from '../../runner/exec/refusal.ts';
+import { encodeFrame } from '../../runner/protocol/frames.ts';
+import type { RunnerSupervisor } from '../../runner/protocol/ports.ts';
+
+const memberRequest = z.object({
+  kind: z.literal('exec'),
+  /** The principal of the client, for the log. */
+  by: text,
+  job: jobId,
+  attempt: count,
+  command: z.array(z.string()).min(1).max(LIMITS.commandArguments),
+  terminal: z.object({ columns: count, rows: count, type: text }).nullable(),
+  role: z.literal('job').optional(),
+});
+/** A request to start a process in an attempt, as members send it to the one that runs the attempt. */
+export type MemberExec = Omit<z.output<typeof memberRequest>, 'kind'>;
+
+export function encodeExec(request: MemberExec): Uint8Array {
+  return encodeVersioned({ kind: 'exec', ...request });
+}
+
+export interface ExecHereDependencies {
+  readonly logger: Logger;
+  /** Null while this node has no runner process. */
+  readonly supervisor: () => Pick<RunnerSupervisor, 'openExec'> | null;
+}
+
+export interface ExecHereOptions {
+  readonly mode: 'allowed' | 'disabled';
+}
+
+/** The command in a line of the log is cut after this many characters. */
+const LOGGED_CHARACTERS = 1000;
+
+/** Starts processes in the jobs of this machine, for clients of any node. */
+export class ExecHere {
+  readonly #parts: ExecHereDependencies;
+  readonly #options: ExecHereOptions;
+
+  constructor(dependencies: ExecHereDependencies, options: ExecHereOptions) {
+    this.#parts = dependencies;
+    this.#options = options;
+  }
+
+  /** @throws Rejection `notSupported`; Fault `runnerUnavailable` */
+  open({ by, job, attempt, command, terminal, role }: MemberExec): Duplex {
+    const { logger, supervisor } = this.#parts;
+    const fields = { by, job, attempt, command: command.join(' ').slice(0, LOGGED_CHARACTERS) };
+    if (this.#options.mode === 'disabled') {
+      logger.warn(fields, 'refused to start a command in a running job');
+      throw new Rejection('notSupported', 'the machine of the job allows no commands in running jobs (--no-exec)');
+    }
+    const runner = supervisor();
+    if (runner === null) throw new Fault('runnerUnavailable', 'the machine of the job is still starting');
+    logger.info(fields, 'starting a command in a running job');
+    return runner.openExec({ key: { job, attempt }, command, terminal, role });
+  }
+
+  /** Connects a client of another member. The stream is closed with the process, and the process ends with the stream. */
+  answer(body: Uint8Array, client: Duplex): void {
+    let process: Duplex;
+    try {
+      process = this.open(decodeRequest(memberRequest, body));
+    } catch (error) {
+      client.end(encodeFrame(refusal(error)));
+      return;
+    }
+    process.on('error', () => client.destroy());
+    client.once('close', () => process.destroy());
+    client.pipe(process).pipe(client);
+  }
+}

@@ -1,0 +1,52 @@
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
+
+/** How attempts end whose inputs cannot be written or whose outputs cannot be stored. */
+
+/**
+ * Whether a retry on this machine may help soon. A blob may have been uploaded just now, while a node still remembers
+ * that it was missing.
+ */
+export function isRetryable(error: unknown): boolean {
+  if (error instanceof Fault) return !isMachineFault(error);
+  return error instanceof Rejection && error.code === 'notFound';
+}
+
+export function isUnavailable(error: unknown): boolean {
+  return error instanceof Fault && error.code === 'blobUnavailable';
+}
+
+/**
+ * Returns `failed` if the job's inputs are invalid, or `lost` if this machine could not fetch or write them, so that
+ * another attempt is made. A shared job fails if they are unavailable, because its client then uploads them again.
+ */
+export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shared'>): AttemptEnd {
+  const isFinal = error instanceof Rejection || (isUnavailable(error) && shared !== undefined);
+  const reason = `its inputs: ${messageOf(error)}`;
+  const end = { outcome: isFinal ? 'failed' : 'lost', exitCode: null, signal: null, reason, usage: null } as const;
+  return withCause(end, error);
+}
+
+/**
+ * An attempt that succeeded is `lost` if this machine is the cause and its runner is paused for that, so that another
+ * one runs it, and otherwise `failed`, also when the blobs of this node have reached their limit. All others keep their
+ * outcome.
+ */
+export function endWithoutOutputs(error: unknown, end: AttemptEnd, runner: 'mayBePaused' | 'staysActive'): AttemptEnd {
+  const why = `its outputs could not be kept: ${messageOf(error)}`;
+  const reason = end.reason === null ? why : `${end.reason}; ${why}`;
+  const instead = isMachineFault(error) && runner === 'mayBePaused' ? 'lost' : 'failed';
+  return withCause({ ...end, outcome: end.outcome === 'succeeded' ? instead : end.outcome, reason }, error);
+}
+
+function withCause(end: AttemptEnd, error: unknown): AttemptEnd {
+  return isMachineFault(error) ? { ...end, causedBy: 'machine' } : end;
+}
+
+export function isMachineFault(error: unknown): boolean {
+  return error instanceof Fault && error.causedBy === 'machine';
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,28 @@
+import { EMPTY_BLOB, parseName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import { expectInside } from '../../../src/jobs/files.ts';
+import type { Job } from '../../../src/jobs/job.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
+import type { TreePart } from '../../blobs/port/trees-port.ts';
+
+/** The trees that a job finds in its work folder. @throws Rejection `notFound` for a job that is no longer kept */
+export async function inputParts(
+  { inputs }: Pick<JobSpec, 'inputs'>,
+  findJob: (id: JobId) => Promise<Job | null>,
+): Promise<readonly TreePart[]> {
+  const parts: TreePart[] = [];
+  if (inputs?.rootDigest !== undefined) parts.push({ root: parseName(inputs.rootDigest), at: '' });
+  for (const { job: id, at = '' } of inputs?.outputsOf ?? []) {
+    expectInside(at);
+    const job = await findJob(id);
+    if (job === null) throw new Rejection('notFound', `the job ${id}, whose outputs are its inputs, is no longer kept`);
+    const left = job.past.at(-1)?.outputs;
+    if (left !== undefined) parts.push({ root: parseName(left.rootDigest), at });
+  }
+  for (const at of inputs?.folders ?? []) {
+    expectInside(at);
+    parts.push({ root: EMPTY_BLOB, at });
+  }
+  return parts;
+}

@@ -1,0 +1,258 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
+import { PAUSED_RUNNERS } from '../../../src/state/commands/ended.ts';
+import {
+  endWithoutInputs,
+  endWithoutOutputs,
+  isMachineFault,
+  isRetryable,
+  isUnavailable,
+  messageOf,
+} from './file-failures.ts';
+import { inputParts } from './input-parts.ts';
+import type { InputWaits } from './input-waits.ts';
+import type { JobCaches } from './job-caches.ts';
+import { expectInside } from '../../../src/jobs/files.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
+import {
+  attemptLayout,
+  attemptName,
+  runnerLayout,
+  runnerRoot,
+  type AttemptKey,
+} from '../../platform/attempts/attempt-layout.ts';
+import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/port/trees-port.ts';
+
+export interface JobFilesDependencies {
+  readonly trees: JobTrees;
+  /** Finds a job, unfinished or final. @returns null when there is none with this ID */
+  readonly findJob: (id: JobId) => Promise<Job | null>;
+  readonly caches: Pick<JobCaches, 'restore' | 'store'>;
+  readonly waits: Pick<InputWaits, 'set' | 'clear'>;
+  /** The level of the cluster. */
+  readonly level: () => number;
+  readonly logger: Logger;
+}
+
+/** The result of preparing inputs. `stopped`: the attempt no longer needs them. */
+export type Prepared =
+  | { readonly kind: 'ready'; readonly folder: string }
+  | { readonly kind: 'failed'; readonly end: AttemptEnd }
+  | { readonly kind: 'stopped' };
+
+/** Missing blobs are tried again, because their holder may return. After the last try the attempt is lost. */
+const TRIES = 3;
+const RETRY_MS = 2_000;
+/** Each further try of an attempt that waits may prepare many files again, so the pauses grow up to this. */
+const LONGEST_PAUSE_MS = 30_000;
+/** How long an attempt waits for inputs that are on unreachable members, before another attempt is made. */
+const HOLDERS_WAIT_MS = 60 * 60_000;
+/** How long an ended attempt waits while this machine cannot store its outputs: another job may fill the disk briefly. */
+const STORE_WAIT_MS = 60_000;
+
+/** The inputs and outputs of the attempts on this machine. */
+export class JobFiles {
+  readonly #dependencies: JobFilesDependencies;
+  readonly #staging: string;
+  readonly #attempts: string;
+  readonly #preparing = new Map<string, AbortController>();
+  #isDiskUnable = false;
+  #checking: Promise<void> | null = null;
+
+  private constructor(dependencies: JobFilesDependencies, folders: { staging: string; attempts: string }) {
+    this.#dependencies = dependencies;
+    this.#staging = folders.staging;
+    this.#attempts = folders.attempts;
+  }
+
+  /** Removes inputs that an earlier process prepared and did not pass to the runner. @throws a system error */
+  static async open(dependencies: JobFilesDependencies, dataDir: string): Promise<JobFiles> {
+    const staging = join(dataDir, 'staging');
+    await rm(staging, { recursive: true, force: true });
+    await mkdir(staging, { mode: 0o700 });
+    return new JobFiles(dependencies, { staging, attempts: runnerLayout(runnerRoot(dataDir)).attempts });
+  }
+
+  /** Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects. */
+  async prepare(job: LiveJob, sharing: InputSharing = 'shared'): Promise<Prepared> {
+    const key = { job: job.id, attempt: job.current.attempt };
+    const name = attemptName(key);
+    const folder = join(this.#staging, name);
+    const stopped = new AbortController();
+    this.#preparing.set(name, stopped);
+    try {
+      const parts = await inputParts(job.spec, this.#dependencies.findJob);
+      const { signal } = stopped;
+      const giveUpAt = performance.now() + HOLDERS_WAIT_MS;
+      for (
+        let tries = 1;
+        !(await this.#materialise(parts, folder, { job, sharing, tries, giveUpAt, signal }));
+        tries += 1
+      ) {
+        await pause(Math.min(RETRY_MS * 2 ** Math.max(tries - TRIES, 0), LONGEST_PAUSE_MS), signal);
+      }
+      await this.#dependencies.caches.restore(job, folder, signal);
+      signal.throwIfAborted();
+      return { kind: 'ready', folder };
+    } catch (error) {
+      if (stopped.signal.aborted) {
+        await this.discard(folder);
+        return { kind: 'stopped' };
+      }
+      const end = endWithoutInputs(error, job);
+      if (end.outcome === 'lost')
+        this.#dependencies.logger.warn({ err: error }, 'the inputs of a job could not be fetched');
+      return { kind: 'failed', end: await this.#withCause(end, []) };
+    } finally {
+      this.#preparing.delete(name);
+      this.#dependencies.waits.clear(key);
+    }
+  }
+
+  /** Aborts the preparation of inputs for this attempt. */
+  stop(attempt: AttemptKey): void {
+    this.#preparing.get(attemptName(attempt))?.abort();
+  }
+
+  /** Removes prepared inputs that are no longer needed. */
+  async discard(folder: string): Promise<void> {
+    await rm(folder, { recursive: true, force: true }).catch((err: unknown) => {
+      this.#dependencies.logger.warn({ err, folder }, 'unused inputs cannot be removed');
+    });
+  }
+
+  /**
+   * Stores the outputs and caches of an attempt and adds the outputs to its end, which says why if something cannot be
+   * stored.
+   */
+  async withOutputs(
+    { job, attempt }: AttemptKey,
+    { spec, plan, shared }: Pick<Job, 'spec' | 'plan' | 'shared'>,
+    end: AttemptEnd,
+  ): Promise<AttemptEnd> {
+    const { work, outputs, tmp } = attemptLayout(this.#attempts, { job, attempt });
+    const patterns = spec.outputs ?? [];
+    const keepUntil = Date.now() + plan.retentionMs;
+    // A shared job is run again when its outputs are gone, so they need not be durable.
+    const acknowledge = shared === undefined ? 'durable' : 'written';
+    let kept: Outputs | null;
+    try {
+      patterns.forEach(expectInside);
+      const places: OutputPlaces = { work, outputs, patterns, keepUntil, acknowledge, ...namedAs(spec) };
+      // Whoever cancelled a job waits for its end and not for its outputs.
+      kept = await this.#keep(places, end.outcome === 'cancelled' ? 0 : STORE_WAIT_MS);
+    } catch (error) {
+      this.#dependencies.logger.warn({ err: error, job, attempt }, 'the outputs of a job could not be kept');
+      const runner = this.#dependencies.level() < PAUSED_RUNNERS ? 'staysActive' : 'mayBePaused';
+      return await this.#withCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp]);
+    }
+    const whole = kept === null ? end : { ...end, outputs: kept };
+    const problem = await this.#dependencies.caches.store({ id: job, spec, plan }, work, end.outcome);
+    return problem === null ? whole : { ...whole, reason: end.reason === null ? problem : `${end.reason}; ${problem}` };
+  }
+
+  /** @throws the error of the last try */
+  async #keep(places: OutputPlaces, waitMs: number): Promise<Outputs | null> {
+    const { trees, logger } = this.#dependencies;
+    const giveUpAt = performance.now() + waitMs;
+    for (;;) {
+      try {
+        return await trees.keep(places);
+      } catch (err) {
+        if (!isMachineFault(err)) throw err;
+        this.#isDiskUnable = true;
+        logger.info({ err, work: places.work }, 'the outputs of a job cannot be stored yet');
+        // The disk is checked first, because each try reads all outputs.
+        do {
+          if (performance.now() >= giveUpAt) throw err;
+          await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+        } while (!(await this.canStore()));
+      }
+    }
+  }
+
+  /** Whether this machine can write inputs and store outputs. It is checked only after that has failed. */
+  async canStore(): Promise<boolean> {
+    if (!this.#isDiskUnable) return true;
+    this.#checking ??= this.#checkDisk().finally(() => (this.#checking = null));
+    await this.#checking;
+    return !this.#isDiskUnable;
+  }
+
+  async #checkDisk(): Promise<void> {
+    try {
+      await this.#dependencies.trees.checkDisk();
+      this.#isDiskUnable = false;
+    } catch (err) {
+      this.#dependencies.logger.info({ err }, 'this machine still cannot store files');
+    }
+  }
+
+  /**
+   * The machine is not the cause if it can store files once those of the attempt are removed: otherwise a job that is
+   * too large for the disk would pause one runner after another.
+   */
+  async #withCause({ causedBy, ...end }: AttemptEnd, folders: readonly string[]): Promise<AttemptEnd> {
+    if (causedBy === undefined) return end;
+    try {
+      const bytes = await this.#dependencies.trees.checkDisk(folders);
+      return bytes === 0
+        ? end
+        : { ...end, reason: `${end.reason}; the files of the job take ${bytes} bytes of the disk` };
+    } catch {
+      this.#isDiskUnable = true;
+      return { ...end, causedBy };
+    }
+  }
+
+  /** @returns false when it must be tried again @throws the error when that would not help */
+  async #materialise(
+    parts: readonly TreePart[],
+    folder: string,
+    { job, sharing, tries, giveUpAt, signal }: Try,
+  ): Promise<boolean> {
+    const { trees, waits, logger } = this.#dependencies;
+    try {
+      await trees.materialise(parts, folder, signal, sharing);
+      return true;
+    } catch (error) {
+      const mayWait = isUnavailable(error) && job.shared === undefined;
+      const isLast = mayWait ? performance.now() >= giveUpAt : tries >= TRIES;
+      if (signal.aborted || !isRetryable(error) || isLast) throw error;
+      if (mayWait) {
+        waits.set({ job: job.id, attempt: job.current.attempt }, `its inputs: ${messageOf(error)}`);
+        if (tries === 1) logger.warn({ err: error, job: job.id }, 'a job waits for inputs on unreachable members');
+      }
+      return false;
+    }
+  }
+}
+
+interface Try {
+  readonly job: LiveJob;
+  readonly sharing: InputSharing;
+  /** Counts from 1. */
+  readonly tries: number;
+  /** On the clock of `performance.now()`: until then it waits for unreachable members. */
+  readonly giveUpAt: number;
+  readonly signal: AbortSignal;
+}
+
+/** @throws the reason of the signal, at once when it is aborted */
+async function pause(ms: number, signal: AbortSignal): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const timer = setTimeout(resolve, ms);
+  signal.addEventListener('abort', () => resolve(), { once: true });
+  await promise;
+  clearTimeout(timer);
+  signal.throwIfAborted();
+}
+
+/** The outputs are named with the digest function of the inputs, because the client looks them up by it. */
+function namedAs({ inputs }: JobSpec): Pick<OutputPlaces, 'digestFunction'> {
+  return inputs?.rootDigest === undefined ? {} : { digestFunction: parseName(inputs.rootDigest).function };
+}

@@ -1,0 +1,77 @@
+import { randomUUID } from 'node:crypto';
+import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { writeDurably } from '../../platform/fs/durable-file.ts';
+import type { StoredImage } from './image-engine.ts';
+import type { ImageRecord, ImageRecords } from './image-records.ts';
+
+interface BegunPull extends Pick<ImageRecord, 'access'> {
+  readonly name: string;
+  /** The id of the image that had this name before; null for none. */
+  readonly before: string | null;
+}
+
+/** No pull takes longer, also one that podman or docker continues alone. */
+const PULL_MS_MAX = 24 * 60 * 60_000;
+
+/**
+ * Pulls whose images may be stored without a record, because podman and docker continue when this node ends or the job is
+ * stopped. There is one file for each.
+ */
+export class BegunPulls {
+  readonly #records: ImageRecords;
+  readonly #folder: string;
+
+  constructor({ records }: { readonly records: ImageRecords }, { folder }: { readonly folder: string }) {
+    this.#records = records;
+    this.#folder = folder;
+  }
+
+  /** @returns its id, once it is written durably */
+  async add(pull: BegunPull): Promise<string> {
+    await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+    const id = randomUUID();
+    await writeDurably(join(this.#folder, id), JSON.stringify(pull), 0o600);
+    return id;
+  }
+
+  /** Nothing can be stored by it any more without a record. */
+  async remove(id: string): Promise<void> {
+    await rm(join(this.#folder, id), { force: true });
+  }
+
+  async isEmpty(): Promise<boolean> {
+    return (await this.#ids()).length === 0;
+  }
+
+  /** Adds the records that are missing. */
+  async complete(find: (name: string) => Promise<StoredImage | null>): Promise<void> {
+    const pulls = await Promise.all((await this.#ids()).map((id) => this.#read(id)));
+    // Of two pulls with the same name, it is unknown which one succeeded.
+    const strictFirst = pulls.flatMap((pull) => pull ?? []).toSorted((a, b) => a.access.localeCompare(b.access));
+    for (const { id, at, name, access, before } of strictFirst) {
+      const image = await find(name);
+      if (image !== null && image.id !== before) {
+        if ((await this.#records.get(image.id)) === null) await this.#records.add(image.id, { access, names: [name] });
+        await this.remove(id);
+      } else if (Date.now() - at > PULL_MS_MAX) await this.remove(id);
+    }
+  }
+
+  async #ids(): Promise<readonly string[]> {
+    const names = await readdir(this.#folder).catch(() => []);
+    return names.filter((name) => !name.includes('.'));
+  }
+
+  /** Null: it was removed meanwhile. */
+  async #read(id: string): Promise<(BegunPull & { readonly id: string; readonly at: number }) | null> {
+    const path = join(this.#folder, id);
+    try {
+      const [text, { mtimeMs }] = await Promise.all([readFile(path, 'utf8'), stat(path)]);
+      return { ...(JSON.parse(text) as BegunPull), id, at: mtimeMs };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,161 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { clusterImage, mirroredImage, type MirroredReference } from '../../../src/content/images/image-name.ts';
+import {
+  architectureOf,
+  forArchitecture,
+  isForeign,
+  type ImageManifest,
+  type Manifest,
+  parseManifest,
+} from '../../../src/content/images/manifest.ts';
+import { isDigest, nameOfImage, prefixesOf } from '../../../src/content/images/repository.ts';
+import { IMAGE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import { Semaphore } from '../../platform/async/semaphore.ts';
+import type { MirroredImages } from '../../server/blobs/mirrored-images.ts';
+import { readImageMetadata } from './read-image-metadata.ts';
+import { fullName } from './image-engine.ts';
+import { type LayoutBlobs, type LayoutImage, type RunnableImage, writeImageLayout } from './image-layout.ts';
+
+export interface ClusterImagesDependencies {
+  readonly state: () => Pick<ClusterState, 'names'>;
+  readonly blobs: LayoutBlobs;
+  readonly mirror: Pick<MirroredImages, 'has' | 'manifest' | 'provide'>;
+}
+
+/** An image in the registry of this cluster. */
+export interface ClusterImage {
+  /** The name under which this machine stores it. It contains the digest, since tags may be moved. */
+  readonly storedAs: string;
+  readonly manifest: BlobName;
+}
+
+/** An image of another registry, which comes through this cluster. */
+export interface MirroredImage extends MirroredReference {
+  /** As for `ClusterImage`, but the image of a tag has the name that it has without this cluster. */
+  readonly storedAs: string;
+}
+
+interface ReadManifest extends Omit<LayoutImage, 'storedAs' | 'manifest'> {
+  readonly manifest: Manifest;
+}
+
+/** As many layers of an image as docker pulls at once. */
+const FETCHES_AT_ONCE = 3;
+/** Nobody can have a registry of this name. */
+const STORED_UNDER = 'quorate.invalid';
+
+/** The images that this cluster has or fetches for all its members, as jobs use them. */
+export class ClusterImages {
+  readonly #dependencies: ClusterImagesDependencies;
+
+  constructor(dependencies: ClusterImagesDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * Null: the image is from elsewhere.
+   * @throws Rejection `notFound` if the registry has the repository without this tag: an image of the same name from
+   *   elsewhere must not take its place
+   */
+  find(image: string): ClusterImage | null {
+    const wanted = clusterImage(image);
+    if (wanted === null) return null;
+    const { repository, reference } = wanted;
+    const { names } = this.#dependencies.state();
+    const found = names.get(nameKey(nameOfImage(repository, reference)));
+    if (found !== undefined) {
+      const manifest = parseName(found.digest);
+      return { storedAs: `${STORED_UNDER}/${repository.project}/${repository.path}:${manifest.hash}`, manifest };
+    }
+    // What has this digest is the same everywhere.
+    if (isDigest(reference)) return null;
+    const { tags, manifests } = prefixesOf(repository);
+    const isKnown = names
+      .in(IMAGE_SPACE, repository.project)
+      .keys()
+      .some((name) => name.startsWith(tags) || name.startsWith(manifests));
+    if (!isKnown) return null;
+    throw new Rejection('notFound', `the registry of this cluster has no ${image}`, { field: 'image' });
+  }
+
+  /** An image of another registry, if this node mirrors that. */
+  findMirrored(image: string): MirroredImage | null {
+    const full = fullName(image);
+    const { repository, reference } = mirroredImage(full);
+    const { registry, path } = repository;
+    if (!this.#dependencies.mirror.has(registry)) return null;
+    const [tag, hash] = reference.split(':', 2);
+    // An engine names images only by tags.
+    const storedAs =
+      hash === undefined
+        ? `${registry}/${path}:${tag}`
+        : `${STORED_UNDER}/${registry.replace(':', '_')}/${path}:${hash}`;
+    return { storedAs, repository, reference };
+  }
+
+  /**
+   * Writes the image into a folder in the OCI layout, with its blobs from any member.
+   * @param temporary where the folder is made; it is removed after `action`
+   */
+  async withLayout<Result>(
+    wanted: ClusterImage | MirroredImage,
+    { temporary, signal }: { readonly temporary: string; readonly signal: AbortSignal },
+    action: (folder: string) => Promise<Result>,
+  ): Promise<Result> {
+    const { storedAs } = wanted;
+    const image =
+      'manifest' in wanted
+        ? await this.#forThisMachine((name) => this.#read(name), wanted.manifest)
+        : await this.#fetch(wanted);
+    const parent = await mkdtemp(join(temporary, 'layout-'));
+    try {
+      const folder = join(parent, 'image');
+      await writeImageLayout(this.#dependencies.blobs, { ...image, storedAs }, folder, signal);
+      return await action(folder);
+    } finally {
+      await rm(parent, { recursive: true, force: true });
+    }
+  }
+
+  /** Lets the cluster fetch what it does not have of the image. */
+  async #fetch({ repository, reference }: MirroredImage): Promise<Omit<LayoutImage, 'storedAs'>> {
+    const { mirror } = this.#dependencies;
+    const { name } = await mirror.manifest(repository, reference);
+    const read = (manifest: BlobName) => mirror.manifest(repository, formatName(manifest));
+    const image = await this.#forThisMachine(read, name);
+    const { config, layers } = image.manifest;
+    const fetches = new Semaphore(FETCHES_AT_ONCE);
+    const parts = new Set([config, ...layers.filter((layer) => !isForeign(layer))].map(({ digest }) => digest));
+    await Promise.all([...parts].map((part) => fetches.run(() => mirror.provide(repository, 'blob', parseName(part)))));
+    return image;
+  }
+
+  async #forThisMachine(
+    read: (name: BlobName) => Promise<ReadManifest>,
+    name: BlobName,
+  ): Promise<Omit<LayoutImage, 'storedAs'>> {
+    const found = await read(name);
+    if (found.manifest.kind === 'image') return { ...found, manifest: runnable(found.manifest) };
+    const architecture = architectureOf(process.arch);
+    const chosen = forArchitecture(found.manifest, architecture);
+    if (chosen === null) throw new Rejection('invalidRequest', `there is no such image for ${architecture}`);
+    const own = await read(parseName(chosen.digest));
+    if (own.manifest.kind === 'index') throw new Rejection('notSupported', 'the image is an index within an index');
+    return { ...own, manifest: runnable(own.manifest) };
+  }
+
+  async #read(name: BlobName): Promise<ReadManifest> {
+    const bytes = await readImageMetadata(this.#dependencies.blobs, name);
+    return { name, bytes, manifest: parseManifest(bytes) };
+  }
+}
+
+function runnable(manifest: ImageManifest): RunnableImage {
+  const { config } = manifest;
+  if (config !== null) return { ...manifest, config };
+  throw new Rejection('invalidRequest', 'the manifest has no config: it is not an image that can be started');
+}

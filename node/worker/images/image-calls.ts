@@ -1,0 +1,146 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+
+/** What podman and docker have in common. */
+
+const execute = promisify(execFile);
+
+const CALL_TIMEOUT_MS = 5 * 60_000;
+/** Pulling a large image over a slow connection takes long; after this time its registry is considered stuck. */
+export const PULL_TIMEOUT_MS = 60 * 60_000;
+const OUTPUT_BYTES_MAX = 8 * 1024 * 1024;
+const MESSAGE_CHARACTERS_MAX = 500;
+
+export interface EngineOptions {
+  readonly executable: string;
+  /** The beginning of the command that runs it. Left out: none. */
+  readonly within?: readonly string[];
+  /** For images. */
+  readonly folder: string;
+  /** Emptied at each start of the node. */
+  readonly temporary: string;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+export interface CallOptions {
+  readonly cwd?: string;
+  readonly env?: NodeJS.ProcessEnv;
+  readonly signal?: AbortSignal;
+  readonly timeout?: number;
+}
+
+/**
+ * Returns the standard output of a command.
+ * @throws the reason of the signal; a Rejection if every machine would fail in the same way, otherwise a Fault
+ */
+export type Call = (args: readonly string[], options?: CallOptions) => Promise<string>;
+
+export function callsOf(
+  { executable, within = [], env }: Pick<EngineOptions, 'executable' | 'within' | 'env'>,
+  first: readonly string[],
+): Call {
+  const [program = '', ...before] = [...within, executable, ...first];
+  return async (args, options = {}) => {
+    const limits = { env, timeout: CALL_TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX };
+    try {
+      return (await execute(program, [...before, ...args], { ...limits, ...options })).stdout;
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      throw errorOf(error);
+    }
+  };
+}
+
+/**
+ * What registries, podman and docker say if there is no such image, if it is for other processors, or if the credentials
+ * are refused. Everything else, such as a registry that does not answer, may be over soon or concern only this machine.
+ */
+const REFUSALS = [
+  /\b(manifest|name) unknown\b/i,
+  /\bunauthorized\b|\bauthentication required\b|\bno basic auth credentials\b|\baccess denied\b|\baccess to the resource is denied\b/i,
+  /(^|: )denied: /i,
+  /\bstatus(code)?: 40[134]\b/i,
+  /\bno image found in\b|\bno matching manifest for\b/i,
+  /\binvalid reference format\b/i,
+];
+
+/** The last line has the error; podman and docker write what they try before it. */
+function errorOf(error: unknown): Rejection | Fault {
+  const { stderr = '', killed = false } = error as { readonly stderr?: string; readonly killed?: boolean };
+  const said = (stderr.trim().split('\n').at(-1) ?? '').replace(/^Error: /, '');
+  const message = (said || String(error)).slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed();
+  if (killed) return new Fault('timedOut', `podman or docker did not finish in time: ${message}`);
+  return REFUSALS.some((refusal) => refusal.test(said))
+    ? new Rejection('invalidRequest', message, { field: 'image' })
+    : new Fault('blobUnavailable', message);
+}
+
+export interface InspectedImage {
+  readonly Id: string;
+  readonly Architecture: string;
+  readonly Config: {
+    readonly User?: string;
+    readonly Env?: readonly string[] | null;
+    readonly Entrypoint?: readonly string[] | null;
+    readonly Cmd?: readonly string[] | null;
+    readonly WorkingDir?: string;
+    readonly ExposedPorts?: Readonly<Record<string, object>> | null;
+  } | null;
+  readonly GraphDriver?: { readonly Data?: { readonly UpperDir?: string; readonly LowerDir?: string } | null };
+}
+
+/** Null: there is no such image on this machine. */
+export async function inspectImage(call: Call, name: string): Promise<InspectedImage | null> {
+  try {
+    const [found] = JSON.parse(await call(['image', 'inspect', name])) as readonly InspectedImage[];
+    return found ?? null;
+  } catch (error) {
+    if (error instanceof Fault && /not known|no such image/i.test(error.message)) return null;
+    throw error;
+  }
+}
+
+export function imageFrom({ Id, Architecture, Config }: InspectedImage, layers: readonly string[]) {
+  const ports = Object.keys(Config?.ExposedPorts ?? {}).filter((port) => !port.endsWith('/udp'));
+  return {
+    id: Id.replace(/^sha256:/, ''),
+    architecture: Architecture,
+    layers,
+    env: Config?.Env ?? [],
+    entrypoint: Config?.Entrypoint ?? [],
+    command: Config?.Cmd ?? [],
+    user: Config?.User ?? '',
+    workdir: Config?.WorkingDir ?? '',
+    ports: ports.map((port) => Number.parseInt(port, 10)),
+  };
+}
+
+/** The folders of the layers, the topmost first; null if the storage keeps none that could be mounted. */
+export function layersOf({ GraphDriver }: InspectedImage): readonly string[] | null {
+  const { UpperDir, LowerDir = '' } = GraphDriver?.Data ?? {};
+  return UpperDir === undefined ? null : [UpperDir, ...LowerDir.split(':')].filter((path) => path !== '');
+}
+
+/**
+ * Writes `config.json` with the credentials for some names of a registry, because every user of the machine can read the
+ * arguments of a process.
+ * @param action gets the folder with the file, which is removed afterwards
+ */
+export async function withLogin<Result>(
+  { temporary }: Pick<EngineOptions, 'temporary'>,
+  { registries, credentials }: { readonly registries: readonly string[]; readonly credentials: string },
+  action: (folder: string) => Promise<Result>,
+): Promise<Result> {
+  const folder = await mkdtemp(join(temporary, 'login-'));
+  try {
+    const auth = Buffer.from(credentials).toString('base64');
+    const auths = Object.fromEntries(registries.map((registry) => [registry, { auth }]));
+    await writeFile(join(folder, 'config.json'), JSON.stringify({ auths }), { mode: 0o600 });
+    return await action(folder);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,57 @@
+import { Rejection } from '../../../src/base/errors.ts';
+import { isRegistry } from '../../../src/content/images/image-name.ts';
+import type { ContainerImage } from '../../runner/protocol/container-image.ts';
+
+export interface StoredImage extends ContainerImage {
+  /** As images name it: `amd64`, `arm64`. */
+  readonly architecture: string;
+}
+
+export interface Pull {
+  /** `USER:PASSWORD` for the registry; null for none. */
+  readonly credentials: string | null;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Pulls and stores images with podman or docker. The methods throw a Rejection if there is no such image or its registry
+ * refuses it, and a Fault if this machine or the registry has a problem.
+ */
+export interface ImageEngine {
+  /** Its images take space on the disks of these folders. */
+  readonly folders: readonly string[];
+  /** Null: there is no such image on this machine. */
+  inspect(name: string): Promise<StoredImage | null>;
+  /** Leaves nothing if it fails. */
+  pull(name: string, pull: Pull): Promise<void>;
+  /**
+   * Adds the image of a folder in the layout of `writeImageLayout` under a name. Leaves nothing if it fails.
+   * @param name with its registry and a tag
+   */
+  load(name: string, folder: string, signal: AbortSignal): Promise<void>;
+  /** @param names as in its record. Under others, it may stay */
+  remove(id: string, names: readonly string[]): Promise<void>;
+  /** Changes whenever the stored images may have changed; null where this is unknown. */
+  version(): Promise<string | null>;
+}
+
+/** The registry for names without one, as docker completes them. */
+export const DEFAULT_REGISTRY = 'docker.io';
+/** What podman puts before the names of images that were built on a machine. No registry has them. */
+const LOCAL = 'localhost/';
+
+/**
+ * Completes a short name as docker does: `debian` is `docker.io/library/debian`. Podman would take any stored image whose
+ * name ends like a short one, even one from another registry.
+ */
+export function fullName(name: string): string {
+  const [first = '', ...rest] = name.split('/');
+  if (rest.length > 0 && (isRegistry(first) || first === 'localhost')) return name;
+  return `${DEFAULT_REGISTRY}/${rest.length > 0 ? '' : 'library/'}${name}`;
+}
+
+/** The full name of an image that can be pulled. @throws Rejection `notFound` */
+export function nameInRegistry(name: string): string {
+  if (name.startsWith(LOCAL)) throw new Rejection('notFound', `there is no image ${name} on this machine`);
+  return fullName(name);
+}

@@ -1,0 +1,120 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type BlobName, type Digest, formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { encodeDirectory } from '../../../src/content/cas/directory.ts';
+import { type Descriptor, type ImageManifest, isForeign, mediaTypeOf } from '../../../src/content/images/manifest.ts';
+import { digester } from '../../blobs/bytes/blob-hash.ts';
+import type { BlobStore } from '../../blobs/port/port.ts';
+import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { JobTrees, TreePart } from '../../blobs/port/trees-port.ts';
+import { readImageMetadata } from './read-image-metadata.ts';
+
+export type RunnableImage = ImageManifest & { readonly config: Descriptor };
+
+export interface LayoutImage {
+  /** That of its manifest. */
+  readonly name: BlobName;
+  readonly bytes: Uint8Array;
+  readonly manifest: RunnableImage;
+  /** The name that podman and docker give it, with a tag. */
+  readonly storedAs: string;
+}
+
+export type LayoutBlobs = Pick<BlobStore, 'open' | 'put' | 'missing'> & Pick<JobTrees, 'materialise'>;
+
+/**
+ * Writes an image as both podman and docker read it: a folder in the OCI image layout with the additional file
+ * `manifest.json` of docker's archives. The blobs are placed as the inputs of a job are, by the thread of the blobs.
+ * @param folder does not exist yet
+ * @throws as `JobTrees.materialise`
+ */
+export async function writeImageLayout(
+  blobs: LayoutBlobs,
+  image: LayoutImage,
+  folder: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { name, bytes, manifest, storedAs } = await withUsualManifest(blobs, image);
+  const size = bytes.length;
+  const { config } = manifest;
+  const layers = await storedLayers(blobs, manifest);
+  const parts = [config, ...layers].map((part) => ({ ...parseName(part.digest), size: part.size }));
+  await blobs.materialise(await treesOf(blobs, [{ ...name, size }, ...parts]), folder, signal);
+  const annotations = { 'org.opencontainers.image.ref.name': storedAs };
+  const descriptor = { mediaType: mediaTypeOf(manifest), digest: formatName(name), size, annotations };
+  const index = { schemaVersion: 2, manifests: [descriptor] };
+  const pathOf = ({ digest }: Descriptor): string => `blobs/${digest.replace(':', '/')}`;
+  const forDocker = [{ Config: pathOf(config), RepoTags: [storedAs], Layers: layers.map(pathOf) }];
+  await writeFile(join(folder, 'index.json'), JSON.stringify(index));
+  await writeFile(join(folder, 'manifest.json'), JSON.stringify(forDocker));
+  await writeFile(join(folder, 'oci-layout'), '{"imageLayoutVersion":"1.0.0"}');
+}
+
+const OCI = 'application/vnd.oci.image';
+/** What podman finds in a layout has the types of OCI. Docker pushes its own, for the same contents. */
+const OCI_TYPES: Readonly<Record<string, string>> = {
+  'application/vnd.docker.distribution.manifest.v2+json': `${OCI}.manifest.v1+json`,
+  'application/vnd.docker.container.image.v1+json': `${OCI}.config.v1+json`,
+  'application/vnd.docker.image.rootfs.diff.tar': `${OCI}.layer.v1.tar`,
+  'application/vnd.docker.image.rootfs.diff.tar.gzip': `${OCI}.layer.v1.tar+gzip`,
+  'application/vnd.docker.image.rootfs.foreign.diff.tar.gzip': `${OCI}.layer.nondistributable.v1.tar+gzip`,
+};
+
+/**
+ * Podman names images by the SHA-256 of their config, and refuses a config that its manifest names in another way. Such
+ * manifests, and those with the types of Docker, are replaced.
+ */
+async function withUsualManifest(blobs: LayoutBlobs, image: LayoutImage): Promise<LayoutImage> {
+  const { config, layers } = image.manifest;
+  const name = parseName(config.digest);
+  const type = mediaTypeOf(image.manifest);
+  if (name.function === 'sha256' && OCI_TYPES[type] === undefined) return image;
+  const store = async (bytes: Uint8Array): Promise<Digest> => {
+    const digest = (await digester('sha256'))(bytes);
+    await blobs.put(digest, singleChunk(bytes), { size: bytes.length });
+    return digest;
+  };
+  const digest =
+    name.function === 'sha256' ? config.digest : formatName(await store(await readImageMetadata(blobs, name)));
+  const usual = {
+    mediaType: OCI_TYPES[type] ?? type,
+    config: withOciType({ ...config, digest }),
+    layers: layers.map(withOciType),
+  };
+  const original = JSON.parse(new TextDecoder().decode(image.bytes)) as object;
+  const bytes = new TextEncoder().encode(JSON.stringify({ ...original, ...usual }));
+  return { ...image, name: await store(bytes), bytes, manifest: { ...image.manifest, ...usual } };
+}
+
+function withOciType<Part extends Descriptor>(part: Part): Part {
+  return { ...part, mediaType: OCI_TYPES[part.mediaType ?? ''] ?? part.mediaType };
+}
+
+/** Registries need not store a layer with addresses. */
+async function storedLayers(blobs: LayoutBlobs, { layers }: ImageManifest): Promise<readonly Descriptor[]> {
+  const optional = layers.filter(isForeign);
+  if (optional.length === 0) return layers;
+  const missing = (await blobs.missing(optional.map(({ digest }) => parseName(digest)))).map(formatName);
+  return layers.filter(({ digest }) => !missing.includes(digest));
+}
+
+/** A folder for each hash function, as a tree, whose files all have names by the same function. */
+async function treesOf(blobs: LayoutBlobs, digests: readonly Digest[]): Promise<readonly TreePart[]> {
+  const byFunction = Map.groupBy(digests, (digest) => digest.function);
+  return await Promise.all(
+    byFunction.entries().map(async ([digestFunction, some]) => {
+      // An image may have the same layer several times.
+      const unique = new Map(some.map((digest) => [digest.hash, digest]));
+      const files = [...unique.values()].map((digest) => ({
+        name: digest.hash,
+        digest,
+        executable: false,
+        mode: null,
+      }));
+      const bytes = encodeDirectory({ files, directories: [], symlinks: [] });
+      const root: BlobName = (await digester(digestFunction))(bytes);
+      await blobs.put(root, singleChunk(bytes), { size: bytes.length });
+      return { root, at: `blobs/${digestFunction}` };
+    }),
+  );
+}

@@ -1,0 +1,292 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
+import { architectureOf } from '../../../src/content/images/manifest.ts';
+import type { Secret } from '../../../src/access/secrets/secret.ts';
+import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
+import type { Room } from '../../platform/fs/disk-room.ts';
+import type { ContainerImages } from '../../runner/protocol/container-image.ts';
+import { failed, machineFailed, machineUnable, preparationFailed } from '../../runner/launch/launch-failure.ts';
+import { BegunPulls } from './begun-pulls.ts';
+import type { InputWaits } from '../files/input-waits.ts';
+import type { ClusterImages } from './cluster-images.ts';
+import { messageOf } from '../files/file-failures.ts';
+import type { ImageEngine, StoredImage } from './image-engine.ts';
+import { ImageEviction } from './image-eviction.ts';
+import { imagesFolder, temporaryImages } from './images-folder.ts';
+import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
+import { ImageRecords } from './image-records.ts';
+import type { revealSecret } from '../../server/secrets/reveal-secrets.ts';
+import { SharedTasks } from './shared-tasks.ts';
+
+export interface JobImagesDependencies {
+  /** Called once, for the first job with an image. */
+  readonly openEngine: (folder: string) => Promise<ImageEngine>;
+  /** The registry of this cluster. */
+  readonly registry: Pick<ClusterImages, 'find' | 'findMirrored' | 'withLayout'>;
+  readonly secret: (secret: Pick<Secret, 'project' | 'name'>) => ReturnType<typeof revealSecret>;
+  readonly waits: Pick<InputWaits, 'set' | 'clear'>;
+  /** The space on the disk of a folder. */
+  readonly room: (folder: string) => Room;
+  readonly logger: Logger;
+}
+
+export type PreparedImages =
+  | { readonly kind: 'ready'; readonly images: ContainerImages }
+  | { readonly kind: 'failed'; readonly end: AttemptEnd }
+  | { readonly kind: 'stopped' };
+
+/** The images of the jobs on this machine. Those that are missing are pulled, once for all jobs that wait for them. */
+export class JobImages {
+  readonly #dependencies: JobImagesDependencies;
+  readonly #folder: string;
+  readonly #records: ImageRecords;
+  readonly #begun: BegunPulls;
+  readonly #preparing = new Map<string, AbortController>();
+  /** The images of attempts that have not ended, as far as this process has prepared them. */
+  readonly #reserved = new Map<string, readonly string[]>();
+  readonly #pulls = new SharedTasks();
+  readonly #eviction: ImageEviction;
+  /** Who has shown since the start of this node that they may have an image; the keys are ids. */
+  readonly #entitled = new Map<string, Set<string | null>>();
+  #engine: Promise<ImageEngine> | null = null;
+  /** On whose disks the images are, as far as this is known. */
+  #folders: readonly string[];
+  #isFreeing = false;
+  /** What the engine said about names, for one version of its storage. */
+  #known: { readonly version: string; readonly images: Map<string, StoredImage | null> } | null = null;
+
+  constructor(dependencies: JobImagesDependencies, { dataDir }: { readonly dataDir: string }) {
+    this.#dependencies = dependencies;
+    this.#folder = imagesFolder(dataDir);
+    this.#folders = [dataDir];
+    this.#records = new ImageRecords({ folder: join(this.#folder, 'used') });
+    this.#begun = new BegunPulls({ records: this.#records }, { folder: join(this.#folder, 'pulls') });
+    this.#eviction = new ImageEviction(
+      {
+        records: this.#records,
+        reserved: () => [...this.#reserved.values()].flat(),
+        rooms: () => this.#folders.filter((folder) => existsSync(folder)).map((folder) => dependencies.room(folder)),
+        logger: dependencies.logger,
+      },
+      runnerLayout(runnerRoot(dataDir)),
+    );
+  }
+
+  /** Never rejects. */
+  async prepare(job: LiveJob): Promise<PreparedImages> {
+    const key = { job: job.id, attempt: job.current.attempt };
+    const stopped = new AbortController();
+    this.#preparing.set(attemptName(key), stopped);
+    const { signal } = stopped;
+    try {
+      const wanted = wantedBy(job.spec).map(({ name, credentials }) => ({
+        name,
+        credentials: credentials === undefined ? null : this.#credentials(job, credentials),
+      }));
+      const [image, ...services] = await Promise.all(wanted.map((one) => this.#prepareImage(one, key, signal)));
+      if (image === undefined) throw new Rejection('invalidRequest', 'the job has none');
+      return { kind: 'ready', images: { job: image, services } };
+    } catch (error) {
+      this.ended(key);
+      if (signal.aborted) return { kind: 'stopped' };
+      stopped.abort();
+      return { kind: 'failed', end: this.#endWithout(error) };
+    } finally {
+      this.#preparing.delete(attemptName(key));
+      this.#dependencies.waits.clear(key);
+    }
+  }
+
+  /** Aborts the preparation of the images of this attempt. */
+  stop(attempt: AttemptKey): void {
+    this.#preparing.get(attemptName(attempt))?.abort();
+  }
+
+  /** The attempt no longer needs its images. */
+  ended(attempt: AttemptKey): void {
+    this.#reserved.delete(attemptName(attempt));
+  }
+
+  /** Called every few seconds. Removes images while disk space is low. Never rejects. */
+  async look(): Promise<void> {
+    if (this.#isFreeing || !this.#eviction.isNeeded) return;
+    this.#isFreeing = true;
+    try {
+      if ((await this.#records.leastUsed()).length === 0 && (await this.#begun.isEmpty())) return;
+      const engine = await this.#openEngine();
+      await this.#begun.complete((name) => this.#find(engine, name));
+      await this.#free(engine, 'enough');
+    } catch (err) {
+      this.#dependencies.logger.warn({ err }, 'images that no job uses could not be removed');
+    } finally {
+      this.#isFreeing = false;
+    }
+  }
+
+  #credentials({ plan }: LiveJob, name: string): string {
+    const revealed = this.#dependencies.secret({ project: plan.project, name });
+    if (revealed.kind === 'missing') throw new Rejection('unknownSecret', revealed.reason);
+    if (revealed.value.includes(':')) return revealed.value.trim();
+    throw new Rejection('invalidRequest', `the secret ${name} must be USER:PASSWORD to be used for a registry`);
+  }
+
+  async #prepareImage(wanted: WantedImage, key: AttemptKey, signal: AbortSignal): Promise<StoredImage> {
+    const { name } = wanted;
+    const engine = await this.#openEngine();
+    const sources = sourcesOf(wanted, this.#dependencies.registry);
+    let image = await this.#findUsable(engine, sources);
+    if (image === null) {
+      this.#dependencies.waits.set(key, `its image ${name} is being pulled`);
+      image = await this.#pullFromFirst(engine, sources, signal);
+    }
+    if (image === null) throw new Fault('blobUnavailable', `${name} was removed after it was pulled`);
+    const expected = architectureOf(process.arch);
+    if (image.architecture !== expected) {
+      throw new Rejection('invalidRequest', `${name} is for ${image.architecture}, and this machine is ${expected}`);
+    }
+    const before = this.#reserved.get(attemptName(key)) ?? [];
+    this.#reserved.set(attemptName(key), [...before, image.id]);
+    const isCopy = image.layers.some((path) => path.startsWith(`${this.#folder}/`));
+    if (!(await this.#records.used(image.id)) && isCopy) {
+      await this.#records.add(image.id, { access: 'everyone', names: [] });
+    }
+    return image;
+  }
+
+  async #findUsable(engine: ImageEngine, sources: readonly ImageSource[]): Promise<StoredImage | null> {
+    for (const { storedAs, credentials } of sources) {
+      const image = await this.#find(engine, storedAs);
+      if (image !== null && (await this.#mayUse(engine, image, credentials))) return image;
+    }
+    return null;
+  }
+
+  /** A registry may give an image to this machine that the cluster cannot fetch, for example after `podman login`. */
+  async #pullFromFirst(
+    engine: ImageEngine,
+    [source, ...others]: readonly ImageSource[],
+    signal: AbortSignal,
+  ): Promise<StoredImage | null> {
+    if (source === undefined) return null;
+    const { storedAs, credentials } = source;
+    try {
+      await this.#pulls.run(JSON.stringify([storedAs, credentials]), signal, (stop) =>
+        this.#pull(engine, source, stop),
+      );
+    } catch (err) {
+      if (signal.aborted || others.length === 0) throw err;
+      this.#dependencies.logger.info(
+        { image: storedAs, err },
+        'the cluster cannot fetch an image; this machine pulls it',
+      );
+      return await this.#pullFromFirst(engine, others, signal);
+    }
+    return await this.#find(engine, storedAs);
+  }
+
+  async #openEngine(): Promise<ImageEngine> {
+    this.#engine ??= this.#dependencies.openEngine(this.#folder);
+    try {
+      const engine = await this.#engine;
+      this.#folders = engine.folders;
+      return engine;
+    } catch (error) {
+      // The next job tries it again.
+      this.#engine = null;
+      throw error;
+    }
+  }
+
+  async #pull(engine: ImageEngine, source: ImageSource, signal: AbortSignal): Promise<void> {
+    const { storedAs: name, credentials } = source;
+    this.#dependencies.logger.info({ image: name }, 'pulling an image');
+    const before = (await engine.inspect(name))?.id ?? null;
+    const access = credentials === null ? 'everyone' : 'credentials';
+    const begun = await this.#begun.add({ name, access, before });
+    try {
+      await this.#pullWithRoom(engine, source, signal);
+    } catch (error) {
+      // What was stopped may have stored the image all the same.
+      if (!signal.aborted && !isTimeout(error)) await this.#begun.remove(begun);
+      throw error;
+    }
+    const image = await engine.inspect(name);
+    if (image !== null && image.id !== before) await this.#records.add(image.id, { access, names: [name] });
+    await this.#begun.remove(begun);
+    if (image === null) return;
+    const entitled = this.#entitled.get(image.id) ?? new Set();
+    this.#entitled.set(image.id, entitled.add(credentials));
+  }
+
+  async #pullWithRoom(engine: ImageEngine, source: ImageSource, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#store(engine, source, signal);
+    } catch (error) {
+      if (!isDiskFull(error) || (await this.#free(engine, 'all')) === 0) throw error;
+      await this.#store(engine, source, signal);
+    }
+  }
+
+  async #free(engine: ImageEngine, goal: 'enough' | 'all'): Promise<number> {
+    try {
+      return await this.#eviction.free(engine, goal);
+    } finally {
+      // The engine may still have an image of which only a copy was removed.
+      this.#known = null;
+    }
+  }
+
+  async #store(
+    engine: ImageEngine,
+    { storedAs, credentials, cluster }: ImageSource,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (cluster === null) return await engine.pull(storedAs, { credentials, signal });
+    const load = (folder: string) => engine.load(storedAs, folder, signal);
+    await this.#dependencies.registry.withLayout(cluster, { temporary: temporaryImages(this.#folder), signal }, load);
+  }
+
+  /** Whether the registry would give the image to a job with these credentials, as far as this is known. */
+  async #mayUse(engine: ImageEngine, { id }: StoredImage, credentials: string | null): Promise<boolean> {
+    let record = await this.#records.get(id);
+    if (record === null) {
+      await this.#begun.complete((name) => this.#find(engine, name));
+      record = await this.#records.get(id);
+    }
+    return record?.access !== 'credentials' || this.#entitled.get(id)?.has(credentials) === true;
+  }
+
+  /** Asks the engine only if its images may have changed, because that takes longer than starting a container. */
+  async #find(engine: ImageEngine, name: string): Promise<StoredImage | null> {
+    const version = await engine.version();
+    if (version === null) return await engine.inspect(name);
+    if (this.#known?.version !== version) this.#known = { version, images: new Map() };
+    const { images } = this.#known;
+    const known = images.get(name);
+    if (known !== undefined) return known;
+    const found = await engine.inspect(name);
+    images.set(name, found);
+    return found;
+  }
+
+  /** The job fails if its image is the reason. Otherwise it is tried again, on any machine. */
+  #endWithout(error: unknown): AttemptEnd {
+    const reason = `its image: ${messageOf(error)}`;
+    this.#dependencies.logger.info({ reason }, 'the image of a job could not be prepared');
+    if (isDiskFull(error)) return machineUnable(reason);
+    if (error instanceof Rejection) return failed(null, reason);
+    // A pull that did not end in time has taken so long that only a few may follow.
+    return isTimeout(error) ? machineFailed(reason) : preparationFailed(reason);
+  }
+}
+
+function isDiskFull(error: unknown): boolean {
+  return /no space left on device/i.test(messageOf(error));
+}
+
+function isTimeout(error: unknown): boolean {
+  return error instanceof Fault && error.code === 'timedOut';
+}

@@ -1,0 +1,66 @@
+import { execFile, spawn } from 'node:child_process';
+import { rm } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { type Hold, openUserNamespace } from '../../runner/isolation/users/user-namespace.ts';
+import { DEFAULT_PATH } from '../../runner/launch/job-environment.ts';
+import { removeReadOnly } from '../../runner/folders/remove-read-only.ts';
+
+const hold: Hold = async ([program = '', ...args]) => {
+  const child = spawn(program, args, { env: { PATH: DEFAULT_PATH }, stdio: 'pipe' });
+  const errors = text(child.stderr);
+  const pid = await new Promise<number | null>((resolve) => {
+    child.stdout.once('data', (data: Buffer) => resolve(Number(data.toString())));
+    child.once('close', () => resolve(null));
+    child.once('error', () => resolve(null));
+  });
+  if (pid === null) throw new Error((await errors).trim());
+  return { pid, end: () => child.stdin.end() };
+};
+
+/** This process keeps its user namespace open, so it needs only one. */
+let opened: Promise<readonly string[]> | null = null;
+
+/**
+ * The beginning of a command that runs the rest as the root of containers, who can mount file systems and has access to all
+ * files of images. Empty for root.
+ * @throws Error with what is missing. A later call tries it again
+ */
+export async function asContainerRoot(): Promise<readonly string[]> {
+  if (process.getuid?.() === 0) return [];
+  opened ??= open().catch((error: unknown) => {
+    opened = null;
+    throw error;
+  });
+  return opened;
+}
+
+async function open(): Promise<readonly string[]> {
+  const found = await openUserNamespace(hold);
+  if (typeof found === 'string') throw new Error(found);
+  return [...found.within, 'unshare', '--mount', '--'];
+}
+
+/**
+ * Removes a folder, in which images may have folders of subordinate ids, and jobs read-only ones.
+ * @throws a system error or an Error with what is missing
+ */
+export async function removeFolder(folder: string): Promise<void> {
+  try {
+    await rm(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (process.getuid?.() === 0 || (code !== 'EACCES' && code !== 'EPERM')) throw error;
+    await removeForbidden(folder);
+  }
+}
+
+/** What this user may not remove is read-only, or belongs to a subordinate id. */
+async function removeForbidden(folder: string): Promise<void> {
+  try {
+    removeReadOnly(folder);
+  } catch {
+    const [program = '', ...args] = await asContainerRoot();
+    await promisify(execFile)(program, [...args, 'rm', '-rf', '--', folder]);
+  }
+}

@@ -1,0 +1,64 @@
+import { type Isolation, isolationLabel, isolationOf, OFFERED } from '../../../src/jobs/isolation.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
+import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
+
+/** Runner processes of this level can run jobs in other ways than as plain processes of their own user. */
+const ISOLATION_LEVEL = 2;
+
+/** How the configuration wants jobs to run. */
+export interface WantedIsolation {
+  /** The ways that it allows, with the default first. */
+  readonly isolations: readonly Isolation[];
+  /** The user as which jobs run; null for that of the node. */
+  readonly jobUser: string | null;
+}
+
+/** What the connected runner process can do. */
+export interface RunnerAbilities extends OfferedIsolations {
+  /** The highest level of a cluster whose jobs it can run. */
+  readonly level: number;
+}
+
+/** What this machine supports and its configuration allows, in the order of the configuration. */
+export function isolationsHere(allowed: readonly Isolation[], supported: readonly Isolation[]): readonly Isolation[] {
+  return allowed.filter((isolation) => supported.includes(isolation));
+}
+
+export function isolationLabels(here: readonly Isolation[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(here.map((isolation) => [isolationLabel(isolation), OFFERED]));
+}
+
+/**
+ * How a job runs on this machine. The default does not depend on what the machine supports: a job that leaves it open must
+ * not run with weaker isolation because a program is missing.
+ */
+export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Isolation | Obstacle {
+  const isolation = isolationOf(spec) ?? defaultOf(allowed);
+  if (isolation !== null && allowed.includes(isolation)) return isolation;
+  return { kind: 'missing', reason: `this machine allows only the isolation ${allowed.join(', ')}` };
+}
+
+/** Why jobs cannot run. `trying`: it is not known yet whether they can. `outdated`: once the runner process is replaced. */
+export interface Obstacle {
+  readonly kind: 'trying' | 'outdated' | 'missing';
+  readonly reason: string;
+}
+
+/** What prevents jobs that leave their isolation open, which any runner may get; null if nothing does. */
+export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): Obstacle | null {
+  const isolation = defaultOf(wanted.isolations);
+  if (isolation === null) return { kind: 'missing', reason: '--isolation allows only jobs with an image' };
+  if (runner.level < ISOLATION_LEVEL && (isolation !== 'process' || wanted.jobUser !== null)) {
+    const reason = 'jobs that an earlier version has started still run, and its runner process cannot isolate others';
+    return { kind: 'outdated', reason };
+  }
+  if (runner.isolations.includes(isolation)) return null;
+  const missing = runner.missing[isolation];
+  return missing === undefined
+    ? { kind: 'trying', reason: `it is being tried whether jobs can run here with the isolation "${isolation}"` }
+    : { kind: 'missing', reason: `jobs cannot run here with the isolation "${isolation}": ${missing}` };
+}
+
+function defaultOf(allowed: readonly Isolation[]): Isolation | null {
+  return allowed.find((isolation) => isolation !== 'image') ?? null;
+}

@@ -1,0 +1,113 @@
+import type { Logger } from 'pino';
+import { v7 as uuidv7 } from 'uuid';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import { Backoff } from '../../platform/async/backoff.ts';
+import type { RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import type { Replica } from '../../server/replica/replica.ts';
+
+/** The pause before a check. It grows with each one, so that a machine that fails again and again gets few jobs. */
+const PAUSE_MS = 1_000;
+const PAUSE_MS_MAX = 60_000;
+/** After this time without a pause, the next one is short again. */
+const CALM_MS = 10 * 60_000;
+const TIMEOUT_MS = 30_000;
+
+/** The program that exists on every machine of a cluster is Node itself. */
+export const CHECK = { command: [process.execPath, '--version'] };
+
+export interface MachineCheckDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'state'>;
+  readonly supervisor: Pick<RunnerSupervisor, 'start' | 'forget'>;
+  readonly logger: Logger;
+}
+
+export interface MachineCheckOptions {
+  /** Whether this machine can write the inputs of jobs and store their outputs, as far as it failed to. */
+  readonly canStore: () => Promise<boolean>;
+  /** The connected runner process, or null if there is none. */
+  readonly incarnation: () => Incarnation | null;
+  /** The machine can start programs again, so this runner is to be registered again, which ends its pause. */
+  readonly succeeded: (incarnation: Incarnation) => void;
+}
+
+/**
+ * While this machine's runner is paused because it could not start a job or store its files, it is given a short program
+ * from time to time, in the same way as a job. When that starts, and files can be stored, the machine can run jobs again.
+ */
+export class MachineCheck {
+  readonly #dependencies: MachineCheckDependencies;
+  readonly #options: MachineCheckOptions;
+  readonly #backoff = new Backoff(Math.random, { minMs: PAUSE_MS, maxMs: PAUSE_MS_MAX });
+  /** The checks that the runner process was asked for and has not reported the end of. */
+  readonly #checks = new Set<JobId>();
+  #timer: NodeJS.Timeout | null = null;
+  #resumedAt = -Infinity;
+  #stopped = false;
+
+  constructor(dependencies: MachineCheckDependencies, options: MachineCheckOptions) {
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  /** To be called when the record of this runner may have changed. */
+  review(): void {
+    const { replica, self, logger } = this.#dependencies;
+    const paused = replica.state.runners.get(self)?.paused;
+    if (paused !== undefined && this.#timer === null && !this.#stopped) {
+      logger.error({ reason: paused.reason }, 'this machine cannot run jobs, and gets none until it can');
+      if (performance.now() - this.#resumedAt > CALM_MS) this.#backoff.reset();
+      this.#checkLater();
+    }
+    if (paused === undefined && this.#timer !== null) {
+      logger.info('this machine gets jobs again');
+      this.#resumedAt = performance.now();
+      this.#clearTimer();
+    }
+  }
+
+  /** Whether an event of the runner is about a check and not about a job. */
+  takes(event: RunnerEvent): boolean {
+    if (event.kind === 'gone') this.#checks.clear();
+    if (event.kind === 'gone' || event.kind === 'offers' || !this.#checks.has(event.job)) return false;
+    if (event.kind === 'started') return true;
+    this.#checks.delete(event.job);
+    this.#dependencies.supervisor.forget({ job: event.job, attempt: event.attempt });
+    if (event.end.outcome !== 'lost' && !this.#stopped) this.#options.succeeded(event.incarnation);
+    return true;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#clearTimer();
+  }
+
+  #clearTimer(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+
+  /** Continues until the pause is over, because a check or the registration after it may get no answer. */
+  #checkLater(): void {
+    this.#timer = setTimeout(() => {
+      this.#checkLater();
+      void this.#check();
+    }, this.#backoff.nextDelayMs());
+  }
+
+  async #check(): Promise<void> {
+    if (!(await this.#options.canStore())) return;
+    const incarnation = this.#options.incarnation();
+    // The pause may be over by now.
+    if (incarnation === null || this.#timer === null) return;
+    const job = uuidv7() as JobId;
+    this.#checks.add(job);
+    try {
+      const limits = { timeoutMs: TIMEOUT_MS, idleTimeoutMs: null };
+      this.#dependencies.supervisor.start({ job, attempt: 1, incarnation, spec: CHECK, env: {}, ...limits });
+    } catch (err) {
+      this.#checks.delete(job);
+      this.#dependencies.logger.info({ err }, 'this machine could not be checked yet');
+    }
+  }
+}

@@ -1,0 +1,40 @@
+import { statfs } from 'node:fs/promises';
+import { arch, cpus, hostname, platform, totalmem } from 'node:os';
+import { deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
+import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
+import type { NodeConfig, RunnerConfig } from '../../server/config/config.ts';
+import { readProcessLimits } from './process-limits.ts';
+
+const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
+
+/** The resources of this machine or container for jobs, unless the configuration sets others. */
+export async function machineResources(config: RunnerConfig, dataDir: string): Promise<Resources> {
+  const disk = await statfs(dataDir);
+  const limits = readProcessLimits();
+  return {
+    cpuMilli: Math.round((config.cpu ?? Math.min(cpus().length, limits.cpus)) * 1000),
+    memoryBytes: config.memoryBytes ?? Math.min(totalmem(), limits.memoryBytes),
+    gpu: 0,
+    diskBytes: disk.bavail * disk.bsize,
+    custom: { ...mapAmounts(config.resources, toMilli), ...deviceAmounts(config.devices) },
+  };
+}
+
+/**
+ * Whether plain jobs run as root because nobody chose a user for them, so that they can read the data of this node. With
+ * `quorate dev` that is expected.
+ */
+export function hasRootJobs({ mode, runner }: Pick<NodeConfig, 'mode' | 'runner'>, uid = process.getuid?.()): boolean {
+  if (mode === 'dev' || runner === null || uid !== 0) return false;
+  return runner.jobUser === null && runner.isolations.includes('process');
+}
+
+export function machineLabels(config: RunnerConfig): Readonly<Record<string, string>> {
+  return {
+    os: platform(),
+    arch: ARCHITECTURES[arch()] ?? arch(),
+    host: hostname(),
+    ...config.labels,
+    ...deviceLabels(config.devices),
+  };
+}

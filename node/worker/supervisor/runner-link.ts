@@ -1,0 +1,132 @@
+import { connect } from 'node:net';
+import { Fault, unreachable } from '../../../src/base/errors.ts';
+import { createFrameDecoder, encodeFrame } from '../../runner/protocol/frames.ts';
+import type { AttemptEvent, FromRunner, ToRunner } from '../../runner/protocol/messages.ts';
+import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
+
+export type Welcome = Extract<FromRunner, { kind: 'welcome' }>;
+
+export interface LinkListener {
+  event(event: AttemptEvent): void;
+  /** The runner process has found out which ways to run jobs its machine offers. */
+  offers(offered: OfferedIsolations): void;
+  /** Called once, after the last event. `replaced`: another node process has taken over the runner. */
+  closed(why: 'broken' | 'replaced'): void;
+}
+
+/** A connection to a runner process that has answered. */
+export interface RunnerLink {
+  readonly welcome: Welcome;
+  send(message: ToRunner): void;
+  /**
+   * Sets the listener. Events that arrived earlier are buffered and delivered first, so that no event comes before the
+   * caller knows the connection.
+   */
+  listen(listener: LinkListener): void;
+  /** Closes the connection after all pending messages are sent. */
+  close(): Promise<void>;
+}
+
+export type LinkResult =
+  | { readonly kind: 'linked'; readonly link: RunnerLink }
+  /** No process listens: the runner is still starting or has exited. */
+  | { readonly kind: 'unreachable' }
+  | { readonly kind: 'silent' }
+  | { readonly kind: 'otherVersion' };
+
+export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: number }): Promise<LinkResult> {
+  const { promise, resolve } = Promise.withResolvers<LinkResult>();
+  const socket = connect(path);
+  const decoder = createFrameDecoder<FromRunner>();
+  const early: AttemptEvent[] = [];
+  let offered: OfferedIsolations | null = null;
+  let listener: LinkListener | null = null;
+  let isCorked = false;
+  let isLinked = false;
+  let closedWhy: 'broken' | 'replaced' = 'broken';
+
+  const closed = new Promise<void>((done) => socket.once('close', () => done()));
+  const timer = setTimeout(() => fail({ kind: 'silent' }), timeoutMs);
+
+  function fail(result: LinkResult): void {
+    clearTimeout(timer);
+    resolve(result);
+    socket.destroy();
+  }
+
+  /** Messages sent in the same turn of the event loop are combined into one write. */
+  function send(message: ToRunner): void {
+    if (!socket.writable) return;
+    if (!isCorked) {
+      isCorked = true;
+      socket.cork();
+      setImmediate(() => {
+        isCorked = false;
+        socket.uncork();
+      });
+    }
+    socket.write(encodeFrame(message));
+  }
+
+  function listen(to: LinkListener): void {
+    listener = to;
+    for (const event of early.splice(0)) to.event(event);
+    if (offered !== null) to.offers(offered);
+    void closed.then(() => to.closed(closedWhy));
+  }
+
+  async function close(): Promise<void> {
+    socket.end();
+    const force = setTimeout(() => socket.destroy(), timeoutMs);
+    await closed;
+    clearTimeout(force);
+  }
+
+  function welcomed(message: Welcome): void {
+    if (!isLinked) {
+      isLinked = true;
+      clearTimeout(timer);
+      return resolve({ kind: 'linked', link: { welcome: message, send, listen, close } });
+    }
+    offered = offeredBy(message);
+    listener?.offers(offered);
+  }
+
+  function receive(message: FromRunner): void {
+    switch (message.kind) {
+      case 'welcome':
+        return welcomed(message);
+      case 'event':
+        if (listener === null) early.push(message.event);
+        else listener.event(message.event);
+        return;
+      case 'replaced':
+        closedWhy = 'replaced';
+        return;
+      case 'refused':
+        return fail({ kind: 'otherVersion' });
+      default:
+        unreachable(message);
+    }
+  }
+
+  socket.on('connect', () => send({ kind: 'hello' }));
+  socket.on('data', (chunk: Buffer) => {
+    try {
+      for (const decoded of decoder.push(chunk)) {
+        if (decoded.kind === 'message') receive(decoded.message);
+        else fail({ kind: 'otherVersion' });
+      }
+    } catch (error) {
+      if (!(error instanceof Fault)) throw error;
+      socket.destroy();
+    }
+  });
+  socket.on('error', () => {});
+  socket.on('close', () => fail({ kind: 'unreachable' }));
+  return promise;
+}
+
+export function offeredBy({ isolations = ['process'], missing = {} }: Welcome): OfferedIsolations {
+  return { isolations, missing };
+}

@@ -1,0 +1,325 @@
+import { mkdirSync, realpathSync } from 'node:fs';
+import { connect } from 'node:net';
+import { resolve } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import { Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
+import type { Incarnation } from '../../../src/base/ids.ts';
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
+import { findRunner } from './find-runner.ts';
+import { attemptName, runnerLayout, runnerRoot, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { renewal } from '../../runner/connection/lease.ts';
+import type { ExecRequest } from '../../runner/protocol/exec-messages.ts';
+import { encodeFrame } from '../../runner/protocol/frames.ts';
+import type { AttemptEvent } from '../../runner/protocol/messages.ts';
+import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import { isAlive } from '../../runner/processes/process-identity.ts';
+import { killLeftBehind } from '../../runner/attempts/recover.ts';
+import { readRunnerFile } from '../../runner/folders/runner-file.ts';
+import type { RunnerFile } from '../../runner/folders/runner-file.ts';
+import { offeredBy, type RunnerLink } from './runner-link.ts';
+import { DEFAULT_RUNNER_OPTIONS } from '../../runner/runner-options.ts';
+import type { RunnerOptions } from '../../runner/runner-options.ts';
+import { killProcess, waitForDeath } from './runner-process.ts';
+import { createSupervisorMetrics } from './supervisor-metrics.ts';
+import type { SupervisorMetrics } from './supervisor-metrics.ts';
+
+export interface SupervisorDependencies {
+  readonly logger: Logger;
+  /** Without a registry, no metrics are exported. */
+  readonly registry?: Registry;
+}
+
+export interface SupervisorOptions {
+  readonly dataDir: string;
+  /** A runner process that is alive but does not respond for this long is killed. */
+  readonly answerMs?: number;
+  readonly runner?: Partial<RunnerOptions>;
+}
+
+export function createRunnerSupervisor(
+  { logger, registry }: SupervisorDependencies,
+  { dataDir, answerMs = 10_000, runner = {} }: SupervisorOptions,
+): RunnerSupervisor {
+  const options = { path: process.env['PATH'] ?? null, ...runner };
+  const metrics = createSupervisorMetrics(registry ?? null);
+  return new Supervisor({ logger, metrics }, { root: runnerRoot(resolve(dataDir)), answerMs, runner: options });
+}
+
+const RETRY_MS = 100;
+const RETRY_MS_MAX = 30_000;
+/** Runner processes of this level start further processes in attempts. */
+const EXEC_LEVEL = 2;
+
+type Connection = Awaited<ReturnType<RunnerSupervisor['connect']>>;
+
+type State =
+  /** Not connected yet, or another node process took over the runner. */
+  | { readonly kind: 'idle' }
+  | { readonly kind: 'connecting'; readonly connection: Promise<Connection> }
+  | { readonly kind: 'connected'; readonly connection: Connection }
+  | { readonly kind: 'closed' };
+
+interface InternalOptions {
+  readonly root: string;
+  readonly answerMs: number;
+  readonly runner: Partial<RunnerOptions>;
+}
+
+class Supervisor implements RunnerSupervisor {
+  readonly #logger: Logger;
+  readonly #metrics: SupervisorMetrics;
+  readonly #options: InternalOptions;
+  readonly #listeners: ((event: RunnerEvent) => void)[] = [];
+  /** Unconfirmed starts. They are sent again to the same runner process when the connection broke. */
+  readonly #starts = new Map<string, Assignment>();
+  readonly #stops = new Map<string, { readonly key: AttemptKey; readonly why: 'cancelled' | 'lost' }>();
+  /** Attempts that the runner process was asked to start or holds, and whose end it has not reported. */
+  readonly #live = new Set<string>();
+  /** Set while a runner process of this program takes the place of an older one. */
+  #replacing: Incarnation | null = null;
+  #lease: { readonly ms: number | null; readonly at: number } | null = null;
+  /** The last connected runner process, until it is reported as gone. */
+  #known: RunnerFile | null = null;
+  #link: RunnerLink | null = null;
+  #state: State = { kind: 'idle' };
+
+  constructor(
+    { logger, metrics }: { readonly logger: Logger; readonly metrics: SupervisorMetrics },
+    options: InternalOptions,
+  ) {
+    this.#logger = logger;
+    this.#metrics = metrics;
+    this.#options = options;
+  }
+
+  connect(): Promise<Connection> {
+    switch (this.#state.kind) {
+      case 'idle':
+        return this.#connect();
+      case 'connecting':
+        return this.#state.connection;
+      case 'connected':
+        return Promise.resolve(this.#state.connection);
+      case 'closed':
+        return Promise.reject(disconnected());
+      default:
+        return unreachable(this.#state);
+    }
+  }
+
+  start(assignment: Assignment): void {
+    if (this.#known === null) {
+      if (this.#state.kind !== 'connecting') throw new Fault('runnerUnavailable', 'no runner process is connected');
+      const { job, attempt } = assignment;
+      this.#logger.warn({ job, attempt }, 'an assignment for a runner process that is gone was dropped');
+      return;
+    }
+    this.#metrics.asked(assignment);
+    this.#live.add(attemptName(assignment));
+    this.#starts.set(attemptName(assignment), assignment);
+    // A runner process that was asked to exit would start it and end it as lost. The next one gets it.
+    if (this.#replacing === null) this.#link?.send({ kind: 'start', assignment });
+  }
+
+  stop({ job, attempt }: AttemptKey, why: 'cancelled' | 'lost'): void {
+    const key = { job, attempt };
+    this.#stops.set(attemptName(key), { key, why });
+    this.#link?.send({ kind: 'stop', key, why });
+  }
+
+  forget({ job, attempt }: AttemptKey): void {
+    const key = { job, attempt };
+    this.#metrics.forgot(key);
+    this.#link?.send({ kind: 'forget', key });
+  }
+
+  renew(ms: number | null): void {
+    this.#lease = { ms, at: performance.now() };
+    this.#link?.send(renewal(ms));
+  }
+
+  openExec(request: Omit<ExecRequest, 'kind'>): Duplex {
+    if (this.#link === null || this.#known === null)
+      throw new Fault('runnerUnavailable', 'the runner process of the machine is restarting');
+    if (levelOfRunner(this.#link) < EXEC_LEVEL) {
+      const why = 'the job was started by an earlier version of quorate, which cannot start a command in it';
+      throw new Rejection('notSupported', why);
+    }
+    const connection = connect(this.#known.socket);
+    connection.write(encodeFrame({ kind: 'exec', ...request } satisfies ExecRequest));
+    return connection;
+  }
+
+  get level(): number {
+    return this.#link === null ? 0 : levelOfRunner(this.#link);
+  }
+
+  onEvent(listener: (event: RunnerEvent) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  async close(mode: 'keep' | 'killJobs'): Promise<void> {
+    const before = this.#state;
+    this.#state = { kind: 'closed' };
+    if (before.kind === 'connecting') await before.connection.catch(() => {});
+    if (mode === 'killJobs') await this.#endProcess();
+    await this.#link?.close();
+    this.#link = null;
+  }
+
+  #connect(): Promise<Connection> {
+    // The state is set before the connection begins: a listener that learns meanwhile that the runner is gone calls
+    // `connect` and shares this connection.
+    const connection = Promise.resolve().then(() => this.#establish());
+    const state: State = { kind: 'connecting', connection };
+    this.#state = state;
+    connection.then(
+      (value) => {
+        if (this.#state === state) this.#state = { kind: 'connected', connection: value };
+      },
+      () => {
+        if (this.#state === state) this.#state = { kind: 'idle' };
+      },
+    );
+    return connection;
+  }
+
+  async #establish(): Promise<Connection> {
+    const { root, answerMs, runner } = this.#options;
+    mkdirSync(root, { recursive: true, mode: 0o700 });
+    const layout = runnerLayout(realpathSync(root));
+    const onNone = (): void => {
+      if (this.#replacing === null) this.#reportGone();
+    };
+    const options = { ...runner, incarnation: this.#replacing };
+    const { file, link } = await findRunner({ logger: this.#logger, onNone }, { layout, answerMs, runner: options });
+    this.#replacing = null;
+    if (this.#state.kind === 'closed') {
+      await link.close();
+      throw disconnected();
+    }
+    const isSame = this.#known?.incarnation === file.incarnation;
+    if (!isSame) this.#reportGone();
+    this.#known = file;
+    this.#link = link;
+    for (const key of link.welcome.held) this.#live.add(attemptName(key));
+    this.#repeat(link);
+    // Events are delivered after the callers that wait for the connection have continued.
+    setImmediate(() => {
+      // It may be another process under the same incarnation.
+      if (isSame) this.#emit({ kind: 'offers', ...offeredBy(link.welcome) });
+      link.listen({
+        event: (event) => this.#onEvent(event),
+        offers: (offered) => this.#emit({ kind: 'offers', ...offered }),
+        closed: (why) => this.#closed(link, why),
+      });
+      this.#replaceOlder();
+    });
+    const { incarnation, pid, held } = link.welcome;
+    return { incarnation, pid, held, ...offeredBy(link.welcome) };
+  }
+
+  /** Repeats messages that may have been lost with the previous connection. */
+  #repeat(link: RunnerLink): void {
+    if (this.#lease !== null) {
+      const { ms, at } = this.#lease;
+      link.send(renewal(ms === null ? null : Math.max(0, ms - (performance.now() - at))));
+    }
+    for (const assignment of this.#starts.values()) link.send({ kind: 'start', assignment });
+    for (const { key, why } of this.#stops.values()) link.send({ kind: 'stop', key, why });
+  }
+
+  #onEvent(event: AttemptEvent): void {
+    const name = attemptName(event);
+    this.#starts.delete(name);
+    if (event.kind === 'ended') {
+      this.#stops.delete(name);
+      this.#live.delete(name);
+    }
+    this.#metrics.saw(event);
+    this.#emit(event);
+    this.#replaceOlder();
+  }
+
+  /**
+   * Ends a runner process that an older program has started, once it runs nothing. The next one continues under its
+   * incarnation: the cluster does not notice, and attempts that were assigned meanwhile start there.
+   */
+  #replaceOlder(): void {
+    const link = this.#link;
+    if (link === null || this.#known === null || this.#replacing !== null || this.#state.kind === 'closed') return;
+    if (this.#live.size > 0 || levelOfRunner(link) >= LATEST_LEVEL) return;
+    const { pid, incarnation } = this.#known;
+    this.#logger.info({ pid }, 'replacing the runner process of an older version, which runs no job');
+    this.#replacing = incarnation;
+    link.send({ kind: 'shutdown' });
+    // If it does not exit, the next connection finds it again, and it continues to run jobs.
+    setTimeout(() => this.#link === link && void link.close(), this.#options.answerMs).unref();
+  }
+
+  #closed(link: RunnerLink, why: 'broken' | 'replaced'): void {
+    if (this.#link !== link || this.#state.kind === 'closed') return;
+    this.#link = null;
+    this.#state = { kind: 'idle' };
+    if (why === 'replaced') this.#logger.error('another node process has taken the runner of this data folder');
+    else void this.#reconnect();
+  }
+
+  async #reconnect(): Promise<void> {
+    for (let waitMs = RETRY_MS; this.#state.kind !== 'closed'; waitMs = Math.min(2 * waitMs, RETRY_MS_MAX)) {
+      try {
+        await this.connect();
+        return;
+      } catch (err) {
+        this.#logger.error({ err }, 'cannot connect to a runner process; trying again');
+        // Its jobs must not wait for a replacement that does not start.
+        if (this.#replacing !== null) {
+          this.#replacing = null;
+          this.#reportGone();
+        }
+        await sleep(waitMs, undefined, { ref: false });
+      }
+    }
+  }
+
+  #reportGone(): void {
+    if (this.#known === null) return;
+    const { incarnation, pid } = this.#known;
+    this.#known = null;
+    this.#starts.clear();
+    this.#stops.clear();
+    this.#live.clear();
+    this.#metrics.lostRunner();
+    this.#logger.error({ pid, incarnation }, 'the runner process is gone, and so are its jobs');
+    this.#emit({ kind: 'gone', incarnation });
+  }
+
+  async #endProcess(): Promise<void> {
+    const { root, answerMs, runner } = this.#options;
+    const layout = runnerLayout(root);
+    const file = this.#known ?? readRunnerFile(layout.lockFile);
+    if (file === null || !isAlive(file)) return;
+    if (this.#link !== null) this.#link.send({ kind: 'shutdown' });
+    else process.kill(file.pid, 'SIGTERM');
+    const { graceMs } = { ...DEFAULT_RUNNER_OPTIONS, ...runner };
+    if (await waitForDeath(file, graceMs + answerMs)) return;
+    this.#logger.error({ pid: file.pid }, 'the runner process did not exit; killing it and its jobs');
+    await killProcess(file);
+    killLeftBehind({ logger: this.#logger }, runnerLayout(realpathSync(root)).attempts);
+  }
+
+  #emit(event: RunnerEvent): void {
+    for (const listener of this.#listeners) listener(event);
+  }
+}
+
+function levelOfRunner({ welcome }: RunnerLink): number {
+  return welcome.level ?? 1;
+}
+
+function disconnected(): Fault {
+  return new Fault('stopping', 'this node has disconnected from its runner');
+}

@@ -1,0 +1,41 @@
+import { isLaterLine } from '../../base/ids.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { AuditEntry } from './entry.ts';
+
+/** All that are given must match. */
+export interface AuditFilter {
+  /** Its name, as `token:ci` or `ci`, or the id of its token. */
+  readonly principal?: string | undefined;
+  readonly action?: string | undefined;
+  readonly kind?: string | undefined;
+  /** An id or a name. */
+  readonly object?: string | undefined;
+  readonly project?: string | undefined;
+  readonly outcome?: 'allowed' | 'refused' | undefined;
+  readonly since?: Timestamp | undefined;
+  readonly until?: Timestamp | undefined;
+}
+
+export function matchesAudit(entry: AuditEntry, filter: AuditFilter): boolean {
+  const { principal, action, kind, object, project, outcome, since, until } = filter;
+  return (
+    (principal === undefined || isBy(entry, principal)) &&
+    (action === undefined || entry.action === action) &&
+    (kind === undefined || entry.kind === kind) &&
+    (object === undefined || concerns(entry, object)) &&
+    (project === undefined || entry.project === project) &&
+    (outcome === undefined || (outcome === 'allowed') === (entry.refused === null)) &&
+    (since === undefined || entry.at >= since) &&
+    (until === undefined || entry.at < until)
+  );
+}
+
+function isBy({ principal, token }: AuditEntry, wanted: string): boolean {
+  return principal === wanted || token === wanted || principal.slice(principal.indexOf(':') + 1) === wanted;
+}
+
+function concerns({ objects, through }: AuditEntry, object: string): boolean {
+  if (objects.includes(object)) return true;
+  const [first = ''] = objects;
+  return through !== null && object <= through && isLaterLine(first, object);
+}

@@ -1,0 +1,79 @@
+import type { Grant } from './grants.ts';
+import type { JobId, TokenId } from '../base/ids.ts';
+
+/** The permissions of a request. Each route, RPC or command declares the scope that it needs; `admin` includes all. */
+export const SCOPES = [
+  'jobs:read',
+  'jobs:write',
+  'blobs:read',
+  'blobs:write',
+  'runners:read',
+  'runners:write',
+  'cluster:read',
+  'cluster:write',
+  'tokens:write',
+  'secrets:read',
+  'secrets:write',
+  'metrics:read',
+  'admin',
+] as const;
+export type Scope = (typeof SCOPES)[number];
+
+/**
+ * The identity that a request is made as. It is forwarded with the request and stored in the log entry, and `apply`
+ * checks it against the state.
+ */
+export interface Principal {
+  readonly id: string;
+  /**
+   * The token that authenticated it; null for the cluster itself (`system`), and for any client on the loopback
+   * interface in `dev` mode (`local`).
+   */
+  readonly token: TokenId | null;
+  readonly kind: 'token' | 'system' | 'local' | 'job';
+  /**
+   * Only for the kind `job`: the attempt that made the request. It is authorized while it runs, and only for its own
+   * children and groups.
+   */
+  readonly job?: JobAttempt;
+  /** The address that the request came from, for the audit log. Absent: unknown, or there is none. */
+  readonly address?: string;
+}
+
+export interface JobAttempt {
+  readonly id: JobId;
+  readonly attempt: number;
+}
+
+export function jobPrincipal(job: JobAttempt): Principal {
+  return { id: jobPrincipalId(job.id), token: null, kind: 'job', job };
+}
+
+/** The id of the principal for submissions from a job. It is the same for all attempts. */
+export function jobPrincipalId(job: JobId): string {
+  return `job:${job}`;
+}
+
+/** The cluster itself: decisions of the leader and reports of runners. */
+export const SYSTEM: Principal = { id: 'system', token: null, kind: 'system' };
+
+/** The cluster itself, for a client that has no token yet and has proved in another way who it is. */
+export function systemFor({ address }: Principal): Principal {
+  return address === undefined ? SYSTEM : { ...SYSTEM, address };
+}
+
+/** The scopes of the token in a job's environment. They apply only to its own children and groups. */
+export const JOB_SCOPES = ['jobs:read', 'jobs:write'] as const satisfies readonly Scope[];
+
+/** A principal with its rights, as found in the token table when the request arrived. */
+export interface Identity {
+  readonly principal: Principal;
+  /** In the whole cluster. */
+  readonly scopes: readonly Scope[];
+  /** In some projects. Absent: none. */
+  readonly grants?: readonly Grant[];
+}
+
+export function allows(scopes: readonly Scope[], needed: Scope): boolean {
+  return scopes.includes('admin') || scopes.includes(needed);
+}

@@ -1,0 +1,100 @@
+import type { z } from 'zod';
+import type { AnswerBody, Endpoint, Responses } from './endpoint.ts';
+import * as audit from './audit.ts';
+import * as blobs from './blobs.ts';
+import * as cluster from './cluster.ts';
+import * as events from './events.ts';
+import * as exec from './exec.ts';
+import * as gitlab from './gitlab.ts';
+import * as groups from './groups.ts';
+import * as health from './health.ts';
+import * as identityProviders from './identity-providers.ts';
+import * as identityTokens from './identity-tokens.ts';
+import * as invocations from './invocations.ts';
+import * as jobs from './jobs.ts';
+import * as logs from './logs.ts';
+import * as names from './names.ts';
+import * as outputs from './outputs.ts';
+import * as projects from './projects.ts';
+import * as queues from './queues.ts';
+import * as runners from './runners.ts';
+import * as schedules from './schedules.ts';
+import * as secrets from './secrets.ts';
+import * as tokens from './tokens.ts';
+import type { Wire } from '../fields/wire.ts';
+
+/** Every endpoint is an export of one of these files. */
+const FILES = [
+  jobs,
+  groups,
+  queues,
+  projects,
+  cluster,
+  logs,
+  exec,
+  events,
+  audit,
+  schedules,
+  runners,
+  tokens,
+  identityProviders,
+  identityTokens,
+  gitlab,
+  secrets,
+  invocations,
+  outputs,
+  blobs,
+  names,
+  health,
+] as const;
+type ExportsOf<File> = File extends unknown ? File[keyof File] : never;
+type Exported = ExportsOf<(typeof FILES)[number]>;
+
+export const ENDPOINTS: readonly Endpoint[] = FILES.flatMap((file): readonly unknown[] => Object.values(file)).filter(
+  isEndpoint,
+);
+
+/** The names under which the endpoints are exported, by `METHOD PATH`. */
+export const ENDPOINT_NAMES: ReadonlyMap<string, string> = new Map(
+  FILES.flatMap((file) =>
+    Object.entries(file).flatMap(([name, exported]: [string, unknown]) =>
+      isEndpoint(exported) ? [[`${exported.method} ${exported.path}`, name] as const] : [],
+    ),
+  ),
+);
+
+function isEndpoint(exported: unknown): exported is Endpoint {
+  return typeof exported === 'object' && exported !== null && 'method' in exported && 'responses' in exported;
+}
+
+/** Bytes as they come. */
+export type Bytes = AsyncGenerator<Uint8Array, void>;
+
+/** One part of a request, which may be left out where all its fields may. */
+type RequestPart<Name extends string, Schema extends z.ZodType> = Schema extends z.ZodUndefined
+  ? unknown
+  : Record<never, never> extends Wire<Schema>
+    ? { readonly [Key in Name]?: Wire<Schema> }
+    : { readonly [Key in Name]: Wire<Schema> };
+
+type Answer<Answers extends Responses> = Answers extends { readonly 200: { readonly mediaType: string } }
+  ? Bytes
+  : AnswerBody<Answers>;
+
+/** An object with one field, named `METHOD PATH`. */
+type Entry<Definition> =
+  Definition extends Endpoint<infer Verb, infer Path, infer Params, infer Query, infer Body, infer Answers>
+    ? {
+        readonly [Name in `${Verb} ${Path}`]: RequestPart<'params', Params> &
+          RequestPart<'query', Query> &
+          RequestPart<'body', Body> & { readonly answer: Answer<Answers> };
+      }
+    : never;
+
+/** Turns a union of objects into one object with the fields of all. */
+type Merge<Union> = (Union extends unknown ? (one: Union) => void : never) extends (all: infer All) => void
+  ? All
+  : never;
+
+/** What each endpoint accepts and answers, by `METHOD PATH`. */
+export type Endpoints = Merge<Entry<Exported>>;

@@ -1,0 +1,135 @@
+import { z } from 'zod';
+import { Rejection } from '../../base/errors.ts';
+import { type GroupId, isGroupId, isJobId, type JobId, type NodeId } from '../../base/ids.ts';
+import { identifier } from '../../base/fields.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { parseDuration } from '../../base/units.ts';
+
+/** What requests and answers of several resources are made of. */
+
+/** RFC 3339 in UTC. */
+export const time = z.iso.datetime();
+export const count = z.int().nonnegative();
+
+function isDuration(text: string): boolean {
+  try {
+    parseDuration(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Milliseconds, from text such as `30s`. */
+export const durationMs = z
+  .string()
+  .refine(isDuration, { message: 'must be a duration such as "90s", "10m" or "1h"', abort: true })
+  .transform(parseDuration)
+  .meta({ description: 'A duration such as "90s", "10m" or "1h".' });
+
+/** A token or an invitation that has expired when it is made is of no use. */
+export const lifetimeMs = durationMs.pipe(z.number().min(1, 'must be longer than 0'));
+
+const DEFAULT_WAIT_MS = 30_000;
+const DEFAULT_LIST_LIMIT = 100;
+
+/** How long an answer may be waited for. */
+export const waitMs = durationMs
+  .optional()
+  .transform((ms) => Math.min(ms ?? DEFAULT_WAIT_MS, LIMITS.waitMaxMs))
+  .meta({ description: `A duration; 30s when left out, 10m at most.` });
+export const waitQuery = z.strictObject({ timeout: waitMs });
+
+export const consistency = z
+  .enum(['linearizable', 'stale'])
+  .default('linearizable')
+  .meta({ description: '`stale` answers at once from this replica.' });
+export type Consistency = z.output<typeof consistency>;
+export const readQuery = z.strictObject({ consistency });
+
+/** A number in a query: text on the wire, which programs may give as a number. */
+export function numberIn<Schema extends z.ZodType<unknown, number>>(schema: Schema) {
+  return z.coerce.number<string | number>().pipe(schema);
+}
+
+export const pageQuery = {
+  limit: numberIn(z.int().min(1).max(LIMITS.listMax))
+    .default(DEFAULT_LIST_LIMIT)
+    .meta({ description: `At most ${LIMITS.listMax}.` }),
+  cursor: z
+    .string()
+    .refine((text): boolean => isJobId(text), 'must be the `nextCursor` of the page before')
+    .optional()
+    .meta({ description: '`nextCursor` of the page before.' }),
+};
+
+/** One page of a list, or all of it where `nextCursor` is null. */
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  readonly nextCursor: string | null;
+}
+
+export function pageOf<Item extends z.ZodType>(item: Item) {
+  return z.object({ items: z.array(item), nextCursor: z.string().nullable() });
+}
+
+/** The query of a list by name, where a name is the cursor. */
+export const namesQuery = z.strictObject({ ...pageQuery, cursor: identifier.optional(), consistency });
+
+/** @param names in their order */
+export function pageOfNames<Item>(
+  names: readonly string[],
+  { limit, cursor }: { readonly limit: number; readonly cursor?: string | undefined },
+  toItem: (name: string) => Item,
+): Page<Item> {
+  const rest = cursor === undefined ? names : names.filter((name) => name > cursor);
+  const page = rest.slice(0, limit);
+  return { items: page.map(toItem), nextCursor: rest.length > limit ? (page.at(-1) ?? null) : null };
+}
+
+/** Of a query parameter that may come several times. */
+export function several<Item extends z.ZodType<unknown, string>>(item: Item) {
+  return z
+    .union([z.string(), z.array(z.string()).max(LIMITS.labels)])
+    .transform((given) => (typeof given === 'string' ? [given] : given))
+    .pipe(z.array(item));
+}
+
+export const labelsWanted = several(z.string().regex(/^[^=]+=/, 'must be NAME=VALUE'))
+  .transform((labels): Readonly<Record<string, string>> => Object.fromEntries(labels.map(splitLabel)))
+  .optional()
+  .meta({ description: 'NAME=VALUE; may come several times, then all must match.' });
+
+function splitLabel(text: string): [string, string] {
+  const at = text.indexOf('=');
+  return [text.slice(0, at), text.slice(at + 1)];
+}
+
+export const anyId = z.string().min(1).max(LIMITS.nameLength);
+export const nameParams = z.strictObject({ name: identifier });
+export const nodeId = anyId.transform((id) => id as NodeId);
+export const nodeParams = z.strictObject({ id: nodeId });
+export const jobParams = z.strictObject({ id: anyId.transform(jobId) });
+export const groupParams = z.strictObject({ id: anyId.transform(groupId) });
+
+/** @throws Rejection `unknownGroup`: no group can have it */
+export function groupId(text: string): GroupId {
+  if (!isGroupId(text)) throw new Rejection('unknownGroup', 'there is no such group: an id is a UUID in lower case');
+  return text;
+}
+
+/** @throws Rejection `notFound`: no job can have it */
+export function jobId(text: string): JobId {
+  if (!isJobId(text)) throw new Rejection('notFound', 'there is no such job: an id is a UUID in lower case');
+  return text;
+}
+
+export const idempotencyKey = z
+  .string()
+  .min(1)
+  .max(LIMITS.idempotencyKeyLength)
+  .regex(/^[\x21-\x7e]+$/, 'must be visible ASCII')
+  .optional();
+
+/** The header of requests that a client may repeat. */
+export const keyHeaders = z.object({ 'idempotency-key': idempotencyKey });

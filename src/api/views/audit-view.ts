@@ -1,0 +1,53 @@
+import { z } from 'zod';
+import { AUDIT_CHAINS, type AuditEntry, ofEachChain } from '../../access/audit/entry.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { count, time } from '../fields/fields.ts';
+import { toTime } from './job-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const auditChain = z.enum(AUDIT_CHAINS);
+
+export const auditEntryView = z
+  .object({
+    chain: auditChain.meta({
+      description:
+        '`settings`: changes of tokens, members, queues and so on. `access`: commands in running jobs, exchanged identity tokens, backups. `secrets`: their changes, and the jobs that received them. `activity`: jobs, groups, schedules, names. `refused`: refused requests.',
+    }),
+    number: count.meta({ description: 'Counts from 1 in its chain.' }),
+    at: time,
+    index: count.meta({ description: 'In the replicated log.' }),
+    principal: z.string().meta({ description: 'Such as `token:NAME` or `job:ID`; `nobody`: without a valid token.' }),
+    token: z.string().nullable().meta({ description: 'The id of the token.' }),
+    address: z.string().nullable().meta({ description: 'Of the client.' }),
+    action: z.string().meta({ description: 'The name of the endpoint, such as `createToken`.' }),
+    kind: z.string().meta({ description: 'Of the objects.' }),
+    objects: z.array(z.string()).meta({ description: 'Ids or names, at most 64. A token has both.' }),
+    through: z.string().nullable().meta({ description: 'Of a batch: its last job; the object is the first.' }),
+    count: count.meta({ description: 'How many objects there are, or how often it was refused.' }),
+    project: z.string().nullable(),
+    refused: z.string().nullable().meta({ description: 'The error code; null: it was allowed.' }),
+    previous: z.string().meta({ description: 'The hash of the entry before it in its chain.' }),
+    hash: z.string().meta({ description: 'SHA-256 of all other fields.' }),
+  })
+  .meta({ id: 'AuditEntry' });
+/** Who did what, from where, and whether it was allowed. */
+export type AuditEntryView = Wire<typeof auditEntryView>;
+
+const end = z.object({ number: count, hash: z.string() });
+export const auditPage = z
+  .object({
+    items: z.array(auditEntryView),
+    nextCursor: z.string().nullable(),
+    ends: z.object(ofEachChain(() => end)).meta({ description: 'The last entry of each chain.' }),
+  })
+  .meta({ id: 'AuditPage' });
+export type AuditPageView = Wire<typeof auditPage>;
+
+export function toAuditView(entry: AuditEntry): AuditEntryView {
+  const { chain, number, at, index, ...rest } = entry;
+  return { chain, number, at: toTime(at), index, ...rest, objects: [...entry.objects] };
+}
+
+export function fromAuditView(view: AuditEntryView): AuditEntry {
+  return { ...view, at: Date.parse(view.at), token: view.token as TokenId | null };
+}

@@ -1,0 +1,39 @@
+import { z } from 'zod';
+import { type ContentName, expiryOfName } from '../../content/names/content-name.ts';
+import { formatDuration } from '../../base/units.ts';
+import { count, time } from '../fields/fields.ts';
+import { toTime } from './job-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const contentNameView = z
+  .object({
+    space: z.string().meta({ description: 'What kind of name it is: `cache`, `image` and so on.' }),
+    project: z.string(),
+    name: z.string(),
+    digest: z.string().meta({ description: 'The blob, or the root of the tree, as `sha256:…`.' }),
+    content: z.enum(['tree', 'blob']),
+    parts: z.array(z.string()).meta({ description: 'Further blobs that belong to it.' }),
+    bytes: count.meta({ description: 'The size of all its files.' }),
+    attributes: z.record(z.string(), z.string()),
+    owner: z.string().meta({ description: 'Who set it last.' }),
+    createdAt: time,
+    changedAt: time,
+    usedAt: time.meta({ description: 'Approximately: not every use is recorded.' }),
+    ttl: z.string().nullable().meta({ description: 'How long it stays after its last use; null: for ever.' }),
+    expiresAt: time.nullable().meta({ description: 'When it expires unless it is used before.' }),
+  })
+  .meta({ id: 'ContentName' });
+export type ContentNameView = Wire<typeof contentNameView>;
+
+export function toContentNameView(record: ContentName): ContentNameView {
+  const { ttlMs, createdAt, changedAt, usedAt, ...rest } = record;
+  const expiresAt = expiryOfName(record);
+  return {
+    ...rest,
+    createdAt: toTime(createdAt),
+    changedAt: toTime(changedAt),
+    usedAt: toTime(usedAt),
+    ttl: ttlMs === null ? null : formatDuration(ttlMs),
+    expiresAt: expiresAt === null ? null : toTime(expiresAt),
+  };
+}

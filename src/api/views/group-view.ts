@@ -1,0 +1,44 @@
+import { z } from 'zod';
+import type { Group } from '../../jobs/group.ts';
+import { JOB_STATES } from '../../jobs/job.ts';
+import { count, time } from '../fields/fields.ts';
+import { toTime } from './job-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const groupView = z
+  .object({
+    id: z.string(),
+    name: z.string().nullable(),
+    project: z.string(),
+    labels: z.record(z.string(), z.string()),
+    state: z.enum(['open', 'closed', 'finished']),
+    maxRunning: z.int().nullable(),
+    failFast: z.boolean(),
+    counts: z.record(z.enum(JOB_STATES), count).meta({ description: 'How many of its jobs are in each state.' }),
+    createdBy: z.string(),
+    createdAt: time,
+    finishedAt: time.nullable(),
+    cancelledBy: z.string().nullable().meta({ description: 'Who or what cancelled its jobs; null: nobody did.' }),
+    index: z.int(),
+  })
+  .meta({ id: 'Group' });
+export type GroupView = Wire<typeof groupView>;
+
+export function toGroupView(group: Group): GroupView {
+  const { id, name, project, labels, state, maxRunning, onFailure, counts, createdBy, cancelled, index } = group;
+  return {
+    id,
+    name,
+    project,
+    labels,
+    state,
+    maxRunning,
+    failFast: onFailure === 'cancel',
+    counts,
+    createdBy,
+    createdAt: toTime(group.createdAt),
+    finishedAt: group.state === 'finished' ? toTime(group.finishedAt) : null,
+    cancelledBy: cancelled?.by ?? null,
+    index,
+  };
+}

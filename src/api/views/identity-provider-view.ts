@@ -1,0 +1,126 @@
+import { z } from 'zod';
+import { wellFormed } from '../../base/fields.ts';
+import { CLUSTER_ROLES, PROJECT_SCOPES, ROLES } from '../../access/grants.ts';
+import type { IdentityProvider } from '../../access/identities/identity-provider.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { formatDuration } from '../../base/units.ts';
+import { lifetimeMs } from '../fields/fields.ts';
+import { grant, scope } from './token-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+const DEFAULT_TTL_MS = 60 * 60 * 1000;
+const LOOPBACK = new Set(['127.0.0.1', '[::1]', 'localhost']);
+
+const short = wellFormed.min(1).max(LIMITS.nameLength);
+
+/** The address of one that signs identity tokens. */
+export const issuer = short.refine(isIssuer, 'must be an address with https, without a query');
+
+/** Keys that were fetched without encryption could be those of anybody. */
+function isIssuer(text: string): boolean {
+  const url = URL.parse(text);
+  if (url === null || url.search !== '' || url.hash !== '' || url.username !== '') return false;
+  return url.protocol === 'https:' || (url.protocol === 'http:' && LOOPBACK.has(url.hostname));
+}
+
+const jwk = z
+  .object({ kty: z.enum(['RSA', 'EC', 'OKP'], 'must be a public key: RSA, EC or OKP') })
+  .catchall(z.union([z.string(), z.array(z.string()), z.boolean(), z.number()]))
+  .refine((key) => !('d' in key), 'is a private key: only public keys belong here');
+
+export const keySet = z.strictObject({ keys: z.array(jwk).min(1) });
+
+const claims = z
+  .record(short, short)
+  .refine((given) => {
+    const count = Object.keys(given).length;
+    return count > 0 && count <= LIMITS.identityClaims;
+  }, `must name 1 to ${LIMITS.identityClaims} claims`)
+  .meta({
+    description: 'All must match. `*` stands for any text. `/a/b` is the member `b` of the claim `a`.',
+  });
+
+/** A role stands for its scopes. */
+const givenGrant = z
+  .strictObject({
+    ...grant.shape,
+    scopes: z.array(z.enum(PROJECT_SCOPES)).default([]),
+    role: z.enum(['reader', 'submitter', 'maintainer']).optional(),
+  })
+  .transform(({ role, scopes, ...rest }) => ({ ...rest, scopes: [...new Set([...scopesOf(ROLES, role), ...scopes])] }))
+  .refine(({ scopes }) => scopes.length > 0, 'needs a role or scopes');
+
+const givenRule = z
+  .strictObject({
+    claims,
+    scopes: z.array(scope).default([]).meta({ description: 'Rights in the whole cluster.' }),
+    role: z.enum(['operator', 'admin']).optional().meta({ description: 'Stands for its scopes.' }),
+    grants: z.array(givenGrant).max(LIMITS.grants).default([]).meta({ description: 'Rights in some projects.' }),
+  })
+  .transform(({ role, scopes, ...rest }) => ({
+    ...rest,
+    scopes: [...new Set([...scopesOf(CLUSTER_ROLES, role), ...scopes])],
+  }))
+  .refine(({ scopes, grants }) => scopes.length > 0 || grants.length > 0, 'needs a role, scopes or grants');
+
+function scopesOf<Role extends string, Name>(
+  roles: Readonly<Record<Role, readonly Name[]>>,
+  role: Role | undefined,
+): readonly Name[] {
+  return role === undefined ? [] : roles[role];
+}
+
+const login = z.strictObject({
+  clientId: short.meta({ description: 'The id that the provider gave to the program `quorate`.' }),
+  scope: short.default('openid').meta({ description: 'What the provider is asked for, such as `openid groups`.' }),
+});
+
+const common = {
+  issuer: issuer.meta({ description: 'The address of the provider, exactly as its tokens have it in `iss`.' }),
+  audience: short.meta({ description: 'The `aud` of the tokens that are meant for this cluster.' }),
+  keys: z.exactOptional(keySet).meta({ description: 'Its public keys. When left out, they are fetched from it.' }),
+  ca: z
+    .exactOptional(wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM'))
+    .meta({ description: 'Certificates that its server is checked with, in PEM.' }),
+};
+
+export const identityProviderSettings = z.strictObject({
+  ...common,
+  login: z.exactOptional(login).meta({ description: 'For `quorate login`. When left out, people cannot log in.' }),
+  ttl: lifetimeMs
+    .pipe(z.number().max(LIMITS.exchangedTokenTtlMaxMs, 'must be at most 24 hours'))
+    .default(DEFAULT_TTL_MS)
+    .meta({ description: 'How long tokens of the cluster are valid at least; 1h when left out.' }),
+  rules: z.array(givenRule).max(LIMITS.identityRules).default([]),
+});
+
+export const identityProviderView = z
+  .object({
+    name: z.string(),
+    ...common,
+    login: z.exactOptional(z.object({ clientId: z.string(), scope: z.string() })),
+    ttl: z.string(),
+    rules: z.array(
+      z.object({ claims: z.record(z.string(), z.string()), scopes: z.array(scope), grants: z.array(grant) }),
+    ),
+  })
+  .meta({ id: 'IdentityProvider' });
+export type IdentityProviderView = Wire<typeof identityProviderView>;
+
+export function toIdentityProviderView(provider: IdentityProvider): IdentityProviderView {
+  const { name, issuer: url, audience, login: people, keys, ca, ttlMs, rules } = provider;
+  return {
+    name,
+    issuer: url,
+    audience,
+    ...(people && { login: { ...people } }),
+    ...(keys !== undefined && { keys: JSON.parse(keys) as z.output<typeof keySet> }),
+    ...(ca !== undefined && { ca }),
+    ttl: formatDuration(ttlMs),
+    rules: rules.map(({ claims: wanted, scopes, grants }) => ({
+      claims: { ...wanted },
+      scopes: [...scopes],
+      grants,
+    })),
+  };
+}

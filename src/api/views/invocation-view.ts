@@ -1,0 +1,66 @@
+import { z } from 'zod';
+import { parseName } from '../../content/cas/digest.ts';
+import type { Invocation } from '../../invocations/invocation.ts';
+import { time } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const invocationView = z
+  .object({
+    id: z.string(),
+    project: z.string(),
+    owner: z.string(),
+    state: z
+      .enum(['running', 'succeeded', 'failed', 'ended'])
+      .meta({ description: '`ended`: the tool is gone and did not report how it ended.' }),
+    command: z.string().nullable(),
+    user: z.string().nullable(),
+    tool: z.string().nullable(),
+    startedAt: time,
+    finishedAt: time.nullable(),
+    durationMs: z.number().nullable(),
+    exitCode: z.int().nullable(),
+    actions: z.int().nullable(),
+    cacheHits: z.int().nullable(),
+    events: z
+      .object({ count: z.int(), bytes: z.int(), blobs: z.array(z.object({ hash: z.string(), size: z.int() })) })
+      .meta({
+        description: 'How many came, how many bytes of them are kept, and in which blobs, one after the other.',
+      }),
+  })
+  .meta({ id: 'Invocation' });
+/** A build, or another run of a build tool. What the tool has not reported is null. */
+export type InvocationView = Wire<typeof invocationView>;
+
+export function toInvocationView(invocation: Invocation): InvocationView {
+  const { id, project, owner, command, user, tool, finishedAt, exitCode, actions, cacheHits, events } = invocation;
+  const startedAt = startOf(invocation);
+  return {
+    id,
+    project,
+    owner,
+    state: stateOf(invocation),
+    command: command ?? null,
+    user: user ?? null,
+    tool: tool ?? null,
+    startedAt: new Date(startedAt).toISOString(),
+    finishedAt: finishedAt === undefined ? null : new Date(finishedAt).toISOString(),
+    durationMs: finishedAt === undefined ? null : Math.max(0, finishedAt - startedAt),
+    exitCode: exitCode ?? null,
+    actions: actions ?? null,
+    cacheHits: cacheHits ?? null,
+    events: {
+      count: events.last,
+      bytes: events.packs.reduce((sum, { bytes }) => sum + bytes, 0),
+      blobs: events.packs.map(({ blob, bytes }) => ({ hash: parseName(blob).hash, size: bytes })),
+    },
+  };
+}
+
+export function startOf({ startedAt, createdAt }: Invocation): number {
+  return startedAt ?? createdAt;
+}
+
+function stateOf({ finishedAt, exitCode }: Invocation): InvocationView['state'] {
+  if (exitCode !== undefined) return exitCode === 0 ? 'succeeded' : 'failed';
+  return finishedAt === undefined ? 'running' : 'ended';
+}

@@ -1,0 +1,159 @@
+import { z } from 'zod';
+import type { Timestamp } from '../../base/time.ts';
+import { unreachable } from '../../base/errors.ts';
+import { type EndedAttempt, type Job, JOB_STATES, type LiveAttempt, type Wait } from '../../jobs/job.ts';
+import { jobSpecSchema } from '../../jobs/spec.ts';
+import { time } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
+
+const usage = z.object({
+  cpuUserMs: z.number(),
+  cpuSystemMs: z.number(),
+  maxRssBytes: z
+    .number()
+    .nullable()
+    .meta({ description: 'Null when it stayed below what the runner process takes itself.' }),
+  memoryPeakBytes: z.number().optional().meta({
+    description: 'Of all its processes together, with the files that the system has cached for them. Absent: unknown.',
+  }),
+  readBytes: z.number().optional().meta({ description: 'From disks.' }),
+  writtenBytes: z.number().optional().meta({ description: 'To disks.' }),
+});
+
+export const attemptView = z.object({
+  attempt: z.int(),
+  runner: z.string(),
+  state: z.enum(['assigned', 'running', 'succeeded', 'failed', 'timedOut', 'cancelled', 'lost', 'preempted']),
+  assignedAt: time,
+  startedAt: time.nullable(),
+  endedAt: time.nullable(),
+  exitCode: z.int().nullable(),
+  signal: z.string().nullable(),
+  reason: z.string().nullable(),
+  usage: usage.nullable(),
+  outputs: z
+    .object({
+      rootDigest: z.string().meta({ description: 'The name of the root of its tree, as `sha256:…`.' }),
+      entries: z.int().meta({ description: 'Files, folders and links.' }),
+      bytes: z.int().meta({ description: 'Of all its files.' }),
+    })
+    .nullable()
+    .meta({ description: 'What it left; null: nothing, or it has not ended.' }),
+});
+export type AttemptView = Wire<typeof attemptView>;
+
+export const waitView = z.union([
+  z.object({ why: z.literal('dependencies'), missing: z.array(z.string()) }),
+  z.object({ why: z.enum(['notBefore', 'backoff']), until: time }),
+  z.object({ why: z.enum(['resourceGroup', 'group']) }),
+]);
+export type WaitView = Wire<typeof waitView>;
+
+export const jobView = z
+  .object({
+    id: z.string(),
+    state: z.enum(JOB_STATES),
+    spec: jobSpecSchema,
+    project: z.string(),
+    queue: z.string(),
+    submittedBy: z.string(),
+    submittedAt: time,
+    finalAt: time.nullable(),
+    exitCode: z.int().nullable().meta({ description: 'Of the last attempt.' }),
+    signal: z.string().nullable(),
+    reason: z.string().nullable(),
+    attempts: z.array(attemptView),
+    parent: z.string().nullable(),
+    group: z.string().nullable(),
+    schedule: z
+      .object({ name: z.string(), due: time.nullable().meta({ description: 'Null: it was triggered.' }) })
+      .nullable()
+      .meta({ description: 'The schedule that submitted it, and for which of its times; null: none did.' }),
+    waitsFor: waitView.nullable().meta({ description: 'Why it is not queued yet; null unless it waits.' }),
+    index: z.int(),
+  })
+  .meta({ id: 'Job' });
+export type JobView = Wire<typeof jobView>;
+
+export function toJobView(job: Job): JobView {
+  const attempts = job.past.map(endedView);
+  if (job.state === 'assigned' || job.state === 'running') attempts.push(liveView(job.current));
+  const last = attempts.at(-1);
+  return {
+    id: job.id,
+    state: job.state,
+    spec: job.spec,
+    project: job.plan.project,
+    queue: job.plan.queue,
+    submittedBy: job.submittedBy,
+    submittedAt: toTime(job.submittedAt),
+    finalAt: 'finalAt' in job ? toTime(job.finalAt) : null,
+    exitCode: last?.exitCode ?? null,
+    signal: last?.signal ?? null,
+    reason: 'finalAt' in job ? job.reason : null,
+    attempts,
+    parent: job.plan.parent,
+    group: job.plan.group,
+    schedule: scheduleView(job),
+    waitsFor: job.state === 'waiting' ? toWaitView(job) : null,
+    index: job.index,
+  };
+}
+
+function scheduleView({ schedule }: Job): JobView['schedule'] {
+  if (schedule === undefined) return null;
+  return { name: schedule.name, due: schedule.due === null ? null : toTime(schedule.due) };
+}
+
+/** What a job waits for, as the API shows it. */
+export function toWaitView(wait: Wait): WaitView {
+  switch (wait.why) {
+    case 'dependencies':
+      return { why: wait.why, missing: wait.missing };
+    case 'notBefore':
+    case 'backoff':
+      return { why: wait.why, until: toTime(wait.until) };
+    case 'resourceGroup':
+    case 'group':
+      return { why: wait.why };
+    default:
+      return unreachable(wait);
+  }
+}
+
+function liveView(attempt: LiveAttempt): AttemptView {
+  return {
+    attempt: attempt.attempt,
+    runner: attempt.runner,
+    state: attempt.state,
+    assignedAt: toTime(attempt.assignedAt),
+    startedAt: attempt.state === 'running' ? toTime(attempt.startedAt) : null,
+    endedAt: null,
+    exitCode: null,
+    signal: null,
+    reason: null,
+    usage: null,
+    outputs: null,
+  };
+}
+
+function endedView(attempt: EndedAttempt): AttemptView {
+  return {
+    attempt: attempt.attempt,
+    runner: attempt.runner,
+    state: attempt.outcome,
+    assignedAt: toTime(attempt.assignedAt),
+    startedAt: attempt.startedAt === null ? null : toTime(attempt.startedAt),
+    endedAt: toTime(attempt.endedAt),
+    exitCode: attempt.exitCode,
+    signal: attempt.signal,
+    reason: attempt.reason,
+    usage: attempt.usage,
+    outputs: attempt.outputs ?? null,
+  };
+}
+
+/** RFC 3339 in UTC. */
+export function toTime(at: Timestamp): string {
+  return new Date(at).toISOString();
+}

@@ -1,0 +1,20 @@
+import { z } from 'zod';
+import type { Wire } from '../fields/wire.ts';
+
+export const problem = z
+  .object({
+    type: z.string(),
+    title: z.string(),
+    status: z.int(),
+    code: z.string().meta({ description: 'Stable: what programs may rely on.' }),
+    detail: z.string(),
+    field: z.exactOptional(z.string()),
+    limit: z.exactOptional(z.object({ name: z.string(), value: z.number() })),
+  })
+  .meta({ id: 'Problem' });
+/** RFC 9457 problem details. */
+export type Problem = Wire<typeof problem>;
+
+export const batchLine = z.union([z.object({ id: z.string() }), z.object({ error: problem })]);
+/** One line of the answer to a batch, in the order of the request. */
+export type BatchLine = Wire<typeof batchLine>;

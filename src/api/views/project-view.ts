@@ -1,0 +1,62 @@
+import { z } from 'zod';
+import { dominantShare, NO_USE } from '../../queue/use.ts';
+import { type ClusterState, projectSettingsOf } from '../../state/tables/state.ts';
+import { storageOf } from '../../state/placement/storage-limits.ts';
+import { count } from '../fields/fields.ts';
+import { limitsView, share, toLimitsView } from './queue-view.ts';
+import { resourcesView, toResourcesView } from './resources-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+const bytes = z.int().meta({ description: 'Bytes.' });
+
+export const projectView = z
+  .object({
+    name: z.string(),
+    weight: z.int(),
+    limits: limitsView
+      .extend({
+        queued: z.int().nullable(),
+        storage: bytes.nullable(),
+        logs: bytes.nullable(),
+        requests: z.int().nullable().meta({ description: 'Per second, at each node.' }),
+      })
+      .meta({ description: 'For all its jobs in all queues together; null: no limit.' }),
+    queued: count.meta({ description: 'Jobs that wait for a runner or for something else.' }),
+    running: count.meta({ description: 'Live attempts.' }),
+    used: resourcesView,
+    stored: z.object({
+      files: bytes.meta({ description: 'Bytes of the outputs of kept jobs, of caches and of images.' }),
+      logs: bytes,
+    }),
+    share,
+    index: z.int().nullable().meta({ description: 'The log index of the last change; null: nothing is set.' }),
+  })
+  .meta({ id: 'Project', description: 'The settings and the use of a project and everything below it.' });
+export type ProjectView = Wire<typeof projectView>;
+
+export function toProjectView(state: ClusterState, name: string): ProjectView {
+  const { weight, limits } = projectSettingsOf(state, name);
+  const { queued, use } = state.projectUse.accounts.get(name) ?? { queued: 0, use: NO_USE };
+  return {
+    name,
+    weight,
+    limits: {
+      queued: limits.queued,
+      ...toLimitsView(limits),
+      storage: limits.storageBytes,
+      logs: limits.logBytes,
+      requests: limits.requests,
+    },
+    queued,
+    running: use.running,
+    used: toResourcesView(use.taken),
+    stored: storageOf(state, name),
+    share: dominantShare(use, state.use.capacity),
+    index: state.projects.get(name)?.index ?? null,
+  };
+}
+
+/** The names of projects that have settings or jobs that are not final, in order. */
+export function projectNames({ projects, projectUse }: ClusterState): readonly string[] {
+  return [...new Set([...projects.keys(), ...projectUse.accounts.keys()])].toSorted();
+}

@@ -1,0 +1,96 @@
+import { z } from 'zod';
+import { ISOLATIONS } from '../../jobs/isolation.ts';
+import { type QueueLimits, STRATEGIES } from '../../jobs/queue-settings.ts';
+import { dominantShare } from '../../queue/use.ts';
+import { type ClusterState, settingsOf } from '../../state/tables/state.ts';
+import { memoryRuleOf } from '../../state/placement/memory-rule.ts';
+import { count } from '../fields/fields.ts';
+import { resourcesView, toResourcesView } from './resources-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const limitsView = z
+  .object({
+    running: z.int().nullable(),
+    cpu: z.number().nullable(),
+    memory: z.number().nullable().meta({ description: 'Bytes.' }),
+  })
+  .meta({ description: 'Null: no limit.' });
+export type QueueLimitsView = Wire<typeof limitsView>;
+
+export const share = z.number().meta({
+  description: 'The part of the cluster that it holds, of the resource of which it holds the largest part.',
+});
+
+const projectInQueue = z.object({ project: z.string(), queued: count, running: count, used: resourcesView, share });
+
+export const queueView = z
+  .object({
+    name: z.string(),
+    weight: z.int(),
+    paused: z.boolean(),
+    strategy: z.enum(STRATEGIES),
+    preemption: z.enum(['off', 'requeue']).meta({
+      description: 'Whether its jobs may be stopped, and queued again, for jobs of higher priority.',
+    }),
+    limits: limitsView,
+    projectLimits: limitsView,
+    memory: z.enum(['enforce', 'reserve']).meta({
+      description: 'Whether the memory that a job requests is also its limit, or is only kept free for it.',
+    }),
+    isolation: z.array(z.enum(ISOLATIONS)).nullable().meta({
+      description:
+        'The ways in which its jobs may run; null: all, and the machine decides for jobs that do not choose.',
+    }),
+    queued: count.meta({ description: 'Jobs that wait for a runner.' }),
+    running: count.meta({ description: 'Live attempts.' }),
+    used: resourcesView,
+    share,
+    projects: z.array(projectInQueue).meta({ description: 'Those of which a job is queued or runs.' }),
+    index: z.int().nullable().meta({
+      description: 'The log index of its last change; null: nobody has set anything, and all is as by default.',
+    }),
+  })
+  .meta({ id: 'Queue' });
+export type QueueView = Wire<typeof queueView>;
+
+export function toQueueView(state: ClusterState, name: string): QueueView {
+  const { weight, state: mode, strategy, preemption, limits, projectLimits, isolation } = settingsOf(state, name);
+  const { running, taken } = state.use.useOf(name);
+  return {
+    name,
+    weight,
+    paused: mode === 'paused',
+    strategy,
+    preemption,
+    limits: toLimitsView(limits),
+    projectLimits: toLimitsView(projectLimits),
+    memory: memoryRuleOf(state, name),
+    isolation: isolation === undefined ? null : [...isolation],
+    queued: state.queue.queues.get(name)?.size ?? 0,
+    running,
+    used: toResourcesView(taken),
+    share: dominantShare({ running, taken }, state.use.capacity),
+    projects: projectsOf(state, name),
+    index: state.queues.get(name)?.index ?? null,
+  };
+}
+
+/** The names of queues that have settings, a queued job or a running one, in order. */
+export function queueNames(state: ClusterState): readonly string[] {
+  return [...new Set([...state.queues.keys(), ...state.use.queues.keys()])].toSorted();
+}
+
+function projectsOf({ use, queue }: ClusterState, name: string): Wire<typeof projectInQueue>[] {
+  const projects = [...(use.queues.get(name)?.projects ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return projects.map(([project, { use: own }]) => ({
+    project,
+    queued: queue.sizeOfLane(name, project),
+    running: own.running,
+    used: toResourcesView(own.taken),
+    share: dominantShare(own, use.capacity),
+  }));
+}
+
+export function toLimitsView({ running, cpuMilli, memoryBytes }: QueueLimits): QueueLimitsView {
+  return { running, cpu: cpuMilli === null ? null : cpuMilli / 1000, memory: memoryBytes };
+}

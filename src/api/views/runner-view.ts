@@ -1,0 +1,57 @@
+import { z } from 'zod';
+import type { HostedRunner } from '../../matching/hosted-runner.ts';
+import { freeOf, jobsOnRunner } from '../../state/tables/queries.ts';
+import type { RunnerRecord } from '../../state/tables/records.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { count, time } from '../fields/fields.ts';
+import { toTime } from './job-view.ts';
+import { resourcesView, toResourcesView } from './resources-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const runnerView = z
+  .object({
+    id: z.string(),
+    incarnation: z.string(),
+    total: resourcesView,
+    free: resourcesView,
+    labels: z.record(z.string(), z.string()),
+    state: z.enum(['ready', 'draining', 'lost']),
+    paused: z.object({ since: time, reason: z.string() }).optional().meta({
+      description:
+        'Its machine could not start a job or store its files, so it gets none until a check of its own succeeds. Absent: it is not paused.',
+    }),
+    hosted: z
+      .object({ name: z.string(), token: z.string(), maxJobs: count, resources: z.enum(['counted', 'uncounted']) })
+      .optional()
+      .meta({
+        description:
+          'It is no member of the cluster: it asks any node for jobs with this token. `uncounted`: it decides itself whether it has room, and `total` is zero. Absent: it is the runner of a member.',
+      }),
+    running: z.array(z.string()).meta({ description: 'Ids of the jobs assigned or running there.' }),
+    load: z
+      .object({ load1: z.number(), memoryFree: z.number(), diskFree: z.number() })
+      .nullable()
+      .meta({ description: 'What the machine itself last reported by gossip; null when there is no recent report.' }),
+  })
+  .meta({ id: 'Runner' });
+export type RunnerView = Wire<typeof runnerView>;
+
+/** @param load what the machine last reported by gossip; null when there is no recent report */
+export function toRunnerView(state: ClusterState, runner: RunnerRecord, load: RunnerView['load']): RunnerView {
+  return {
+    id: runner.id,
+    incarnation: runner.incarnation,
+    total: toResourcesView(runner.total),
+    free: toResourcesView(runner.hosted?.resources === 'uncounted' ? runner.total : freeOf(state, runner.id)),
+    labels: runner.labels,
+    state: runner.state,
+    ...(runner.paused && { paused: { since: toTime(runner.paused.since), reason: runner.paused.reason } }),
+    ...(runner.hosted && { hosted: toHostedView(runner.hosted) }),
+    running: [...jobsOnRunner(state, runner.id)],
+    load,
+  };
+}
+
+function toHostedView({ name, token, maxJobs, resources }: HostedRunner): RunnerView['hosted'] {
+  return { name, token, maxJobs, resources };
+}

@@ -1,0 +1,110 @@
+import { z } from 'zod';
+import type { Timestamp } from '../../base/time.ts';
+import { jobSpecSchema } from '../../jobs/spec.ts';
+import { type Firing, OVERLAPS, type Schedule } from '../../schedules/schedule.ts';
+import { formatDuration } from '../../base/units.ts';
+import { count, time } from '../fields/fields.ts';
+import { toTime } from './job-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+const error = z.object({ code: z.string(), message: z.string() });
+const due = time.nullable().meta({
+  description:
+    'The time from the cron expression; for missed firings, the first one. Null if the schedule was triggered.',
+});
+
+export const firingView = z
+  .object({
+    due,
+    at: time,
+    outcome: z.enum(['fired', 'skipped', 'buffered', 'missed', 'refused']),
+    job: z.string().nullable().meta({
+      description: 'The id of the job, if the firing submitted one or will do so when the previous jobs have ended.',
+    }),
+    count: count.meta({
+      description: 'The number of firings that this entry represents: more than one if several were missed.',
+    }),
+    error: error.nullable().meta({ description: 'Why the job was refused.' }),
+  })
+  .meta({ id: 'Firing' });
+/** A firing, or a number of times that were missed. */
+export type FiringView = Wire<typeof firingView>;
+
+export const scheduleView = z
+  .object({
+    name: z.string(),
+    cron: z.string(),
+    timeZone: z.string(),
+    spec: jobSpecSchema,
+    overlap: z.enum(OVERLAPS),
+    catchUp: z.string().meta({ description: 'A duration: how late a missed firing may still run.' }),
+    paused: z.boolean(),
+    state: z.enum(['active', 'paused', 'over']).meta({
+      description: '`over`: the cron expression has no further times, or is no longer valid.',
+    }),
+    next: z
+      .array(time)
+      .meta({ description: 'The next times at which it fires: several, or one in a list of schedules.' }),
+    unfinished: count.meta({ description: 'The number of its jobs that are not final.' }),
+    buffered: z
+      .object({ due, job: z.string() })
+      .nullable()
+      .meta({ description: 'The firing that waits until those jobs have ended.' }),
+    fired: count,
+    skipped: count,
+    missed: count,
+    missedCount: z
+      .enum(['exact', 'atLeast'])
+      .meta({ description: '`atLeast`: more firings were missed than were counted.' }),
+    refused: count,
+    firings: z.array(firingView).meta({ description: 'The last firings, newest first.' }),
+    lastError: z.object({ at: time, ...error.shape }).nullable(),
+    owner: z.string().meta({ description: 'The principal that submits its jobs.' }),
+    createdAt: time,
+    changedAt: time,
+    index: z.int(),
+  })
+  .meta({ id: 'Schedule' });
+export type ScheduleView = Wire<typeof scheduleView>;
+
+/** @param next the next times to show. @param unfinished the number of its jobs that are not final */
+export function toScheduleView(schedule: Schedule, next: readonly Timestamp[], unfinished: number): ScheduleView {
+  const { name, cron, timeZone, spec, overlap, mode, timing, counts, buffered, lastError } = schedule;
+  return {
+    name,
+    cron,
+    timeZone,
+    spec,
+    overlap,
+    catchUp: formatDuration(schedule.catchUpMs),
+    paused: mode === 'paused',
+    state: timing.state === 'paused' || timing.state === 'over' ? timing.state : 'active',
+    next: next.map(toTime),
+    unfinished,
+    buffered: buffered === null ? null : { due: dueView(buffered.due), job: buffered.job },
+    ...counts,
+    missedCount: schedule.missed,
+    firings: schedule.firings.map(toFiringView).toReversed(),
+    lastError: lastError === null ? null : { ...lastError, at: toTime(lastError.at) },
+    owner: schedule.owner.id,
+    createdAt: toTime(schedule.createdAt),
+    changedAt: toTime(schedule.changedAt),
+    index: schedule.index,
+  };
+}
+
+export function toFiringView(firing: Firing): FiringView {
+  const { due, at, outcome } = firing;
+  return {
+    due: dueView(due),
+    at: toTime(at),
+    outcome,
+    job: 'job' in firing ? firing.job : null,
+    count: firing.outcome === 'missed' ? firing.count : 1,
+    error: firing.outcome === 'refused' ? { code: firing.code, message: firing.message } : null,
+  };
+}
+
+function dueView(due: Timestamp | null): string | null {
+  return due === null ? null : toTime(due);
+}

@@ -1,0 +1,29 @@
+import { z } from 'zod';
+import type { Secret } from '../../access/secrets/secret.ts';
+import { time } from '../fields/fields.ts';
+import { toTime } from './job-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const secretView = z
+  .object({
+    name: z.string(),
+    project: z.string(),
+    state: z
+      .enum(['set', 'lost'])
+      .meta({ description: '`lost`: a backup was restored, and its value has to be set again.' }),
+    createdAt: time,
+    changedAt: time,
+  })
+  .meta({ id: 'Secret' });
+/** Everything about a secret except its value. */
+export type SecretView = Wire<typeof secretView>;
+
+export function toSecretView({ name, project, sealed, createdAt, changedAt }: Secret): SecretView {
+  return {
+    name,
+    project,
+    state: sealed === null ? 'lost' : 'set',
+    createdAt: toTime(createdAt),
+    changedAt: toTime(changedAt),
+  };
+}

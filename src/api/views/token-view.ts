@@ -1,0 +1,131 @@
+import { z } from 'zod';
+import { SCOPES } from '../../access/auth.ts';
+import { identifier } from '../../base/fields.ts';
+import { type JobLimits, PROJECT_SCOPES } from '../../access/grants.ts';
+import { ISOLATIONS } from '../../jobs/isolation.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { EXECUTOR_LABEL } from '../../matching/hosted-runner.ts';
+import type { TokenRecord } from '../../state/tables/records.ts';
+import { time } from '../fields/fields.ts';
+import { toTime } from './job-view.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const scope = z.enum(SCOPES);
+
+function listOf<Item extends z.ZodType>(item: Item) {
+  return z.array(item).min(1).max(LIMITS.grantNames);
+}
+
+const names = listOf(
+  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/-]{0,126}(\/\*)?$/, 'must be a name, or end with "/*" for all below it'),
+);
+const images = listOf(
+  z
+    .string()
+    .max(LIMITS.imageNameLength)
+    .regex(/^[A-Za-z0-9][A-Za-z0-9._:/-]*(\/\*)?$/, 'must be the name of an image, or end with "/*" for all below it')
+    .refine((name) => name.includes('/'), 'must begin with a project or a registry, as docker.io/library/debian')
+    .refine((name) => !/:[^/]*$/.test(name), 'must have no tag'),
+);
+const secretNames = listOf(
+  z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,126}\*?$/, 'must be the name of a secret, or its beginning and "*"'),
+);
+const pool = z
+  .string()
+  .max(LIMITS.nameLength)
+  .regex(/^[A-Za-z0-9._/:+@-]+$/, 'must be a value of the label "pool"');
+
+const limits = {
+  queues: names.meta({ description: 'The queues that its jobs may use; all when left out.' }),
+  priority: z
+    .int()
+    .min(0)
+    .max(LIMITS.priorityMax)
+    .meta({ description: 'The highest priority of its jobs; any when left out.' }),
+  isolation: z.array(z.enum(ISOLATIONS)).min(1).max(ISOLATIONS.length).meta({
+    description:
+      'How its jobs may be isolated; `sandbox` and `image` when left out. A `process` can reach other jobs and the data of the node.',
+  }),
+  images: images.meta({
+    description:
+      'The images that its jobs may use, such as `team-a/*` or `docker.io/library/debian`; all when left out.',
+  }),
+  secrets: secretNames.meta({
+    description: 'The secrets of the projects that its jobs may use, such as `CI_*`; all when left out.',
+  }),
+  pools: listOf(pool).meta({
+    description: 'Its jobs run only on runners whose label `pool` has one of these values; on all when left out.',
+  }),
+} satisfies { readonly [Name in keyof Required<JobLimits>]: z.ZodType };
+
+/** What a token may do in some projects. */
+export const grant = z.strictObject({
+  projects: names.meta({ description: 'Names of projects; `team-a/*` stands for all that begin with `team-a/`.' }),
+  scopes: z.array(z.enum(PROJECT_SCOPES)).min(1),
+  ...z.strictObject(limits).exactPartial().shape,
+});
+
+/** For runners that are no members of the cluster. */
+export const runnerTerms = z.strictObject({
+  protocol: z.literal('gitlab').meta({ description: 'That of gitlab-runner.' }),
+  labels: z
+    .record(identifier, z.string().max(LIMITS.nameLength))
+    .refine((labels) => Object.keys(labels).length <= LIMITS.labels, `at most ${LIMITS.labels} labels`)
+    .refine(
+      (labels) => !Object.hasOwn(labels, EXECUTOR_LABEL),
+      `the label "${EXECUTOR_LABEL}" follows from the protocol`,
+    )
+    .default({})
+    .meta({ description: 'Labels of these runners, besides those of their machines.' }),
+  maxJobs: z
+    .int()
+    .min(1)
+    .max(LIMITS.hostedRunnerJobs)
+    .default(LIMITS.hostedRunnerJobs)
+    .meta({ description: 'Jobs that each of them runs at the same time.' }),
+  waitMs: z
+    .int()
+    .min(0)
+    .max(LIMITS.hostedWaitMaxMs)
+    .default(2000)
+    .meta({ description: 'How long a request for a job waits for one, in milliseconds.' }),
+});
+
+export const tokenView = z
+  .object({
+    id: z.string(),
+    name: z.string(),
+    scopes: z.array(scope),
+    grants: z.exactOptional(z.array(grant)).meta({ description: 'Rights in some projects only; none when left out.' }),
+    expiresAt: time.nullable(),
+    runners: z.exactOptional(runnerTerms).meta({ description: 'It is for runners only; for clients when left out.' }),
+  })
+  .meta({ id: 'Token' });
+export type TokenView = Wire<typeof tokenView>;
+
+const secret = z.string().meta({ description: 'Shown this once.' });
+
+export const createdToken = z.object({ ...tokenView.shape, token: secret }).meta({ id: 'CreatedToken' });
+export type CreatedToken = Wire<typeof createdToken>;
+
+export const createdJoinToken = z
+  .object({ token: secret, uses: z.int(), expiresAt: time })
+  .meta({ id: 'CreatedJoinToken' });
+export type CreatedJoinToken = Wire<typeof createdJoinToken>;
+
+export const invitation = z
+  .object({ ...createdJoinToken.shape, command: z.string().meta({ description: 'To be run on the new machine.' }) })
+  .meta({ id: 'Invitation' });
+/** How another machine becomes a member. */
+export type InvitationView = Wire<typeof invitation>;
+
+export function toTokenView({ id, name, scopes, grants, expiresAt, runners }: TokenRecord): TokenView {
+  return {
+    id,
+    name,
+    scopes: [...scopes],
+    ...(grants && { grants }),
+    expiresAt: expiresAt === null ? null : toTime(expiresAt),
+    ...(runners && { runners }),
+  };
+}

@@ -1,0 +1,23 @@
+import type { FinalState } from '../../jobs/job.ts';
+import type { JobView } from './job-view.ts';
+
+/** The types of the answers of the HTTP API, collected from beside their schemas. Times are RFC 3339 in UTC. */
+
+export type { AdviceView, ClusterView, MemberView, Readiness, WarningView } from './cluster-view.ts';
+export type { ExplanationView } from './explanation-view.ts';
+export type { Page } from '../fields/fields.ts';
+export type { GroupView } from './group-view.ts';
+export type { AttemptView, JobView, WaitView } from './job-view.ts';
+export type { LogEvent, LogPosition } from './log-event.ts';
+export type { OutputItem, OutputsView } from './outputs-view.ts';
+export type { BatchLine, Problem } from './problem.ts';
+export type { ProjectView } from './project-view.ts';
+export type { QueueLimitsView, QueueView } from './queue-view.ts';
+export type { RunnerView } from './runner-view.ts';
+export type { StatsView } from './stats-view.ts';
+export type { CreatedJoinToken, CreatedToken, InvitationView, TokenView } from './token-view.ts';
+
+/** The client uses this function, and its bundle must not contain the schemas: so it is not beside them. */
+export function isFinalView(job: JobView): job is JobView & { readonly state: FinalState } {
+  return job.finalAt !== null;
+}

@@ -1,0 +1,217 @@
+import type { FaultCode, HttpCode, RejectionCode } from './errors.ts';
+
+export interface ErrorGuide {
+  readonly meaning: string;
+  /** What the user should do next; null: the message of the error says it. */
+  readonly remedy: string | null;
+}
+
+const RETRY = 'try again in a moment';
+const SHOW_MEMBERS = 'check the members: quorate cluster status';
+
+/** The meaning and remedy of each error. docs/reference/errors.md is generated from them; the command line shows the remedy. */
+export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, ErrorGuide>> = {
+  invalidRequest: { meaning: 'The request, or the field that `field` names, is invalid.', remedy: null },
+  unknownField: {
+    meaning: 'The request has a field that does not exist.',
+    remedy: 'see docs/reference/api.md, or /openapi.json of a node, for the fields that exist',
+  },
+  notSupported: { meaning: 'The feature is not supported.', remedy: null },
+  tooLarge: { meaning: 'The request exceeds the limit that `limit` names.', remedy: null },
+  unauthenticated: {
+    meaning: 'The request has no token, or an unknown one.',
+    remedy: 'set --token or QUORATE_TOKEN, or log in: quorate login; `quorate up --bootstrap` printed the first token',
+  },
+  identityRefused: {
+    meaning: 'The identity token cannot be exchanged: it is invalid, expired, or from an unknown issuer.',
+    remedy: 'see docs/operations/identity.md; show what the cluster accepts: quorate identity-provider list',
+  },
+  forbidden: {
+    meaning: 'The token lacks the scope that the request needs.',
+    remedy: 'use a token with that scope: quorate token create --scope SCOPE',
+  },
+  notFound: { meaning: 'The path, job or other object does not exist.', remedy: null },
+  gone: {
+    meaning: 'The object existed and was removed, or its bytes are unavailable.',
+    remedy: 'to run a purged job again, submit it with another --idempotency-key',
+  },
+  conflict: { meaning: 'The object exists with other content, is in use, or has changed.', remedy: null },
+  idempotencyConflict: {
+    meaning: 'The idempotency key was used for a different request.',
+    remedy: 'use another key for another job, or repeat the original request unchanged',
+  },
+  alreadyFinal: {
+    meaning: 'The job has already ended.',
+    remedy: 'run it again with `quorate retry ID`, or submit a new job',
+  },
+  wrongState: {
+    meaning: 'The state of the job does not allow the operation.',
+    remedy: 'check its state: quorate status ID',
+  },
+  staleAttempt: { meaning: 'The report is about an attempt that is no longer current.', remedy: null },
+  unknownRunner: { meaning: 'No runner has this id.', remedy: 'list the runners: quorate runners' },
+  staleRunner: { meaning: 'The runner was lost or has restarted.', remedy: null },
+  queueFull: {
+    meaning: 'The cluster has reached the limit of jobs that are not final, or the project its limit of queued jobs.',
+    remedy: 'wait until jobs have ended: quorate jobs --state queued',
+  },
+  storageFull: {
+    meaning: 'The project has stored as many files or logs as it may.',
+    remedy: 'remove caches or images, wait until old jobs are purged, or ask for a higher limit: quorate project show',
+  },
+  tooManyRequests: {
+    meaning: 'The node or the cluster has reached the limit that the message names.',
+    remedy: RETRY,
+  },
+  hashMismatch: { meaning: 'The bytes do not match their hash or size.', remedy: null },
+  invalidTree: { meaning: 'A tree of files is malformed, or contains a path that leaves it.', remedy: null },
+  joinRefused: {
+    meaning: 'The join token is missing, unknown or revoked, or the node is already a member.',
+    remedy: 'create a join token at a member: quorate token create --join',
+  },
+  tokenExpired: {
+    meaning: 'The token has expired.',
+    remedy: 'log in again: quorate login; or create another token: quorate token create',
+  },
+  tokenUsedUp: {
+    meaning: 'As many nodes as the join token allows have joined with it.',
+    remedy: 'create another join token at a member: quorate token create --join --uses N',
+  },
+  wrongCluster: { meaning: 'The data folder or the request belongs to another cluster.', remedy: null },
+  wrongVersion: {
+    meaning: 'The data was written by a version that this one cannot read.',
+    remedy: 'use the same version of quorate everywhere: quorate version',
+  },
+  needsUpgrade: {
+    meaning: 'The cluster is not upgraded to a version that supports this yet.',
+    remedy: 'upgrade the members that the message names, then: quorate cluster upgrade',
+  },
+  unknownDependency: {
+    meaning: 'A job in `dependsOn` does not exist or was purged.',
+    remedy: 'list the existing jobs: quorate jobs',
+  },
+  unknownRef: { meaning: 'No earlier line of the batch has this `ref`.', remedy: 'refer to an earlier line' },
+  dependencyRefused: {
+    meaning: 'The batch line depends on a line that was refused.',
+    remedy: null,
+  },
+  infeasible: {
+    meaning: 'No known runner could ever run the job, and its `infeasible` is `refuse`.',
+    remedy: 'compare with the runners: quorate runners; without --refuse-infeasible the job waits for a suitable one',
+  },
+  unknownParent: {
+    meaning: 'The parent job does not exist or has ended.',
+    remedy: 'use a job that has not ended: quorate jobs --state running',
+  },
+  unknownGroup: {
+    meaning: 'The group does not exist.',
+    remedy: 'list the groups: quorate group list; finished groups are removed after a week',
+  },
+  groupClosed: { meaning: 'The group accepts no more jobs.', remedy: 'create another group: quorate group create' },
+  wrongProject: {
+    meaning: 'The job and its group belong to different projects.',
+    remedy: 'use the project of the group: --project NAME',
+  },
+  childLimit: { meaning: 'The parent has too many children, or too many ancestors.', remedy: null },
+  unknownSchedule: {
+    meaning: 'The schedule does not exist.',
+    remedy: 'list the schedules: quorate schedule list',
+  },
+  unknownSecret: {
+    meaning: 'The project of the job has no secret with this name, or its value was lost.',
+    remedy: 'list the secrets: quorate secret list; set one: quorate secret set NAME',
+  },
+  schedulePaused: {
+    meaning: 'The schedule is paused and cannot be triggered.',
+    remedy: 'resume it first: quorate schedule resume NAME',
+  },
+  scheduleBusy: {
+    meaning: 'A job of the schedule has not ended, and `overlap` allows no other.',
+    remedy: 'wait for that job, or allow overlaps: quorate schedule set NAME --overlap allowAll',
+  },
+  invalidCron: {
+    meaning: 'The cron expression cannot be parsed.',
+    remedy: 'write minute, hour, day of month, month and day of week, as in "0 3 * * 1-5"',
+  },
+  cronNeverFires: { meaning: 'The cron expression matches no time in the future.', remedy: null },
+  unknownTimeZone: {
+    meaning: 'The time zone does not exist.',
+    remedy: 'use an IANA name, as in --time-zone Europe/Stockholm',
+  },
+  changeInProgress: { meaning: 'Another change of the membership is in progress.', remedy: RETRY },
+  invalidChange: { meaning: 'The membership cannot be changed in this way.', remedy: SHOW_MEMBERS },
+  enoughVoters: {
+    meaning: 'As many members vote as the cluster is configured for, and all of them are alive.',
+    remedy: 'run `quorate cluster set --voters N` or `quorate cluster demote ID`',
+  },
+  notVoter: {
+    meaning: 'The member does not vote, so it cannot lead.',
+    remedy: 'make it a voter first: quorate cluster add ID',
+  },
+  memberBehind: {
+    meaning: 'The member has not received the whole log yet.',
+    remedy: 'wait until its lag is small, then try again: quorate cluster status',
+  },
+  memberUnreachable: { meaning: 'The leader cannot reach the member.', remedy: SHOW_MEMBERS },
+  memberRemoved: {
+    meaning: 'The node was removed from the cluster, and its id cannot return.',
+    remedy: 'let the machine join as a new node: quorate rejoin, or quorate cluster add',
+  },
+  stateDiffers: {
+    meaning: 'The state of the node differs from that of the majority of the members.',
+    remedy: 'fetch the state from the others: quorate rejoin on that machine',
+  },
+  quorumAtRisk: {
+    meaning: 'Without this voter no majority would be alive.',
+    remedy: 'find the dead members: quorate cluster status; --force makes the change nevertheless',
+  },
+  noLeader: {
+    meaning: 'The node knows no leader; probably no majority of the voters is alive.',
+    remedy: 'check that a majority of the voters is alive: quorate cluster status --stale',
+  },
+  notLeader: { meaning: 'The leader changed during the request, which had no effect.', remedy: RETRY },
+  overloaded: { meaning: 'The node or the cluster has no capacity for the request.', remedy: RETRY },
+  timedOut: {
+    meaning: 'The request did not finish in time. It may have taken effect or still do so.',
+    remedy: 'check its effect before you repeat it: quorate jobs; check the members: quorate cluster status --stale',
+  },
+  peerUnreachable: { meaning: 'The node cannot reach another member that it needs.', remedy: SHOW_MEMBERS },
+  providerUnreachable: {
+    meaning: 'The identity provider does not answer as expected.',
+    remedy: 'check that its address is right, and that this machine can reach it',
+  },
+  logUnavailable: {
+    meaning: 'The output of the attempt is not available.',
+    remedy: 'check where it ran: quorate status ID, quorate runners',
+  },
+  blobUnavailable: {
+    meaning: 'No reachable member has the blob, but members that may have it cannot be reached.',
+    remedy: 'bring these members back: quorate cluster status',
+  },
+  runnerUnavailable: {
+    meaning: 'The runner process of the machine does not respond.',
+    remedy: 'check the runners: quorate runners',
+  },
+  diskFull: { meaning: 'The disk, or the space for blobs, is full.', remedy: 'free space on that machine' },
+  diskFailed: { meaning: 'The disk reported an error.', remedy: 'read the log of that node' },
+  corrupt: {
+    meaning: 'Stored data is damaged.',
+    remedy: 'read the log of that node; docs/operations/running-a-cluster.md explains how to restore it',
+  },
+  stopping: { meaning: 'The node is shutting down.', remedy: 'use another node: --url URL' },
+  internal: {
+    meaning: 'A bug. The log of the node has the details under the id of the request.',
+    remedy: 'read the log of that node',
+  },
+  methodNotAllowed: { meaning: 'The path does not support this method; `Allow` lists the others.', remedy: null },
+  unsupportedMediaType: { meaning: 'The `Content-Type` or `Content-Encoding` is not supported.', remedy: null },
+  preconditionFailed: {
+    meaning: 'The blob or file is not the one that `If-Match` names.',
+    remedy: 'read it from its beginning, without If-Match',
+  },
+  rangeNotSatisfiable: { meaning: 'The requested range is outside the blob or file.', remedy: null },
+  badHttp: {
+    meaning: 'The request is not valid HTTP, or HTTP where the node serves HTTPS.',
+    remedy: null,
+  },
+};

@@ -1,0 +1,334 @@
+/**
+ * Every limit that a user can meet, under the name that errors report. docs/reference/limits.md is generated from the comments,
+ * and its units from the ends of the names: `Bytes`, `Ms`, `Length` and `Characters`.
+ */
+export const LIMITS = {
+  /** A job spec as JSON. */
+  specBytes: 256 * 1024,
+  /** One line of a batch. */
+  batchLineBytes: 256 * 1024,
+  /** Jobs in one batch. */
+  batchJobs: 1_000_000,
+  /** Responses that the clients of all batches of a node have not read yet, beyond 2 MiB for each batch. */
+  batchUnreadBytes: 64 * 1024 * 1024,
+  /** Jobs of a batch that are proposed to the log together. */
+  batchChunkJobs: 512,
+  /** `ref` names that all running batches of one node hold together. */
+  batchRefs: 2_000_000,
+  /** One `ref` of a batch line. */
+  batchRefLength: 128,
+  /** Any other JSON request body. */
+  bodyBytes: 1024 * 1024,
+  /** The body of a request without a token. */
+  publicBodyBytes: 20 * 1024,
+  /** One blob. */
+  blobBytes: 16 * 1024 * 1024 * 1024,
+  /** Blobs that one request names or uploads. */
+  blobNames: 10_000,
+  /** Each blob of a request that uploads several. */
+  batchedBlobBytes: 256 * 1024,
+  /** Unfinished uploads of blobs on one node whose hash is not known yet. */
+  blobUploads: 1000,
+  /** How long such an upload is kept when nothing is sent. */
+  blobUploadIdleMs: 60 * 60 * 1000,
+  /** All blobs of one node, unless `--blob-space` is set. */
+  blobSpaceBytes: 64 * 1024 * 1024 * 1024,
+  /** Nodes that store each blob (`--blob-copies`). */
+  blobCopies: 7,
+  /** Input files that one machine caches to link them into the work folders of jobs. */
+  inputFilesBytes: 10 * 1024 * 1024 * 1024,
+  /** Files, folders and symbolic links in one tree. */
+  treeEntries: 500_000,
+  /** Nested folders in one tree. */
+  treeDepth: 128,
+  /** One file name in a tree; file systems have the same limit. */
+  treeNameBytes: 255,
+  /** One path in a tree; file systems have the same limit. */
+  treePathBytes: 4096,
+  /** The target of a symbolic link; file systems have the same limit. */
+  treeTargetBytes: 4095,
+  /** Elements of `command`, the program included. */
+  commandArguments: 4096,
+  /** Environment variables of a job (`env`). */
+  envVariables: 1024,
+  /** Each of `/tmp` and `/dev/shm` in a sandbox. They are kept in memory. */
+  sandboxTmpBytes: 1024 * 1024 * 1024,
+  /** The path in `workdir`. */
+  workdirBytes: 1024,
+  /** One component of the path in `workdir`; file systems have the same limit. */
+  workdirPartBytes: 255,
+  /** The largest `limits.processes`. */
+  jobProcessesMax: 1_000_000,
+  /** The smallest `limits.memory`: no program starts with less. */
+  memoryLimitMinBytes: 6 * 1024 * 1024,
+  /** Paths and patterns in `outputs`. */
+  outputPatterns: 256,
+  /** Patterns that the braces of one output pattern expand to. */
+  patternAlternatives: 64,
+  /** Labels of a job or runner. */
+  labels: 64,
+  /** Constraints of a job. */
+  constraints: 32,
+  /** Kinds of custom resources that one job requests, or that one node declares with `--resource`. */
+  customResources: 32,
+  /** Devices of one machine. */
+  devices: 64,
+  /** One `--device` of a node, with its labels and variables. */
+  deviceLength: 1024,
+  /** A name, a queue, a project, or the value of a label. */
+  nameLength: 256,
+  /** An idempotency key. */
+  idempotencyKeyLength: 256,
+  /** How long an idempotency key is remembered. */
+  idempotencyTtlMs: 24 * 60 * 60 * 1000,
+  /** Idempotency keys that the cluster remembers. */
+  idempotencyKeys: 1_000_000,
+  /** Jobs of the cluster that are not final. */
+  liveJobs: 2_000_000,
+  /** Jobs that one job depends on (`dependsOn`). */
+  dependencies: 256,
+  /** Ancestors of a job: its parent, the parent of that job, and so on. */
+  childDepth: 16,
+  /** Children of one job that are not final. */
+  liveChildren: 100_000,
+  /** Groups that the cluster remembers, finished ones included. */
+  groups: 100_000,
+  /** How long a finished group is remembered. */
+  groupTtlMs: 7 * 24 * 60 * 60 * 1000,
+  /** How long a group that is never closed is remembered after its last job ended. */
+  idleGroupTtlMs: 90 * 24 * 60 * 60 * 1000,
+  /** How long a final job is kept when its spec has no `retention`. */
+  retentionMs: 7 * 24 * 60 * 60 * 1000,
+  /** The largest `retention`. */
+  retentionMaxMs: 365 * 24 * 60 * 60 * 1000,
+  /** Final jobs that are kept, approximately. Above it, those whose retention ends first are removed first. */
+  finalJobs: 1_000_000,
+  /** The largest `maxRunning` of a group. */
+  groupRunningMax: 1_000_000,
+  /** Schedules of the cluster. */
+  schedules: 10_000,
+  /** A cron expression. */
+  cronLength: 256,
+  /** The largest `catchUp` of a schedule. */
+  catchUpMaxMs: 365 * 24 * 60 * 60 * 1000,
+  /** Builds that the cluster remembers. Above it, those without news for the longest time are removed first. */
+  invocations: 10_000,
+  /** How long a build is remembered. */
+  invocationTtlMs: 7 * 24 * 60 * 60 * 1000,
+  /** The events of one build. */
+  invocationBytes: 1024 * 1024 * 1024,
+  /** GitLab servers that the cluster is a runner of. */
+  gitlabConnections: 20,
+  /** The token of a runner or of a job of GitLab. */
+  gitlabTokenLength: 1024,
+  /** Jobs of one GitLab server at the same time. */
+  gitlabJobs: 200,
+  /** What a GitLab server sends to describe a job. */
+  gitlabJobBytes: 512 * 1024,
+  /** The variables of a job of GitLab that not everybody may read. */
+  gitlabVariablesBytes: 96 * 1024,
+  /** All artifacts of a job of GitLab, before they are compressed. */
+  gitlabArtifactBytes: 4 * 1024 ** 3,
+  /** One file of the configuration of a pipeline, or with its variables. */
+  pipelineFileBytes: 2 * 1024 * 1024,
+  /** Values in the configuration of a pipeline, with anchors, `extends` and `!reference` expanded. */
+  pipelineValues: 1_000_000,
+  /** Nested maps and lists in it. */
+  pipelineNesting: 100,
+  /** Files that it includes. */
+  pipelineIncludes: 150,
+  /** How long fetching one included file or project may take. */
+  pipelineFetchMs: 60 * 1000,
+  /** Jobs of one pipeline, without those of its children. */
+  pipelineJobs: 5000,
+  /** Levels of child pipelines. */
+  pipelineChildDepth: 2,
+  /** The value of a variable of a pipeline, once it is expanded. */
+  pipelineVariableLength: 100_000,
+  /** One dotenv report of a job of a pipeline. */
+  pipelineDotenvBytes: 64 * 1024,
+  /** How long a pipeline can be continued, and how long its jobs are kept. */
+  pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
+  /** Tests of one run of `quorate test`. */
+  tests: 500_000,
+  /** Its retries, or repetitions, of one test. */
+  testRuns: 10_000,
+  /** Its workers in one pool. */
+  testWorkers: 256,
+  /** How long a batch of tests may print nothing, unless `--output-timeout` is set. */
+  testSilenceMs: 10 * 60 * 1000,
+  /** The output of one test case that is kept. */
+  testOutputLength: 32 * 1024,
+  /** The files with the results and the coverage of one batch of tests. */
+  testResultBytes: 2 * 1024 * 1024 * 1024,
+  /** A Marathonfile, or a file with names of tests. */
+  testFileBytes: 8 * 1024 * 1024,
+  /** The history of the tests of one branch, compressed. The oldest results are removed first. */
+  testHistoryBytes: 16 * 1024 * 1024,
+  /** Results of one test in that history. */
+  testHistorySamples: 50,
+  /** Branches of one test suite that have a history. */
+  testHistoryBranches: 100,
+  /** How long the history of a branch is kept without a run. */
+  testHistoryTtlMs: 90 * 24 * 60 * 60 * 1000,
+  /** Secrets of the cluster. */
+  secrets: 1000,
+  /** The name of a secret. */
+  secretNameLength: 128,
+  /** The value of a secret. */
+  secretBytes: 16 * 1024,
+  /** Secrets that one job names. */
+  jobSecrets: 32,
+  /** Names for content in the cluster, such as caches and tags of images. */
+  contentNames: 100_000,
+  /** A name for content. */
+  contentNameLength: 512,
+  /** Names that one request sets or deletes. */
+  namesAtOnce: 1000,
+  /** Blobs that one name lists besides its digest, such as the layers of an image. */
+  contentParts: 1000,
+  /** The longest `ttl` of a name for content: how long it stays after its last use. */
+  nameTtlMaxMs: 365 * 24 * 60 * 60 * 1000,
+  /** Beginnings of names (`fallback`) that one search tries. */
+  nameFallbacks: 16,
+  /** Blobs that all names list together. */
+  allContentParts: 1_000_000,
+  /** The caches of one project. Above it, those that were not used for longest are removed. */
+  cacheBytes: 50 * 1024 * 1024 * 1024,
+  /** A manifest in the image registry. */
+  manifestBytes: 4 * 1024 * 1024,
+  /** Caches that one job names. */
+  jobCaches: 16,
+  /** Manifests and layers that one node fetches from other registries at the same time. */
+  mirrorFetches: 64,
+  /** How long the cluster remembers a tag of another registry after its last use. */
+  mirroredTagTtlMs: 30 * 24 * 60 * 60 * 1000,
+  /** The name of an image. */
+  imageNameLength: 512,
+  /** Services of one job. */
+  services: 16,
+  /** Queues that have settings. */
+  queues: 10_000,
+  /** The largest `weight` of a queue. */
+  queueWeightMax: 1000,
+  /** Projects that have settings. */
+  projects: 10_000,
+  /** Levels in the name of a project that has settings, as in `team/group/app`. */
+  projectLevels: 8,
+  /** The largest `weight` of a project. */
+  projectWeightMax: 1000,
+  /** The largest `priority`. */
+  priorityMax: 100,
+  /** The largest `retry.max` and `retry.lostMax`. */
+  retryMax: 100,
+  /** How often one job is preempted; after that it runs to its end. */
+  preemptions: 3,
+  /** Lost runners that ran one job and did not return. Then the job ends as `lost`, because it may be the cause. */
+  runnersLost: 4,
+  /** About how long one job waits after attempts that could not be started. Then it ends as `lost`. */
+  startPausesMs: 60 * 60 * 1000,
+  /** Attempts of one job, including those that clients requested. */
+  attempts: 1000,
+  /** The largest `timeout`, `idleTimeout`, `queueTimeout` and retry backoff. */
+  timeoutMaxMs: 30 * 24 * 60 * 60 * 1000,
+  /** How long one `wait` request waits. */
+  waitMaxMs: 10 * 60 * 1000,
+  /** Items on one page of a list. */
+  listMax: 1000,
+  /** Records that one list request examines before it returns its results and a cursor. */
+  listScanMax: 20_000,
+  /** Jobs on one page as JSON. The job that exceeds it is the last one on the page. */
+  listCharacters: 4 * 1024 * 1024,
+  /** API tokens of the cluster, and also its join tokens. */
+  tokens: 10_000,
+  /** Grants of one token. */
+  grants: 32,
+  /** Projects, or queues, that one grant names. */
+  grantNames: 64,
+  /** Identity providers of the cluster. */
+  identityProviders: 100,
+  /** Rules of one identity provider. */
+  identityRules: 1000,
+  /** Claims that one rule names. */
+  identityClaims: 32,
+  /** The keys of an identity provider, and its certificates. */
+  identityKeysLength: 256 * 1024,
+  /** How long the known keys of an identity provider are used while it cannot be reached. */
+  identityKeysKeptMs: 24 * 60 * 60 * 1000,
+  /** An identity token. */
+  identityTokenLength: 16 * 1024,
+  /** By how much the clocks of an identity provider and of the cluster may differ. */
+  clockDifferenceMs: 60 * 1000,
+  /** How long an identity token of a job is valid. It also ends with the timeout of the job. */
+  identityTtlMs: 10 * 60 * 1000,
+  /** Keys for identity tokens of jobs: the current one, and earlier ones for 20 minutes. */
+  signingKeys: 10,
+  /** Identity tokens that were exchanged for tokens of the cluster, until they expire. */
+  exchangedTokens: 50_000,
+  /** Those of them that one person, or the pipelines of one branch, have. */
+  exchangedTokensEach: 5_000,
+  /** The longest lifetime of a token that an identity token is exchanged for. */
+  exchangedTokenTtlMaxMs: 24 * 60 * 60 * 1000,
+  /** Entries of the audit log about settings, such as tokens, members and queues. The oldest are removed first. */
+  auditSettings: 100_000,
+  /** The same for commands in running jobs, exchanged identity tokens, backups and the like. */
+  auditAccess: 100_000,
+  /** The same for changes of secrets and the jobs that received them. */
+  auditSecrets: 100_000,
+  /** The same for changes of jobs, groups, schedules and names. */
+  auditActivity: 250_000,
+  /** The same for refused requests. */
+  auditRefused: 100_000,
+  /** Nodes that can join with one join token. */
+  joinTokenUses: 1000,
+  /** The longest lifetime of a join token. */
+  joinTokenTtlMaxMs: 30 * 24 * 60 * 60 * 1000,
+  /** Members of the cluster, and also its runners. */
+  members: 1000,
+  /** Runners of the cluster that are no members. */
+  hostedRunners: 4000,
+  /** The same for one token. */
+  tokenRunners: 1000,
+  /** Jobs that one of them runs at the same time. */
+  hostedRunnerJobs: 1000,
+  /** How long a request of such a runner may wait for a job. */
+  hostedWaitMaxMs: 5000,
+  /** Requests of such runners that one node processes at the same time. */
+  hostedRequests: 4096,
+  /** A piece of a log that such a runner sends. */
+  hostedLogPieceBytes: 2 * 1024 * 1024,
+  /** The outputs of a job at such a runner, packed and unpacked. */
+  hostedArtifactBytes: 8 * 1024 * 1024 * 1024,
+  /** HTTP requests that one node processes at the same time. */
+  httpInflight: 4096,
+  /** The same for requests without a token, such as logins. */
+  httpPublicInflight: 256,
+  /** Open HTTP connections of one node. */
+  httpConnections: 16_384,
+  /** The request line and headers of an HTTP request. */
+  httpHeaderBytes: 16 * 1024,
+  /** Batches that one node reads at the same time. */
+  batchesInFlight: 64,
+  /** Requests that follow logs at one node. */
+  logFollowers: 2048,
+  /** Requests that follow events at one node. */
+  eventFollowers: 1024,
+  /** Requests that follow the audit log at one node. */
+  auditFollowers: 64,
+  /** The stdout or stderr of one attempt. Output above it is discarded, and the attempt says so. */
+  logBytes: 1024 * 1024 * 1024,
+  /** Attempts of one machine that run, or whose end the cluster has not recorded yet. */
+  runnerAttempts: 20_000,
+  /** Commands and shells that clients run in the jobs of one machine at the same time. */
+  execProcesses: 256,
+  /** How long the client of such a command may answer no ping, as while it is stopped. Then the command ends. */
+  execSilentMs: 30 * 60 * 1000,
+  /** Ended attempts whose output one machine keeps; the oldest are removed first. */
+  keptAttempts: 20_000,
+  /** How long one machine keeps the output of an ended attempt. */
+  keptAttemptsMs: 7 * 24 * 60 * 60 * 1000,
+  /** Output of ended attempts that one machine keeps; the oldest is removed first. */
+  keptLogBytes: 20 * 1024 * 1024 * 1024,
+} as const;
+
+export type LimitName = keyof typeof LIMITS;

@@ -1,0 +1,188 @@
+import type { Bytes, Endpoints } from '../../api/endpoints/table.ts';
+import { UnreachableError } from './client-error.ts';
+import { failureOf } from './network-failure.ts';
+import { readChunks, readJson, readNothing } from './read-body.ts';
+import type { ApiRequest, Transport } from './transport.ts';
+
+export interface CallOptions {
+  readonly signal?: AbortSignal;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** `stale` answers at once from the node's own replica, which may be behind. */
+  readonly consistency?: 'linearizable' | 'stale';
+}
+
+export interface WaitOptions extends CallOptions {
+  /** When it has passed, the answer is the current state. Without it the call waits for ever. */
+  readonly timeoutMs?: number;
+}
+
+export interface PageQuery {
+  readonly limit?: number;
+  /** `nextCursor` of the previous page. */
+  readonly cursor?: string;
+}
+
+/** `METHOD PATH` of an endpoint that answers with bytes. */
+export type BytesEndpoint = {
+  [Name in keyof Endpoints]: Endpoints[Name]['answer'] extends Bytes ? Name : never;
+}[keyof Endpoints];
+/** `METHOD PATH` of an endpoint that answers with JSON or with nothing. */
+export type JsonEndpoint = Exclude<keyof Endpoints, BytesEndpoint | `HEAD ${string}`>;
+
+export type AnswerOf<Name extends keyof Endpoints> = Endpoints[Name]['answer'];
+/** What an endpoint accepts as its body. */
+export type BodyOf<Name extends keyof Endpoints> = Endpoints[Name] extends { readonly body?: infer Body }
+  ? Exclude<Body, undefined>
+  : never;
+/** What an endpoint accepts as its query. */
+export type QueryOf<Name extends keyof Endpoints> = Endpoints[Name] extends { readonly query?: infer Fields }
+  ? Exclude<Fields, undefined>
+  : never;
+
+export interface RequestOptions {
+  /** Repetitions under one key are done once. For endpoints that read the header `Idempotency-Key`. */
+  readonly idempotencyKey?: string | undefined;
+  /**
+   * `always`: a repetition does no harm. `unsent`: the request is sent again only when it is certain that no node has
+   * received it. When left out, POST and DELETE without an idempotency key are `unsent`.
+   */
+  readonly repeat?: ApiRequest['repeat'];
+  /** How long the node may take to answer, beyond the usual. */
+  readonly waitsMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+type PartsOf<Name extends keyof Endpoints> = Omit<Endpoints[Name], 'answer'>;
+
+/** The request may be left out where the endpoint needs no parameter and no body. */
+export type RequestOf<Name extends keyof Endpoints> =
+  Record<never, never> extends PartsOf<Name>
+    ? [request?: PartsOf<Name> & RequestOptions]
+    : [request: PartsOf<Name> & RequestOptions];
+
+/** Any of these, as they are sent. */
+interface AnyRequest extends RequestOptions {
+  readonly params?: Readonly<Record<string, string>>;
+  readonly query?: Query;
+  readonly body?: unknown;
+}
+/** Null is left out like undefined: programs in JavaScript may pass the `nextCursor` of a last page. */
+type Query = Readonly<Record<string, string | number | readonly string[] | null | undefined>>;
+
+export interface CallsOptions {
+  /** How long a wait or a followed log goes on while no node is reachable. */
+  readonly reconnectMs: number;
+}
+
+/** The length of one long poll. Some proxies end requests that are silent for a minute. */
+const POLL_MS = 30_000;
+
+/** Calls endpoints by their `METHOD PATH`. Everything throws the errors of client-error.ts. */
+export class Calls {
+  readonly transport: Transport;
+  readonly reconnectMs: number;
+
+  constructor(transport: Transport, { reconnectMs }: CallsOptions) {
+    this.transport = transport;
+    this.reconnectMs = reconnectMs;
+  }
+
+  call<Name extends JsonEndpoint>(name: Name, ...request: RequestOf<Name>): Promise<AnswerOf<Name>> {
+    return this.transport.send(toRequest(name, ...request), readAnswer<AnswerOf<Name>>);
+  }
+
+  /** Repeats a long poll until `isOver` accepts its answer or the time has passed. */
+  async poll<Name extends 'GET /v1/jobs/:id/wait' | 'GET /v1/groups/:id/wait'>(
+    name: Name,
+    id: string,
+    isOver: (value: AnswerOf<Name>) => boolean,
+    { timeoutMs, signal }: WaitOptions,
+  ): Promise<AnswerOf<Name>> {
+    const endsAt = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs;
+    for (;;) {
+      const pollMs = Math.round(Math.min(POLL_MS, Math.max(0, endsAt - performance.now())));
+      // Both endpoints have the same parameters.
+      const request = toRequest(name as 'GET /v1/jobs/:id/wait', {
+        params: { id },
+        query: { timeout: `${pollMs}ms` },
+        waitsMs: pollMs,
+        signal,
+      });
+      const value = await this.transport.send(
+        { ...request, unreachableMs: this.reconnectMs },
+        readJson<AnswerOf<Name>>,
+      );
+      if (isOver(value) || performance.now() >= endsAt) return value;
+    }
+  }
+
+  /** The bytes as they arrive. UnreachableError when the connection breaks. */
+  async bytes<Name extends BytesEndpoint>(name: Name, ...request: RequestOf<Name>): Promise<Bytes> {
+    const sent = toRequest(name, ...request);
+    const headers = { ...sent.headers, accept: 'application/octet-stream' };
+    const response = await this.transport.send({ ...sent, headers }, (answer) => answer);
+    return readWhole(response, sent.signal);
+  }
+}
+
+/** @param name `METHOD PATH` */
+export function toRequest<Name extends keyof Endpoints>(name: Name, ...[request]: RequestOf<Name>): ApiRequest {
+  const { params, query, body, idempotencyKey, waitsMs, repeat, signal } = (request ?? {}) as AnyRequest;
+  const [method, path] = name.split(' ') as [ApiRequest['method'], string];
+  const isSafe = method === 'GET' || method === 'HEAD' || method === 'PUT' || idempotencyKey !== undefined;
+  const text = body === undefined ? undefined : JSON.stringify(body);
+  return {
+    method,
+    path: fillPath(path, params) + queryOf(query),
+    headers: {
+      ...(text === undefined ? {} : { 'content-type': 'application/json' }),
+      ...(idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }),
+    },
+    ...(text === undefined ? {} : { body: () => text }),
+    ...(waitsMs === undefined ? {} : { waitsMs }),
+    repeat: repeat ?? (isSafe ? 'always' : 'unsent'),
+    signal,
+  };
+}
+
+function fillPath(path: string, params: AnyRequest['params'] = {}): string {
+  return path.replaceAll(/:(\w+)|\*/g, (part, name?: string) => {
+    // An undefined id must not leave the path of the whole list.
+    if (name !== undefined) return encodeURIComponent(String(params[name]));
+    // The rest of the path keeps its slashes.
+    return (params[part] ?? '').split('/').map(encodeURIComponent).join('/');
+  });
+}
+
+/** The query with its `?`, or an empty string when no field is given. */
+function queryOf(fields: Query = {}): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(fields)) {
+    if (value === undefined || value === null) continue;
+    for (const one of typeof value === 'object' ? value : [value]) query.append(name, String(one));
+  }
+  const text = query.toString();
+  return text === '' ? '' : `?${text}`;
+}
+
+/** As `NAME=VALUE`, the way that queries name labels. */
+export function labelsIn(labels: Readonly<Record<string, string>> = {}): readonly string[] {
+  return Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+}
+
+async function readAnswer<Value>(response: Response): Promise<Value> {
+  if (response.status !== 204) return await readJson<Value>(response);
+  await readNothing(response);
+  return undefined as Value;
+}
+
+async function* readWhole(response: Response, signal: AbortSignal | undefined): Bytes {
+  try {
+    yield* readChunks(response);
+  } catch (error) {
+    signal?.throwIfAborted();
+    throw new UnreachableError([{ url: response.url, reason: failureOf(error).reason }], { cause: error });
+  }
+}

@@ -1,0 +1,91 @@
+import type { ClusterView, InvitationView, StatsView } from '../../api/views/views.ts';
+import type { BodyOf, CallOptions, Calls, ReadOptions } from '../http/calls.ts';
+
+interface RoleRequest {
+  readonly id: string;
+  /** `voter` promotes a learner, `learner` demotes a voter for good, `automatic` lets the leader decide again. */
+  readonly role: 'voter' | 'learner' | 'automatic';
+  /** Even when no majority of the voters would be alive. */
+  readonly force?: boolean;
+}
+
+/** A node may wait this long for a change of the membership before it answers. */
+const MEMBERSHIP_MS = 40_000;
+
+/** The cluster: its members, who votes and who leads. */
+export class ClusterClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** `stale` answers even when there is no leader. */
+  get({ consistency, signal }: ReadOptions = {}): Promise<ClusterView> {
+    return this.#calls.call('GET /v1/cluster', { query: { consistency }, signal });
+  }
+
+  /** How many jobs are in which state, and what became of jobs so far. */
+  stats({ consistency, signal }: ReadOptions = {}): Promise<StatsView> {
+    return this.#calls.call('GET /v1/stats', { query: { consistency }, signal });
+  }
+
+  /** Resolves once the member has the role. */
+  setRole(request: RoleRequest, { signal }: CallOptions = {}): Promise<ClusterView> {
+    const options = { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal } as const;
+    return this.#calls.call('POST /v1/cluster/members', { body: request, ...options }) as Promise<ClusterView>;
+  }
+
+  /** A join token for one machine, with the command to run there. `ttl` is a duration; an hour when left out. */
+  invite(request: { readonly ttl?: string } = {}, { signal }: CallOptions = {}): Promise<InvitationView> {
+    return this.#calls.call('POST /v1/cluster/members', { body: request, signal }) as Promise<InvitationView>;
+  }
+
+  /** Removes a member for good. `force`: even when no majority of the voters would be alive. */
+  remove(id: string, { force = false, signal }: CallOptions & { readonly force?: boolean } = {}): Promise<ClusterView> {
+    return this.#calls.call('DELETE /v1/cluster/members/:id', {
+      params: { id },
+      query: force ? { force: 'true' } : {},
+      repeat: 'always',
+      waitsMs: MEMBERSHIP_MS,
+      signal,
+    });
+  }
+
+  /** Resolves once the member leads. */
+  transferLeadership(to: string, { signal }: CallOptions = {}): Promise<ClusterView> {
+    const options = { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal } as const;
+    return this.#calls.call('POST /v1/cluster/transfer', { body: { to }, ...options });
+  }
+
+  /**
+   * Lets the members use everything that their version brings, once all are upgraded. After that, no member can be
+   * downgraded any more.
+   */
+  upgrade({ signal }: CallOptions = {}): Promise<ClusterView> {
+    return this.#calls.call('POST /v1/cluster/upgrade', { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal });
+  }
+
+  /**
+   * @param settings what is left out stays. `replaceDeadAfter` is a duration, `automatic` or `never`; `upgradeAfter` a
+   *   duration or `never`
+   */
+  set(
+    settings: {
+      readonly voters?: number;
+      readonly replaceDeadAfter?: string;
+      readonly upgradeAfter?: string;
+      /** Null: jobs have no identity towards other systems. */
+      readonly issuerUrl?: string | null;
+    },
+    { signal }: CallOptions = {},
+  ): Promise<ClusterView> {
+    const body = settings as BodyOf<'PUT /v1/cluster/settings'>;
+    return this.#calls.call('PUT /v1/cluster/settings', { body, signal });
+  }
+
+  /** The whole state at one moment. The caller has to check it. UnreachableError when the connection breaks. */
+  backup({ signal }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
+    return this.#calls.bytes('GET /v1/cluster/backup', { signal });
+  }
+}

@@ -1,0 +1,75 @@
+import type { JobSpec } from '../../api/fields/job-spec.ts';
+import type { GroupView, Page } from '../../api/views/views.ts';
+import type { BodyOf, CallOptions, Calls, PageQuery, WaitOptions } from '../http/calls.ts';
+import type { EventsClient } from './events-client.ts';
+import type { JobsClient, SubmitOptions } from './jobs-client.ts';
+import { type MapOptions, mapJobs, type MappedJob } from './map-jobs.ts';
+import { randomKey } from '../http/portable.ts';
+
+export type GroupRequest = BodyOf<'POST /v1/groups'>;
+
+export interface GroupsClientDependencies {
+  readonly jobs: JobsClient;
+  readonly events: EventsClient;
+}
+
+/** Groups: sets of jobs that accept more until they are closed. */
+export class GroupsClient {
+  readonly #calls: Calls;
+  readonly #others: GroupsClientDependencies;
+
+  constructor(calls: Calls, others: GroupsClientDependencies) {
+    this.#calls = calls;
+    this.#others = others;
+  }
+
+  /** Resolves once a majority of the cluster has the group. The `group` of a job's spec puts the job into it. */
+  create(request: GroupRequest = {}, { idempotencyKey, signal }: SubmitOptions = {}): Promise<GroupView> {
+    return this.#calls.call('POST /v1/groups', {
+      body: request,
+      idempotencyKey: idempotencyKey ?? randomKey(),
+      signal,
+    });
+  }
+
+  /** With its jobs counted by state. */
+  get(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
+    return this.#calls.call('GET /v1/groups/:id', { params: { id }, signal });
+  }
+
+  /** One page, newest first. */
+  list(query: PageQuery = {}, { signal }: CallOptions = {}): Promise<Page<GroupView>> {
+    return this.#calls.call('GET /v1/groups', { query, signal });
+  }
+
+  /** It accepts no more jobs. */
+  close(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
+    return this.#calls.call('POST /v1/groups/:id/close', { params: { id }, repeat: 'always', signal });
+  }
+
+  /** It accepts no more jobs, and those that it has are cancelled. */
+  cancel(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
+    return this.#calls.call('POST /v1/groups/:id/cancel', { params: { id }, repeat: 'always', signal });
+  }
+
+  /** The group once it is closed and all its jobs are final, or as it is at the timeout. */
+  wait(id: string, options: WaitOptions = {}): Promise<GroupView> {
+    return this.#calls.poll('GET /v1/groups/:id/wait', id, ({ state }) => state === 'finished', options);
+  }
+
+  /**
+   * Runs a job for each item, in a new group, and yields each item with how its job ended; a failed job is a result
+   * too. Items are read while jobs run, at most `ahead` of the results that were taken, so the source may be endless.
+   * Leaving the loop early, an error and the signal cancel the jobs that are not final.
+   * @param toSpec called once for each item, in order
+   * @throws ApiError when a job is refused; what `items` or `toSpec` threw; the other errors of this client when no
+   * node was reachable for `reconnectMs`
+   */
+  map<Item>(
+    items: Iterable<Item> | AsyncIterable<Item>,
+    toSpec: (item: Item, index: number) => JobSpec | Promise<JobSpec>,
+    options: MapOptions = {},
+  ): AsyncGenerator<MappedJob<Item>, void> {
+    return mapJobs({ ...this.#others, groups: this, patienceMs: this.#calls.reconnectMs }, items, toSpec, options);
+  }
+}

@@ -1,0 +1,26 @@
+import type { InvocationView } from '../../api/views/invocation-view.ts';
+import type { Page } from '../../api/views/views.ts';
+import type { CallOptions, Calls, PageQuery } from '../http/calls.ts';
+
+/** Builds, as reported by the tools that run them. Their actions are the jobs with the label `invocation`. */
+export class InvocationsClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** One page, newest first. */
+  list(query: PageQuery = {}, { signal }: CallOptions = {}): Promise<Page<InvocationView>> {
+    return this.#calls.call('GET /v1/invocations', { query, signal });
+  }
+
+  get(id: string, { signal }: CallOptions = {}): Promise<InvocationView> {
+    return this.#calls.call('GET /v1/invocations/:id', { params: { id }, signal });
+  }
+
+  /** As far as they have come, as Bazel writes them to a file. UnreachableError when the connection breaks. */
+  events(id: string, { signal }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
+    return this.#calls.bytes('GET /v1/invocations/:id/events', { params: { id }, signal });
+  }
+}

@@ -1,0 +1,186 @@
+import type { BatchJobSpec, JobSpec } from '../../api/fields/job-spec.ts';
+import type { BatchLine, ExplanationView, JobView, OutputItem, OutputsView, Page } from '../../api/views/views.ts';
+import { isFinalView } from '../../api/views/views.ts';
+import {
+  type CallOptions,
+  type Calls,
+  labelsIn,
+  type PageQuery,
+  type QueryOf,
+  toRequest,
+  type WaitOptions,
+} from '../http/calls.ts';
+import { execInJob, type ExecOptions, type ExecSession } from '../streams/exec-in-job.ts';
+import { followLogs, type LogChunk, type LogOptions } from '../streams/follow-logs.ts';
+import { randomKey } from '../http/portable.ts';
+import { readJson } from '../http/read-body.ts';
+import { type RanJob, runJob, type RunOptions } from './run-job.ts';
+import { type BatchOptions, submitLines } from './submit-batch.ts';
+
+export interface SubmitOptions extends CallOptions {
+  /**
+   * Repetitions under one key create one job. When left out, the client generates one, so that it can repeat the call.
+   */
+  readonly idempotencyKey?: string;
+}
+
+export interface JobSubmitOptions extends SubmitOptions {
+  /**
+   * `group`: the key belongs to the group of the job, so that clients with different tokens get one job for it. Needs
+   * `idempotencyKey` and a `group` in the spec. `token` when left out.
+   */
+  readonly keyScope?: 'token' | 'group';
+}
+
+/** Which jobs a list shows: all that is given must match. */
+export interface JobQuery extends Omit<QueryOf<'GET /v1/jobs'>, 'label' | 'limit' | 'cursor'>, PageQuery {
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+export interface OutputQuery extends PageQuery {
+  /** The last attempt when left out. */
+  readonly attempt?: number;
+  /** Only this file. */
+  readonly path?: string;
+}
+
+export interface JobsClientOptions {
+  /** A connection that follows a log is replaced when nothing arrived for this long. */
+  readonly silentMs: number;
+}
+
+/** Jobs: each is a command that runs on a machine with enough free resources. */
+export class JobsClient {
+  readonly #calls: Calls;
+  readonly #silentMs: number;
+
+  constructor(calls: Calls, { silentMs }: JobsClientOptions) {
+    this.#calls = calls;
+    this.#silentMs = silentMs;
+  }
+
+  /** Resolves once a majority of the cluster has the job. ApiError `invalidRequest` names the `field` at fault. */
+  submit(spec: JobSpec, { idempotencyKey, keyScope, signal }: JobSubmitOptions = {}): Promise<JobView> {
+    // A generated key would be of no use to the other clients of a group.
+    const key =
+      keyScope === 'group'
+        ? { query: { keyScope }, idempotencyKey }
+        : { idempotencyKey: idempotencyKey ?? randomKey() };
+    return this.#calls.call('POST /v1/jobs', { body: spec, ...key, signal });
+  }
+
+  /**
+   * Submits a job and waits for its end and its output. A failed job is a result too. An error and the signal cancel
+   * it.
+   * @throws RangeError when it writes more than `maxOutputBytes`
+   */
+  run(spec: JobSpec, options: RunOptions = {}): Promise<RanJob> {
+    return runJob(this, spec, options);
+  }
+
+  /** Submits any number of jobs; the answers come in order while the jobs are still being sent. */
+  submitAll(specs: AsyncIterable<BatchJobSpec>, options: BatchOptions = {}): AsyncGenerator<BatchLine, void> {
+    return submitLines(this.#calls.transport, toLines(specs), options);
+  }
+
+  /** The same for specs that are already JSON, one per line. The node checks them. */
+  submitLines(lines: AsyncIterable<string>, options: BatchOptions = {}): AsyncGenerator<BatchLine, void> {
+    return submitLines(this.#calls.transport, lines, options);
+  }
+
+  /** ApiError `notFound` when there is no such job. Final jobs are kept for their `retention`. */
+  get(id: string, { signal }: CallOptions = {}): Promise<JobView> {
+    return this.#calls.call('GET /v1/jobs/:id', { params: { id }, signal });
+  }
+
+  /** One page, newest first. */
+  list({ labels, ...query }: JobQuery = {}, { signal }: CallOptions = {}): Promise<Page<JobView>> {
+    return this.#calls.call('GET /v1/jobs', { query: { ...query, label: labelsIn(labels) }, signal });
+  }
+
+  /** Page after page; `limit` is the size of each. */
+  async *all(query: JobQuery = {}, options: CallOptions = {}): AsyncGenerator<JobView, void> {
+    let cursor: string | null = query.cursor ?? null;
+    do {
+      const page: Page<JobView> = await this.list({ ...query, ...(cursor === null ? {} : { cursor }) }, options);
+      yield* page.items;
+      cursor = page.nextCursor;
+    } while (cursor !== null);
+  }
+
+  /** The job once it is final, or as it is at the timeout. */
+  wait(id: string, options: WaitOptions = {}): Promise<JobView> {
+    return this.#calls.poll('GET /v1/jobs/:id/wait', id, isFinalView, options);
+  }
+
+  /**
+   * `queued` cancels only what does not run yet. A job that runs is final some time after the answer.
+   * ApiError `alreadyFinal` when it has ended.
+   */
+  cancel(
+    id: string,
+    { mode = 'any', signal }: CallOptions & { readonly mode?: 'any' | 'queued' } = {},
+  ): Promise<JobView> {
+    return this.#calls.call('POST /v1/jobs/:id/cancel', { params: { id }, query: { mode }, repeat: 'always', signal });
+  }
+
+  /** Gives a job that ended without success another attempt. */
+  retry(id: string, { signal }: CallOptions = {}): Promise<JobView> {
+    return this.#calls.call('POST /v1/jobs/:id/retry', { params: { id }, signal });
+  }
+
+  /** Why a job is where it is, in numbers. */
+  explain(id: string, { signal }: CallOptions = {}): Promise<ExplanationView> {
+    return this.#calls.call('GET /v1/jobs/:id/explain', { params: { id }, signal });
+  }
+
+  /** One page of what a job left. */
+  outputs(id: string, query: OutputQuery = {}, { signal }: CallOptions = {}): Promise<OutputsView> {
+    return this.#calls.call('GET /v1/jobs/:id/outputs', { params: { id }, query, signal });
+  }
+
+  /** Everything that a job left, each folder before its contents. */
+  async *allOutputs(
+    id: string,
+    { attempt }: Pick<OutputQuery, 'attempt'> = {},
+    options: CallOptions = {},
+  ): AsyncGenerator<OutputItem, void> {
+    let cursor: string | null = null;
+    do {
+      const query: OutputQuery = { ...(attempt && { attempt }), ...(cursor === null ? {} : { cursor }) };
+      const page: OutputsView = await this.outputs(id, query, options);
+      yield* page.items;
+      cursor = page.nextCursor;
+    } while (cursor !== null);
+  }
+
+  /** The bytes of one file that a job left. UnreachableError when the connection breaks. */
+  output(
+    id: string,
+    path: string,
+    { attempt }: Pick<OutputQuery, 'attempt'> = {},
+    { signal }: CallOptions = {},
+  ): Promise<AsyncGenerator<Uint8Array, void>> {
+    return this.#calls.bytes('GET /v1/jobs/:id/outputs/*', { params: { id, '*': path }, query: { attempt }, signal });
+  }
+
+  /**
+   * Starts a command in a running job. It ends with the job, and when the connection is closed. Needs a runtime with
+   * WebSocket: a browser, or Node 22.
+   */
+  exec(id: string, options: ExecOptions): Promise<ExecSession> {
+    return execInJob(this.#calls.transport, id, options);
+  }
+
+  /** The output: each byte once, in order within its stream, over as many connections as needed. */
+  logs(id: string, options: LogOptions = {}): AsyncGenerator<LogChunk, void> {
+    const { transport, reconnectMs } = this.#calls;
+    const request = toRequest('GET /v1/jobs/:id', { params: { id }, signal: options.signal });
+    const job = () => transport.send({ ...request, unreachableMs: reconnectMs }, readJson<JobView>);
+    return followLogs({ transport, job, reconnectMs, silentMs: this.#silentMs }, id, options);
+  }
+}
+
+async function* toLines(specs: AsyncIterable<BatchJobSpec>): AsyncGenerator<string, void> {
+  for await (const spec of specs) yield JSON.stringify(spec);
+}

@@ -1,0 +1,204 @@
+import type { JobSpec } from '../../api/fields/job-spec.ts';
+import type { BatchLine, GroupView, JobView } from '../../api/views/views.ts';
+import { isFinalView } from '../../api/views/views.ts';
+import { FINAL_STATES, type FinalState } from '../../jobs/job.ts';
+import { ApiError, isClientError } from '../http/client-error.ts';
+import type { EventsClient } from './events-client.ts';
+import type { GroupRequest, GroupsClient } from './groups-client.ts';
+import type { JobsClient } from './jobs-client.ts';
+import { Mapping, type MappingOptions } from './mapping.ts';
+import { randomKey } from '../http/portable.ts';
+import { pause } from '../http/transport.ts';
+
+export interface MapOptions extends GroupRequest, Partial<MappingOptions> {
+  /**
+   * Identifies the whole run: a program that crashed and starts again with the same key, items and specs within a day
+   * continues where it was, and runs nothing twice.
+   */
+  readonly idempotencyKey?: string;
+  /** Cancels all jobs that are not final. */
+  readonly signal?: AbortSignal;
+}
+
+/** How a job ended. `JobsClient.get` returns the rest. */
+export interface EndedJob extends Pick<JobView, 'id' | 'exitCode' | 'signal' | 'reason'> {
+  readonly state: FinalState;
+  /** How many attempts it had. */
+  readonly attempt: number;
+  /** Where the last one ran; null: there was none. */
+  readonly runner: string | null;
+}
+
+/** An item with the result of its job. */
+export interface MappedJob<Item> {
+  readonly item: Item;
+  /** The position of the item, from 0. */
+  readonly index: number;
+  readonly job: EndedJob;
+}
+
+export interface MapDependencies {
+  readonly groups: GroupsClient;
+  readonly jobs: JobsClient;
+  readonly events: EventsClient;
+  /** How long a submission is repeated that nodes cannot accept now. */
+  readonly patienceMs: number;
+}
+
+/** Jobs of one request. */
+const CHUNK_JOBS = 500;
+/** The most lines under one key of a batch: LIMITS.batchJobs. */
+const KEY_LINES = 1_000_000;
+const AHEAD = 1000;
+
+type Items<Item> = Iterable<Item> | AsyncIterable<Item>;
+type ToSpec<Item> = (item: Item, index: number) => JobSpec | Promise<JobSpec>;
+
+/** See `GroupsClient.map`. */
+export async function* mapJobs<Item>(
+  dependencies: MapDependencies,
+  items: Items<Item>,
+  toSpec: ToSpec<Item>,
+  { idempotencyKey: key = randomKey(), signal, ahead = AHEAD, order = 'finished', ...request }: MapOptions,
+): AsyncGenerator<MappedJob<Item>, void> {
+  const { groups } = dependencies;
+  const group = await groups.create(request, { idempotencyKey: key, ...(signal && { signal }) });
+  const stop = new AbortController();
+  const mapping = new Mapping<Item>({ ahead: Math.max(1, ahead), order });
+  const run = new MapRun(dependencies, mapping, {
+    group,
+    key,
+    signal: signal === undefined ? stop.signal : AbortSignal.any([signal, stop.signal]),
+  });
+  let done = false;
+  try {
+    for (const work of [run.read(items, toSpec), run.submit(), run.follow()])
+      work.catch((error) => mapping.fail(error));
+    yield* mapping.results();
+    done = true;
+  } finally {
+    mapping.stop();
+    stop.abort();
+    // A caller that leaves early needs no further results. When no node is reachable, the first error is the one to
+    // throw.
+    if (!done) await groups.cancel(group.id).catch(() => undefined);
+  }
+}
+
+interface MapRunOptions {
+  readonly group: GroupView;
+  readonly key: string;
+  readonly signal: AbortSignal;
+}
+
+/** Reads items, submits jobs and follows their ends, all at the same time. */
+class MapRun<Item> {
+  readonly #dependencies: MapDependencies;
+  readonly #mapping: Mapping<Item>;
+  readonly #options: MapRunOptions;
+
+  constructor(dependencies: MapDependencies, mapping: Mapping<Item>, options: MapRunOptions) {
+    this.#dependencies = dependencies;
+    this.#mapping = mapping;
+    this.#options = options;
+  }
+
+  async read(items: Items<Item>, toSpec: ToSpec<Item>): Promise<void> {
+    const group = this.#options.group.id;
+    let index = 0;
+    for await (const item of items) {
+      if (this.#mapping.takesNoMore) return;
+      const line = JSON.stringify({ ...(await toSpec(item, index)), group });
+      await this.#mapping.add({ item, index, line });
+      index += 1;
+    }
+    this.#mapping.endItems();
+  }
+
+  async submit(): Promise<void> {
+    const { groups } = this.#dependencies;
+    const { group, signal } = this.#options;
+    for (;;) {
+      const lines = await this.#mapping.takeLines((first) => Math.min(CHUNK_JOBS, KEY_LINES - (first % KEY_LINES)));
+      const [first] = lines;
+      if (first === undefined) break;
+      const answers = await this.#submitChunk(
+        lines.map(({ line }) => line),
+        first.index,
+      );
+      for (const [at, answer] of answers.entries()) {
+        const line = lines[at];
+        if (line === undefined) continue;
+        if ('id' in answer) this.#mapping.submitted(answer.id, line);
+        else this.#refused(answer.error);
+      }
+    }
+    await groups.close(group.id, { signal });
+    this.#mapping.endSubmissions();
+  }
+
+  async follow(): Promise<void> {
+    const { events } = this.#dependencies;
+    const { group, signal } = this.#options;
+    // A group from an earlier start of the program may have jobs that have already ended.
+    if (Object.values(group.counts).some((count) => count > 0)) await this.#readAgain();
+    const wanted = {
+      group: group.id,
+      kinds: ['job'],
+      states: FINAL_STATES,
+      after: String(group.index),
+      signal,
+    } as const;
+    for await (const change of events.follow(wanted)) {
+      if (change.kind === 'gap') await this.#readAgain();
+      else if (change.event.kind === 'job' && change.event.job !== null) {
+        const { id, state, exitCode, signal: by, reason, attempt, runner } = change.event.job;
+        this.#mapping.ended({ id, state: state as FinalState, exitCode, signal: by, reason, attempt, runner });
+      }
+    }
+  }
+
+  async #readAgain(): Promise<void> {
+    const { group, signal } = this.#options;
+    for await (const job of this.#dependencies.jobs.all({ group: group.id, limit: 500 }, { signal })) {
+      if (!isFinalView(job)) continue;
+      const { id, state, exitCode, signal: by, reason, attempts } = job;
+      const runner = attempts.at(-1)?.runner ?? null;
+      this.#mapping.ended({ id, state, exitCode, signal: by, reason, attempt: attempts.length, runner });
+    }
+  }
+
+  /** A line is accepted once under its key and number, so all of them may be sent again because of one. */
+  async #submitChunk(lines: readonly string[], first: number): Promise<readonly BatchLine[]> {
+    const { key, signal } = this.#options;
+    const part = { idempotencyKey: `${key}.${Math.floor(first / KEY_LINES)}`, from: (first % KEY_LINES) + 1, signal };
+    const startedAt = performance.now();
+    for (let tries = 1; ; tries += 1) {
+      const isLast = performance.now() - startedAt > this.#dependencies.patienceMs;
+      const answers: BatchLine[] = [];
+      try {
+        for await (const answer of this.#dependencies.jobs.submitLines(toAsync(lines), part)) answers.push(answer);
+        if (isLast || !answers.some(mayGoWellLater)) return answers;
+      } catch (error) {
+        const isHopeless = !isClientError(error) || (error instanceof ApiError && !error.retryable);
+        if (isLast || isHopeless) throw error;
+      }
+      await pause(tries, signal);
+    }
+  }
+
+  /** @throws ApiError unless the refusal is expected: with `failFast` the first failed job closes the group */
+  #refused(problem: ApiError['problem']): void {
+    if (problem.code !== 'groupClosed' || !this.#options.group.failFast) throw new ApiError(problem, '/v1/jobs/batch');
+    this.#mapping.endItems();
+  }
+}
+
+/** Status 0: it is unknown whether the job was accepted. */
+function mayGoWellLater(answer: BatchLine): boolean {
+  return 'error' in answer && [0, 429, 502, 503, 504].includes(answer.error.status);
+}
+
+async function* toAsync(lines: readonly string[]): AsyncGenerator<string, void> {
+  yield* lines;
+}

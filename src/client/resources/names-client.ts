@@ -1,0 +1,42 @@
+import type { ContentNameView } from '../../api/views/content-name-view.ts';
+import type { BodyOf, CallOptions, Calls, QueryOf, ReadOptions } from '../http/calls.ts';
+
+export type NameQuery = Omit<QueryOf<'GET /v1/names'>, 'cursor' | 'consistency'>;
+export type NameSearch = Omit<QueryOf<'GET /v1/names/find'>, 'consistency'>;
+export type NameRequest = BodyOf<'POST /v1/names'>;
+
+/** The cluster reads all folders of a tree first, which may be many. */
+const CHECK_MS = 10 * 60_000;
+
+/** Names for content: blobs and trees are not evicted while they have one. The `project` is `default` when left out. */
+export class NamesClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** All names of one space and project, in their order. */
+  async *list(query: NameQuery, { consistency, signal }: ReadOptions = {}): AsyncGenerator<ContentNameView, void> {
+    let cursor: string | undefined;
+    do {
+      const page = await this.#calls.call('GET /v1/names', { query: { ...query, cursor, consistency }, signal });
+      yield* page.items;
+      cursor = page.nextCursor ?? undefined;
+    } while (cursor !== undefined);
+  }
+
+  /** The name itself, or else the newest that begins with the first fallback that any begins with. ApiError `notFound`. */
+  find(search: NameSearch, { consistency, signal }: ReadOptions = {}): Promise<ContentNameView> {
+    return this.#calls.call('GET /v1/names/find', { query: { ...search, consistency }, signal });
+  }
+
+  /** Replaces the name if it exists. ApiError `notFound` while the cluster lacks blobs of it. */
+  set(request: NameRequest, { signal }: CallOptions = {}): Promise<ContentNameView> {
+    return this.#calls.call('POST /v1/names', { body: request, repeat: 'always', waitsMs: CHECK_MS, signal });
+  }
+
+  async delete(name: QueryOf<'DELETE /v1/names'>, { signal }: CallOptions = {}): Promise<void> {
+    await this.#calls.call('DELETE /v1/names', { query: name, signal });
+  }
+}

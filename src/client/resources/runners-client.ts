@@ -1,0 +1,26 @@
+import type { RunnerView } from '../../api/views/views.ts';
+import type { CallOptions, Calls, ReadOptions } from '../http/calls.ts';
+
+/** Runners: the machines that run jobs. */
+export class RunnersClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** All of them, with what they have and what is free. */
+  async list({ consistency, signal }: ReadOptions = {}): Promise<readonly RunnerView[]> {
+    return (await this.#calls.call('GET /v1/runners', { query: { consistency }, signal })).items;
+  }
+
+  /** It gets no further jobs. */
+  drain(id: string, { signal }: CallOptions = {}): Promise<RunnerView> {
+    return this.#calls.call('POST /v1/runners/:id/drain', { params: { id }, repeat: 'always', signal });
+  }
+
+  /** It gets jobs again. */
+  undrain(id: string, { signal }: CallOptions = {}): Promise<RunnerView> {
+    return this.#calls.call('POST /v1/runners/:id/undrain', { params: { id }, repeat: 'always', signal });
+  }
+}

@@ -1,0 +1,101 @@
+import type { Problem } from '../../api/views/views.ts';
+import { ApiError, ProtocolError } from '../http/client-error.ts';
+import { readEvents, type StreamEvent } from './event-stream.ts';
+import { failureOf } from '../http/network-failure.ts';
+import { readChunks } from '../http/read-body.ts';
+import type { Transport } from '../http/transport.ts';
+
+export interface EventSource {
+  readonly transport: Transport;
+  /** How long to try again while no node is reachable. */
+  readonly reconnectMs: number;
+  /** A connection is replaced when nothing arrived for this long; a node sends something more often. */
+  readonly silentMs: number;
+}
+
+export interface EventRequest {
+  readonly path: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly accept: string;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** How many connections in a row may break without anything new. */
+export const CONNECTION_TRIES = 20;
+
+/** The connection broke, or its node cannot continue; another may. */
+export class LostConnection extends Error {
+  override readonly name = 'LostConnection';
+}
+
+/**
+ * The events of one connection.
+ * @throws LostConnection when it ends, ApiError for an `error` event that is permanent
+ */
+export async function* readConnection(
+  source: EventSource,
+  { path, headers, accept, signal }: EventRequest,
+): AsyncGenerator<StreamEvent, never> {
+  const stalled = new AbortController();
+  const response = await source.transport.send(
+    {
+      method: 'GET',
+      path,
+      headers: { accept, ...headers },
+      repeat: 'always',
+      unreachableMs: source.reconnectMs,
+      signal: signal === undefined ? stalled.signal : AbortSignal.any([signal, stalled.signal]),
+    },
+    (answer) => answer,
+  );
+  const events = readEvents(noticingSilence(readChunks(response), source.silentMs, stalled));
+  try {
+    for (;;) {
+      const next = await events.next().catch((error: unknown) => {
+        signal?.throwIfAborted();
+        if (error instanceof ProtocolError) throw error;
+        throw new LostConnection(failureOf(error).reason, { cause: error });
+      });
+      if (next.done === true) throw new LostConnection('the stream ended early');
+      if (next.value.event === 'error') throwProblem(next.value, response.url);
+      yield next.value;
+    }
+  } finally {
+    await events.return();
+  }
+}
+
+/** @throws ProtocolError when the data of an event is not an object */
+export function parseObject(text: string): object {
+  try {
+    const value: unknown = JSON.parse(text);
+    if (typeof value === 'object' && value !== null) return value;
+  } catch {
+    throw new ProtocolError('an event is malformed');
+  }
+  throw new ProtocolError('an event is malformed');
+}
+
+function throwProblem(event: StreamEvent, url: string): never {
+  const error = new ApiError(parseObject(event.data) as Problem, url);
+  if (error.retryable) throw new LostConnection(error.message, { cause: error });
+  throw error;
+}
+
+async function* noticingSilence(
+  chunks: AsyncIterable<Uint8Array>,
+  silentMs: number,
+  stalled: AbortController,
+): AsyncGenerator<Uint8Array, void> {
+  const giveUp = () => stalled.abort(new DOMException('nothing came any more', 'TimeoutError'));
+  let timer = setTimeout(giveUp, silentMs);
+  try {
+    for await (const chunk of chunks) {
+      clearTimeout(timer);
+      yield chunk;
+      timer = setTimeout(giveUp, silentMs);
+    }
+  } finally {
+    clearTimeout(timer);
+  }
+}

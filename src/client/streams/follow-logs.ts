@@ -1,0 +1,138 @@
+import type { JobView, LogEvent } from '../../api/views/views.ts';
+import { isFinalView } from '../../api/views/views.ts';
+import { toRequest } from '../http/calls.ts';
+import { ApiError, OutcomeUnknownError, ProtocolError } from '../http/client-error.ts';
+import { CONNECTION_TRIES, type EventSource, LostConnection, parseObject, readConnection } from './event-connection.ts';
+import { decodeBase64 } from '../http/portable.ts';
+import { pause } from '../http/transport.ts';
+
+export interface LogOptions {
+  readonly stream?: 'stdout' | 'stderr' | 'both';
+  /** Goes on until the job is final, through its retries unless `attempt` names one. */
+  readonly follow?: boolean;
+  /** Only the last lines. */
+  readonly tail?: number;
+  /** The last one when left out. */
+  readonly attempt?: number;
+  readonly signal?: AbortSignal;
+}
+
+/** Part of a job's output, with the attempt that wrote it. */
+export interface LogChunk extends LogEvent {
+  readonly attempt: number;
+}
+
+export interface LogSource extends EventSource {
+  readonly job: () => Promise<JobView>;
+}
+
+/**
+ * Reads the output of a job, each byte once, over as many connections as needed. When the log of an attempt was lost
+ * with its machine and the job has a later attempt, reading continues there. It fails only if the last log is lost.
+ */
+export async function* followLogs(source: LogSource, id: string, options: LogOptions): AsyncGenerator<LogChunk, void> {
+  const first = options.attempt ?? Math.max(1, (await source.job()).attempts.length);
+  const goesOn = options.follow === true && options.attempt === undefined;
+  let missing: { readonly attempt: number; readonly error: ApiError } | null = null;
+  for (let attempt = first; ; attempt += 1) {
+    // `tail` is for the first attempt only: everything that a retry writes is new.
+    const tail = attempt === first ? options.tail : undefined;
+    try {
+      yield* followAttempt(source, id, attempt, { ...options, tail });
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      // The job ended without this further attempt.
+      const isOver = attempt > first && error.code === 'notFound';
+      if (isOver && missing?.attempt === attempt - 1) throw missing.error;
+      if (isOver) return;
+      if (error.code !== 'logUnavailable' || !goesOn) throw error;
+      missing = { attempt, error };
+    }
+    if (!goesOn) return;
+    const job = await source.job();
+    if (!isFinalView(job) || job.attempts.length > attempt) continue;
+    if (missing?.attempt === job.attempts.length) throw missing.error;
+    return;
+  }
+}
+
+type AttemptOptions = Omit<LogOptions, 'tail'> & { readonly tail: number | undefined };
+
+async function* followAttempt(
+  source: LogSource,
+  id: string,
+  attempt: number,
+  options: AttemptOptions,
+): AsyncGenerator<LogChunk, void> {
+  const seen = { stdout: 0, stderr: 0 };
+  let lastId = '';
+  let idleTries = 0;
+  for (;;) {
+    // A server that sends no ids starts from the beginning again.
+    const skip = lastId === '' ? { ...seen } : { stdout: 0, stderr: 0 };
+    let progressed = false;
+    try {
+      for await (const { event, id: eventId } of readAttempt(source, { id, attempt, lastId }, options)) {
+        lastId = eventId;
+        const { stream } = event;
+        const data = event.data.subarray(Math.min(skip[stream], event.data.length));
+        skip[stream] -= event.data.length - data.length;
+        if (data.length === 0 && event.truncated !== true) continue;
+        progressed = true;
+        seen[stream] += data.length;
+        yield { ...event, data, attempt };
+      }
+      return;
+    } catch (error) {
+      if (!(error instanceof LostConnection)) throw error;
+      options.signal?.throwIfAborted();
+      // The start of the last lines is no longer known, so the rest cannot be separated from what was already yielded.
+      const resumable = lastId !== '' || options.tail === undefined || seen.stdout + seen.stderr === 0;
+      idleTries = progressed ? 0 : idleTries + 1;
+      if (!resumable || idleTries > CONNECTION_TRIES) {
+        throw new OutcomeUnknownError('the log', error.message, { cause: error });
+      }
+      await pause(Math.max(1, idleTries), options.signal);
+    }
+  }
+}
+
+async function* readAttempt(
+  source: LogSource,
+  { id, attempt, lastId }: { readonly id: string; readonly attempt: number; readonly lastId: string },
+  { stream, follow, tail, signal }: AttemptOptions,
+): AsyncGenerator<{ readonly event: LogEvent; readonly id: string }, void> {
+  const query = { stream: stream ?? 'both', attempt, follow: follow === true ? 'true' : undefined, tail } as const;
+  const { path } = toRequest('GET /v1/jobs/:id/logs', { params: { id }, query });
+  const accept = 'text/event-stream; encoding=base64';
+  const headers: Record<string, string> = lastId === '' ? {} : { 'last-event-id': lastId };
+  for await (const { event, data, id: eventId } of readConnection(source, { path, accept, headers, signal })) {
+    if (event === 'end') return;
+    if (event === 'log') yield { event: parseLogEvent(data), id: eventId };
+    if (event === 'truncated') yield { event: parseTruncation(data), id: eventId };
+  }
+}
+
+function parseLogEvent(text: string): LogEvent {
+  const { stream, at, data, base64 } = parseObject(text) as {
+    readonly stream: unknown;
+    readonly at: unknown;
+    /** Text, from a server that does not send the bytes themselves. */
+    readonly data?: unknown;
+    readonly base64?: unknown;
+  };
+  if ((stream !== 'stdout' && stream !== 'stderr') || typeof at !== 'string') throw badEvent();
+  if (typeof base64 === 'string') return { stream, at, data: decodeBase64(base64) };
+  if (typeof data === 'string') return { stream, at, data: new TextEncoder().encode(data) };
+  throw badEvent();
+}
+
+function parseTruncation(text: string): LogEvent {
+  const { stream, at } = parseObject(text) as { readonly stream: unknown; readonly at: unknown };
+  if ((stream !== 'stdout' && stream !== 'stderr') || typeof at !== 'string') throw badEvent();
+  return { stream, at, data: new Uint8Array(0), truncated: true };
+}
+
+function badEvent(): ProtocolError {
+  return new ProtocolError('a log event is malformed');
+}

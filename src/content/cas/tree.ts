@@ -1,0 +1,220 @@
+import { Rejection } from '../../base/errors.ts';
+import { LIMITS, type LimitName } from '../../base/limits.ts';
+import { type BlobName, type Digest, formatName } from './digest.ts';
+import {
+  checkName,
+  decodeDirectory,
+  type Directory,
+  type DirectoryNode,
+  encodeDirectory,
+  type FileNode,
+  invalid,
+  type SymlinkNode,
+} from './directory.ts';
+
+/** A file, folder or symbolic link in a tree. `path` is relative to the root and separated by `/`. */
+export type TreeEntry = { readonly path: string } & (
+  | { readonly kind: 'file'; readonly digest: Digest; readonly executable: boolean; readonly mode: number | null }
+  | { readonly kind: 'directory' }
+  | { readonly kind: 'symlink'; readonly target: string }
+);
+
+export interface BuiltTree {
+  readonly root: Digest;
+  /** The encoded folders by their hash. Equal folders are stored once. */
+  readonly directories: ReadonlyMap<string, { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }>;
+}
+
+interface Folder {
+  readonly files: FileNode[];
+  readonly symlinks: SymlinkNode[];
+  readonly folders: Map<string, Folder>;
+  readonly taken: Set<string>;
+}
+
+const utf8 = new TextEncoder();
+
+/**
+ * Builds the Merkle tree of the entries, which may come in any order. Missing parent folders are created.
+ * @param digestOf computes the digest of an encoded folder
+ * @throws Rejection `invalidTree` for invalid paths, `tooLarge` for trees that are too large or too deep
+ */
+export function buildTree(entries: Iterable<TreeEntry>, digestOf: (bytes: Uint8Array) => Digest): BuiltTree {
+  const root = emptyFolder();
+  let count = 0;
+  for (const entry of entries) {
+    count += 1;
+    expectWithin('treeEntries', count);
+    place(root, entry);
+  }
+  const directories = new Map<string, { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }>();
+  const seal = ({ files, symlinks, folders }: Folder): Digest => {
+    const nodes: DirectoryNode[] = [];
+    for (const [name, folder] of folders) nodes.push({ name, digest: seal(folder) });
+    const bytes = encodeDirectory({ files, directories: nodes, symlinks });
+    const digest = digestOf(bytes);
+    directories.set(digest.hash, { digest, bytes });
+    return digest;
+  };
+  return { root: seal(root), directories };
+}
+
+/** Reads and decodes folders of trees, with a cache of the `REMEMBERED` folders that were used last. */
+export class TreeFolders {
+  readonly #read: (name: BlobName) => Promise<Uint8Array>;
+  readonly #known = new Map<string, { readonly directory: Directory; readonly size: number }>();
+  #bytes = 0;
+
+  /** @param read returns the bytes of a folder after checking their hash. Its errors are passed on to the caller */
+  constructor(read: (name: BlobName) => Promise<Uint8Array>) {
+    this.#read = read;
+  }
+
+  /** @throws Rejection `invalidTree` if the bytes are not a folder, or differ in size from the digest */
+  async get(folder: BlobName | Digest): Promise<Directory> {
+    const found = this.#known.get(folder.hash) ?? (await this.#decode(folder));
+    if ('size' in folder && folder.size !== found.size) {
+      throw invalid(
+        `the folder ${formatName(folder)} has ${found.size} bytes, not ${folder.size} as the one above says`,
+      );
+    }
+    if (!this.#known.delete(folder.hash)) this.#bytes += found.size;
+    this.#known.set(folder.hash, found);
+    for (const [oldest, { size }] of this.#known) {
+      if (this.#known.size <= REMEMBERED && this.#bytes <= REMEMBERED_BYTES) break;
+      this.#known.delete(oldest);
+      this.#bytes -= size;
+    }
+    return found.directory;
+  }
+
+  async #decode(folder: BlobName) {
+    const bytes = await this.#read(folder);
+    return { directory: decodeDirectory(bytes, folder.function), size: bytes.length };
+  }
+}
+
+/** The maximum number of decoded folders in the cache. */
+const REMEMBERED = 1_000;
+/** The maximum total size of these folders in encoded form. Decoded ones use several times as much memory. */
+const REMEMBERED_BYTES = 48 * 1024 * 1024;
+
+export interface TreeSize {
+  readonly entries: number;
+  /** The total size of the files. Equal files count several times. */
+  readonly bytes: number;
+}
+
+/**
+ * Measures a tree without a full walk: a few small folders can refer to each other so often that the tree is huge.
+ * @throws as `walkTree`
+ */
+export async function measureTree(root: BlobName, folders: TreeFolders): Promise<TreeSize> {
+  const sizes = new Map<string, TreeSize>();
+  const measure = async (folder: BlobName, depth: number): Promise<TreeSize> => {
+    const known = sizes.get(folder.hash);
+    if (known !== undefined) return known;
+    expectWithin('treeDepth', depth);
+    const { files, symlinks, directories } = await folders.get(folder);
+    let entries = files.length + symlinks.length + directories.length;
+    let bytes = files.reduce((sum, { digest }) => sum + digest.size, 0);
+    expectWithin('treeEntries', entries);
+    for (const { digest } of directories) {
+      const inside = await measure(digest, depth + 1);
+      entries += inside.entries;
+      bytes += inside.bytes;
+      expectWithin('treeEntries', entries);
+    }
+    const size = { entries, bytes };
+    sizes.set(folder.hash, size);
+    return size;
+  };
+  return await measure(root, 0);
+}
+
+/**
+ * Yields all entries of a tree, each folder before its contents.
+ * @param skip the number of entries to omit at the start, without visiting each of them
+ * @throws Rejection `invalidTree` if the bytes are not a folder, `tooLarge` for a tree that exceeds the limits
+ */
+export async function* walkTree(
+  root: BlobName,
+  folders: Pick<TreeFolders, 'get'>,
+  skip = 0,
+): AsyncGenerator<TreeEntry, void> {
+  const left: { readonly path: string; readonly depth: number; readonly digest: BlobName }[] = [
+    { path: '', depth: 0, digest: root },
+  ];
+  let count = 0;
+  let toSkip = skip;
+  for (let next = left.pop(); next !== undefined; next = left.pop()) {
+    const { path: parent, depth, digest } = next;
+    const directory = await folders.get(digest);
+    const pathOf = (name: string): string => joinPath(parent, name);
+    const { files, symlinks, directories } = directory;
+    count += files.length + symlinks.length + directories.length;
+    expectWithin('treeEntries', count);
+    if (directories.length > 0) expectWithin('treeDepth', depth + 1);
+    /** The index of the first of the next `length` entries that is not skipped. */
+    const firstOf = ({ length }: { readonly length: number }): number => {
+      const first = Math.min(toSkip, length);
+      toSkip -= first;
+      return first;
+    };
+    for (const { name, ...file } of files.slice(firstOf(files))) yield { kind: 'file', path: pathOf(name), ...file };
+    for (const { name, target } of symlinks.slice(firstOf(symlinks)))
+      yield { kind: 'symlink', path: pathOf(name), target };
+    for (const folder of directories.slice(firstOf(directories)))
+      yield { kind: 'directory', path: pathOf(folder.name) };
+    for (const folder of directories.toReversed()) {
+      left.push({ path: pathOf(folder.name), depth: depth + 1, digest: folder.digest });
+    }
+  }
+}
+
+function joinPath(parent: string, name: string): string {
+  const path = parent === '' ? name : `${parent}/${name}`;
+  if (path.length > LIMITS.treePathBytes / 4) expectWithin('treePathBytes', utf8.encode(path).length);
+  return path;
+}
+
+function place(root: Folder, entry: TreeEntry): void {
+  if (utf8.encode(entry.path).length > LIMITS.treePathBytes) expectWithin('treePathBytes', Infinity);
+  const names = entry.path.split('/');
+  const name = names.pop() ?? '';
+  expectWithin('treeDepth', names.length + 1);
+  let folder = root;
+  for (const part of names) folder = folderIn(folder, part);
+  if (entry.kind === 'directory') {
+    folderIn(folder, name);
+    return;
+  }
+  checkName(name);
+  if (folder.taken.has(name)) throw invalid(`${entry.path} is there twice`);
+  folder.taken.add(name);
+  if (entry.kind === 'symlink') folder.symlinks.push({ name, target: entry.target });
+  else folder.files.push({ name, digest: entry.digest, executable: entry.executable, mode: entry.mode });
+}
+
+function folderIn(parent: Folder, name: string): Folder {
+  const known = parent.folders.get(name);
+  if (known !== undefined) return known;
+  checkName(name);
+  if (parent.taken.has(name)) throw invalid(`${name} is a folder and something else`);
+  const made = emptyFolder();
+  parent.folders.set(name, made);
+  parent.taken.add(name);
+  return made;
+}
+
+function emptyFolder(): Folder {
+  return { files: [], symlinks: [], folders: new Map(), taken: new Set() };
+}
+
+export function expectWithin(name: Extract<LimitName, `tree${string}`>, value: number): void {
+  const limit = LIMITS[name];
+  if (value <= limit) return;
+  throw new Rejection('tooLarge', `the tree is beyond the limit ${name} of ${limit}`, {
+    limit: { name, value: limit },
+  });
+}

@@ -1,0 +1,128 @@
+import { z } from 'zod';
+import { Rejection } from '../../base/errors.ts';
+import { parseJson } from '../../base/parse-json.ts';
+
+/**
+ * Manifests of images, as the OCI image specification and Docker's schema 2 define them, and other manifests with the
+ * same fields. Clients written in Go send null for what is empty.
+ */
+
+export const IMAGE_TYPE = 'application/vnd.oci.image.manifest.v1+json';
+export const INDEX_TYPE = 'application/vnd.oci.image.index.v1+json';
+
+/** RFC 6838 §4.2. It is sent back in a header. */
+export const MEDIA_TYPE = /^[A-Za-z0-9][A-Za-z0-9!#$&^_.+-]{0,126}\/[A-Za-z0-9][A-Za-z0-9!#$&^_.+-]{0,126}$/;
+
+const text = z.string().max(256).nullish();
+const descriptor = z.object({
+  mediaType: text,
+  digest: z.string(),
+  size: z.int().min(0),
+  /** Where clients may get a layer that its registry need not store. */
+  urls: z.array(z.string()).nullish(),
+  platform: z.object({ os: text, architecture: text }).nullish(),
+});
+export type Descriptor = z.output<typeof descriptor>;
+
+const descriptors = z.array(descriptor).nullish();
+const schema = z.object({
+  schemaVersion: z.literal(2, 'must be 2; older Docker manifests are not supported').nullish(),
+  mediaType: z
+    .string()
+    .refine((type) => type === '' || MEDIA_TYPE.test(type), 'must be a media type')
+    .nullish(),
+  artifactType: text,
+  config: descriptor.nullish(),
+  layers: descriptors,
+  /** The layers in the artifact manifests of some earlier clients. */
+  blobs: descriptors,
+  manifests: descriptors,
+  subject: descriptor.nullish(),
+  annotations: z.record(z.string(), z.string()).nullish(),
+});
+
+interface AnyManifest {
+  /** Null: it does not say. */
+  readonly mediaType: string | null;
+  readonly artifactType: string | null;
+  /** The manifest to which this one refers, for example as its signature. */
+  readonly subject: Descriptor | null;
+  readonly annotations: Readonly<Record<string, string>>;
+}
+
+export interface ImageManifest extends AnyManifest {
+  readonly kind: 'image';
+  /** Jobs can run only images that have one. */
+  readonly config: Descriptor | null;
+  readonly layers: readonly Descriptor[];
+}
+
+/** Images for several platforms. */
+export interface ImageIndex extends AnyManifest {
+  readonly kind: 'index';
+  readonly manifests: readonly Descriptor[];
+}
+
+export type Manifest = ImageManifest | ImageIndex;
+
+/** @throws Rejection `invalidRequest` */
+export function parseManifest(bytes: Uint8Array): Manifest {
+  const parsed = schema.safeParse(parseJson(decode(bytes)));
+  if (!parsed.success) {
+    const [{ path, message } = { path: [], message: '' }] = parsed.error.issues;
+    throw invalid(path.length === 0 ? message : `${path.join('.')}: ${message}`);
+  }
+  const { config, layers, blobs, manifests, ...found } = parsed.data;
+  const common = {
+    mediaType: found.mediaType || null,
+    artifactType: found.artifactType || null,
+    subject: found.subject ?? null,
+    annotations: found.annotations ?? {},
+  };
+  const parts = [config, layers, blobs];
+  const isImage = parts.some((part) => part !== undefined && part !== null);
+  // A client that read it as the other kind would get other content.
+  if (isImage && manifests) throw invalid('it has both layers and manifests');
+  if (!isImage && manifests !== undefined) return { ...common, kind: 'index', manifests: manifests ?? [] };
+  if (parts.every((part) => part === undefined)) throw invalid('it has neither layers nor manifests');
+  return { ...common, kind: 'image', config: config ?? null, layers: [...(layers ?? []), ...(blobs ?? [])] };
+}
+
+function decode(bytes: Uint8Array): string {
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch {
+    throw invalid('it is not UTF-8');
+  }
+}
+
+function invalid(reason: string): Rejection {
+  return new Rejection('invalidRequest', `the manifest is invalid: ${reason}`);
+}
+
+/** @param announced by the client or registry that sent it */
+export function mediaTypeOf({ kind, mediaType }: Manifest, announced: string | null = null): string {
+  return mediaType ?? announced ?? (kind === 'index' ? INDEX_TYPE : IMAGE_TYPE);
+}
+
+/** Whether clients may get a layer elsewhere, so that its registry need not store it. */
+export function isForeign({ urls }: Descriptor): boolean {
+  return (urls ?? []).length > 0;
+}
+
+/** As images name the processors that Node.js names differently. */
+const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
+
+export function architectureOf(arch: string): string {
+  return ARCHITECTURES[arch] ?? arch;
+}
+
+/** The manifest of an index for Linux on these processors, or null. */
+export function forArchitecture({ manifests }: ImageIndex, architecture: string): Descriptor | null {
+  const fits = manifests.filter(
+    ({ platform }) =>
+      (platform?.os || 'linux') === 'linux' && (platform?.architecture || architecture) === architecture,
+  );
+  // Those without a platform are attestations and the like, unless there is nothing else.
+  return fits.find(({ platform }) => platform?.architecture) ?? fits[0] ?? null;
+}

@@ -1,0 +1,49 @@
+import type { NodeId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { loseAllAttempts } from '../jobs/lost-attempts.ts';
+import type { NodeRecord } from '../tables/records.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** Puts the record of a member. What a user asked for it stays. */
+export function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredRole'>): CommandResult {
+  const { nodes } = changes.state;
+  const refusal = refuseRemoved(changes.state, record.id);
+  if (refusal !== null) return refusal;
+  const known = nodes.get(record.id);
+  if (known === undefined && nodes.size >= LIMITS.members) {
+    return refuse('tooManyRequests', `the cluster has ${LIMITS.members} members (members)`);
+  }
+  changes.put(
+    nodes,
+    record.id,
+    known?.desiredRole === undefined ? record : { ...record, desiredRole: known.desiredRole },
+  );
+  return DONE;
+}
+
+/**
+ * Removes a member for good, and its runner with it. A hosted runner is no member and may come back: its token decides
+ * whether it may.
+ */
+export function removeMember(changes: ChangeSet, node: NodeId): void {
+  const isHosted = changes.state.runners.get(node)?.hosted !== undefined;
+  if (isHosted) return removeRunner(changes, node, 'the runner was removed from the cluster');
+  removeRunner(changes, node, 'the node was removed from the cluster');
+  changes.removeNode(node);
+}
+
+/** Removes a runner, if there is one, and ends the attempts that it has. */
+export function removeRunner(changes: ChangeSet, runner: NodeId, reason: string): void {
+  if (!changes.state.runners.has(runner)) return;
+  loseAllAttempts(changes, runner, reason);
+  changes.removeRunner(runner);
+}
+
+/** What a node sent before it was removed may still arrive, and it may be started again. Null: it was not removed. */
+export function refuseRemoved(state: ClusterState, node: NodeId): Refusal | null {
+  if (!state.removed.has(node)) return null;
+  return refuse('memberRemoved', `the node ${node} was removed from the cluster and cannot come back under this id`);
+}

@@ -1,0 +1,21 @@
+import type { VoterPolicy } from '../tables/records.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** Odd numbers only: one voter more survives no more failures, and a majority needs one more of them. */
+export const VOTER_COUNTS = [1, 3, 5, 7] as const;
+
+const DEFAULT_POLICY: VoterPolicy = { voters: 3, replaceDead: 'automatic' };
+/** Only with more than three voters: three are often all nodes that there are, and they come back after a restart. */
+const AUTOMATIC_REPLACE_MS = 10 * 60 * 1000;
+const AUTOMATIC_ABOVE_VOTERS = 3;
+
+export function voterPolicyOf(state: ClusterState): VoterPolicy {
+  return state.cluster?.voterPolicy ?? DEFAULT_POLICY;
+}
+
+/** How long a voter may be silent before a learner replaces it; null: for ever. @param voters how many vote now */
+export function replaceDeadAfterMs({ replaceDead }: VoterPolicy, voters: number): number | null {
+  if (replaceDead === 'never') return null;
+  if (replaceDead !== 'automatic') return replaceDead;
+  return voters > AUTOMATIC_ABOVE_VOTERS ? AUTOMATIC_REPLACE_MS : null;
+}

@@ -1,0 +1,83 @@
+import { unreachable } from '../../base/errors.ts';
+import type { JobId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import { type BufferedFiring, note, type Schedule } from '../../schedules/schedule.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import type { CommandResult } from '../checks/command-result.ts';
+import { submit, submitAs } from './submit.ts';
+import { limitJob } from '../jobs/limited-jobs.ts';
+import { type Asker, identify, permit } from '../access/permissions.ts';
+
+/**
+ * Submits the job of a firing, or does what the overlap of the schedule says while an earlier job of it is not final.
+ *
+ * @returns the schedule with the firing in its history, which the caller puts into the state
+ */
+export function startFiring(changes: ChangeSet, schedule: Schedule, firing: BufferedFiring): Schedule {
+  const { now, state } = changes;
+  const { name, overlap, buffered } = schedule;
+  if (overlap === 'allowAll' || state.relations.scheduledBy(name).size === 0) {
+    return submitNow(changes, schedule, firing);
+  }
+  const when = { due: firing.due, at: now.at };
+  switch (overlap) {
+    case 'skip':
+      return note(schedule, { ...when, outcome: 'skipped' }, now);
+    case 'bufferOne':
+      if (buffered !== null) return note(schedule, { ...when, outcome: 'skipped' }, now);
+      return note({ ...schedule, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
+    case 'cancelOther': {
+      cancelJobs(changes, name);
+      const freed =
+        buffered === null ? schedule : note(schedule, { due: buffered.due, at: now.at, outcome: 'skipped' }, now);
+      return note({ ...freed, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
+    }
+    default:
+      return unreachable(overlap);
+  }
+}
+
+/** Submits the jobs of firings that waited for jobs which this entry ended. */
+export function startBuffered(changes: ChangeSet): void {
+  const { schedules, relations } = changes.state;
+  for (let ended = changes.takeEndedSchedules(); ended.length > 0; ended = changes.takeEndedSchedules()) {
+    for (const name of ended) {
+      const schedule = schedules.get(name);
+      if (schedule === undefined || schedule.buffered === null || relations.scheduledBy(name).size > 0) continue;
+      changes.putSchedule(name, submitNow(changes, { ...schedule, buffered: null }, schedule.buffered));
+    }
+  }
+}
+
+/** Cancels the jobs of a schedule, in this entry and those that follow. */
+function cancelJobs(changes: ChangeSet, schedule: string): void {
+  const upTo = changes.state.cluster?.submissions ?? 0;
+  const by = `a firing of its schedule ${schedule}`;
+  changes.putFollowUp({ kind: 'scheduled', schedule, by, after: 0, upTo, at: changes.now.at });
+}
+
+/** Submits as the principal that owns the schedule or triggered it, if that one still may submit. */
+function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: BufferedFiring): Schedule {
+  const { state, now } = changes;
+  const asker = identify(state, by, now.at);
+  const result = 'code' in asker ? asker : submitFor(changes, schedule, asker, { due, job });
+  const when = { due, at: now.at };
+  if (result.ok) return note(schedule, { ...when, outcome: 'fired', job }, now);
+  return note(schedule, { ...when, outcome: 'refused', code: result.code, message: result.message }, now);
+}
+
+function submitFor(
+  changes: ChangeSet,
+  { name, spec }: Schedule,
+  asker: Asker,
+  { due, job }: { readonly due: number | null; readonly job: JobId },
+): CommandResult {
+  const command = { kind: 'submit', id: job, spec, placement: null, idempotency: null } as const;
+  const forbidden = permit(changes.state, asker, submit, command, 'founded');
+  if (forbidden !== null) return forbidden;
+  const limited = limitJob(asker, spec);
+  if ('code' in limited) return limited;
+  if (changes.state.jobs.has(job)) return refuse('conflict', 'the id is taken');
+  const { spec: own, ...origin } = limited;
+  return submitAs(changes, { ...command, spec: own }, asker, { ...origin, schedule: { name, due } });
+}

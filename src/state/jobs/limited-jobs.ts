@@ -1,0 +1,161 @@
+import {
+  allowsIn,
+  areWithin,
+  isAmong,
+  type JobLimits,
+  limitsOf,
+  SEPARATED,
+  submissionGrants,
+} from '../../access/grants.ts';
+import { clusterImage, fullName } from '../../content/images/image-name.ts';
+import { isolationOf } from '../../jobs/isolation.ts';
+import type { Job, LiveJob } from '../../jobs/job.ts';
+import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { formatConstraint } from '../../resources/constraint.ts';
+import type { Asker } from '../access/permissions.ts';
+import { secretsOf } from '../tables/secrets.ts';
+import { planSoundly } from '../checks/sound-plan.ts';
+
+export interface LimitedJob {
+  readonly spec: JobSpec;
+  /** What its children may use. Absent: its submitter is not limited to projects. */
+  readonly limits?: JobLimits;
+}
+
+/**
+ * A job as a token that is limited to projects, or a job of such a token, may submit it, or why it may not. The job runs
+ * in a sandbox if it leaves that open: as a plain process it could reach what belongs to other projects.
+ */
+export function limitJob(asker: Asker, spec: JobSpec): LimitedJob | Refusal {
+  if (asker.kind === 'job') return limitChild(asker.job, spec);
+  if (asker.kind !== 'token') return { spec };
+  const { project = DEFAULT_NAME } = spec;
+  const grants = submissionGrants(asker, project);
+  if (grants === null) return { spec };
+  const malformed = refuseMalformed(spec);
+  if (malformed !== null) return malformed;
+  const refusals = grants.map((grant) => refusalBy(grant, spec));
+  const [first, ...others] = grants.filter((_, at) => refusals[at] === null).map(limitsOf);
+  if (first === undefined) {
+    return refusals[0] ?? refuse('forbidden', `this needs the scope jobs:write in the project ${project}`, 'project');
+  }
+  const hidden = refuseImages(spec, (owner) => owner === project || allowsIn(asker, 'blobs:read', owner));
+  if (hidden !== null) return hidden;
+  const limits = others.reduce((widest, next) => (areWithin(next, widest) ? next : widest), first);
+  return { spec: complete(spec, limits), limits };
+}
+
+/** A child could otherwise do what its parent may not. */
+function limitChild({ limits, plan, spec: parent }: LiveJob, child: JobSpec): LimitedJob | Refusal {
+  if (limits === undefined) return { spec: child };
+  const malformed = refuseMalformed(child);
+  if (malformed !== null) return malformed;
+  const { project } = plan;
+  if ((child.project ?? project) !== project) {
+    return refuse('forbidden', `project: this job submits children only in its own project ${project}`, 'project');
+  }
+  const spec = { ...child, project };
+  const own = new Set(imagesOf(parent));
+  const refusal = refusalBy(limits, spec) ?? refuseImages(spec, (owner) => owner === project, own);
+  return refusal ?? { spec: complete(spec, limits), limits };
+}
+
+/** The edge has validated the spec; a malformed one in the log must not stop the replicas. */
+function refuseMalformed(spec: JobSpec): Refusal | null {
+  const plan = planSoundly(spec);
+  return 'code' in plan ? plan : null;
+}
+
+/** Chooses what the spec leaves open so that it is within the limits. */
+function complete(spec: JobSpec, { priority = DEFAULT_PRIORITY, isolation = SEPARATED, pools }: JobLimits): JobSpec {
+  const isLowered = spec.priority === undefined && priority < DEFAULT_PRIORITY;
+  const isSeparated = isolationOf(spec) === null && !isolation.includes('process');
+  const { constraints = [] } = spec;
+  const inPools = pools === undefined ? null : constraintTo(pools);
+  return {
+    ...spec,
+    ...(isLowered && { priority }),
+    ...(isSeparated && { isolation: 'sandbox' as const }),
+    ...(inPools !== null && !constraints.includes(inPools) && { constraints: [...constraints, inPools] }),
+  };
+}
+
+/** The constraint that keeps the jobs of a limited token on its runners. */
+function constraintTo(pools: readonly string[]): string {
+  return formatConstraint({ label: 'pool', operator: 'in', values: pools });
+}
+
+/** The spec of a job without the constraint that its limits have added. */
+export function withoutPools({ spec, limits }: Pick<Job, 'spec' | 'limits'>): JobSpec {
+  const { constraints, ...rest } = spec;
+  if (constraints === undefined || limits?.pools === undefined) return spec;
+  const inPools = constraintTo(limits.pools);
+  const own = constraints.filter((text) => text !== inPools);
+  return own.length === 0 ? rest : { ...rest, constraints: own };
+}
+
+type Refuse<Limit> = (limit: Limit | undefined, spec: JobSpec) => Refusal | null;
+
+/** Why a job is not within a limit. */
+const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits[Name]> } = {
+  queues(queues, { queue = DEFAULT_NAME }) {
+    if (queues === undefined || isAmong(queues, queue)) return null;
+    return refuse('forbidden', `queue: only ${queues.join(', ')} may be used here`, 'queue');
+  },
+  priority(highest = Infinity, { priority = 0 }) {
+    if (priority <= highest) return null;
+    return refuse('forbidden', `priority: at most ${highest} may be used here`, 'priority');
+  },
+  isolation(allowed = SEPARATED, spec) {
+    // A job that leaves it open runs in a sandbox, unless it may be a plain process.
+    const chosen = isolationOf(spec) ?? (allowed.includes('process') ? 'process' : 'sandbox');
+    if (allowed.includes(chosen)) return null;
+    const field = chosen === 'image' ? 'image' : 'isolation';
+    return refuse('forbidden', `${field}: only ${allowed.join(', ')} may be used here`, field);
+  },
+  images(images, spec) {
+    const other = images && imagesOf(spec).find((image) => !isAmong(images, fullName(image)));
+    if (images === undefined || other === undefined) return null;
+    return refuse('forbidden', `image: only ${images.join(', ')} may be used here, not ${fullName(other)}`, 'image');
+  },
+  secrets(secrets, spec) {
+    const other = secrets && secretsOf(spec).find(({ name }) => !isAmong(secrets, name));
+    if (secrets === undefined || other === undefined) return null;
+    return refuse('forbidden', `secrets: only ${secrets.join(', ')} may be used here, not ${other.name}`, other.field);
+  },
+  // `complete` keeps the job on these runners, whatever it asks for itself.
+  pools: () => null,
+};
+
+function refusalBy(limits: JobLimits, spec: JobSpec): Refusal | null {
+  for (const [name, rule] of Object.entries(REFUSALS)) {
+    const refusal = (rule as Refuse<unknown>)(limits[name as keyof JobLimits], spec);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+/**
+ * Refuses images whose name could be that of another project, whether there is one or not: the answer must not depend on
+ * what other projects have.
+ */
+function refuseImages(
+  spec: JobSpec,
+  mayRead: (project: string) => boolean,
+  allowed: ReadonlySet<string> = new Set(),
+): Refusal | null {
+  for (const image of imagesOf(spec)) {
+    const repository = allowed.has(image) ? undefined : clusterImage(image)?.repository;
+    if (repository === undefined || mayRead(repository.project)) continue;
+    const next = `for Docker Hub write docker.io/${image}`;
+    return refuse('forbidden', `image: ${image} may be of the project ${repository.project}: ${next}`, 'image');
+  }
+  return null;
+}
+
+function imagesOf({ image, services }: JobSpec): readonly string[] {
+  const all = [image, ...(Array.isArray(services) ? services.map((service) => service?.image) : [])];
+  return all.map((one) => (typeof one === 'object' ? one?.name : one)).filter((name) => typeof name === 'string');
+}

@@ -1,0 +1,81 @@
+import type { JobId, NodeId } from '../../base/ids.ts';
+import { isFinal, type LiveJob } from '../../jobs/job.ts';
+import { loseJob } from '../../jobs/lifecycle.ts';
+import { countRunnersLost } from '../../jobs/retry.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { nextAtPace } from './lost-pace.ts';
+import { type ClusterState, isLive } from '../tables/state.ts';
+
+/** Attempts that one command loses, so that no entry takes long. Later entries lose the rest. */
+export const LOST_PER_COMMAND = 1000;
+
+/** From this level on, attempts say that they were lost with a removed runner. */
+const REMOVED_RUNNERS = 2;
+
+/** Ends the attempts at a lost runner, or at an earlier start of it, as lost. */
+export function loseAttempts(changes: ChangeSet, runner: NodeId, reason: string): void {
+  const stale = staleAttempts(changes.state, runner);
+  for (const job of stale.slice(0, LOST_PER_COMMAND)) loseWithRunner(changes, job.id, reason);
+  if (stale.length > LOST_PER_COMMAND) changes.putFollowUp({ kind: 'runner', runner, reason, at: changes.now.at });
+}
+
+/** Ends all attempts at a runner that is about to be removed. */
+export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: string): void {
+  for (const { id } of attemptsAt(changes.state, runner)) {
+    // To lose an attempt changes the one that waits behind it.
+    const job = changes.state.jobs.get(id);
+    if (job !== undefined && isLive(job)) lose(changes, job, reason, null);
+  }
+}
+
+/** Ends all attempts at a hosted runner that leaves as planned. Their jobs are queued again at once. */
+export function releaseAttempts(changes: ChangeSet, runner: NodeId): void {
+  const loss = {
+    reason: 'its runner left the cluster',
+    runnersLost: null,
+    lostWith: 'leavingRunner',
+    waitMs: 0,
+  } as const;
+  for (const job of attemptsAt(changes.state, runner)) changes.putJob(job, loseJob(job, loss, changes.now));
+}
+
+/** Attempts that are no longer valid at a runner, in the order of job ids, which is the same at every replica. */
+export function staleAttempts(state: ClusterState, runner: NodeId): readonly LiveJob[] {
+  const record = state.runners.get(runner);
+  return attemptsAt(state, runner).filter(
+    ({ id, current }) =>
+      record === undefined ||
+      record.state === 'lost' ||
+      (record.incarnation !== current.incarnation && record.ended?.includes(id) !== true),
+  );
+}
+
+/**
+ * Ends an attempt as lost, and counts the runners that were lost while they ran the job: a job that breaks its runners
+ * is not retried for ever.
+ */
+export function loseWithRunner(changes: ChangeSet, id: JobId, reason: string): void {
+  const { jobs, runners } = changes.state;
+  const job = jobs.get(id);
+  if (job === undefined || !isLive(job)) return;
+  const runnersLost = countRunnersLost(
+    job.past,
+    ({ runner, incarnation }) => runners.get(runner)?.returned?.includes(incarnation) === true,
+  );
+  lose(changes, job, reason, runnersLost);
+}
+
+function lose(changes: ChangeSet, job: LiveJob, reason: string, runnersLost: number | null): void {
+  const { state, now } = changes;
+  const { waitMs, used } = nextAtPace(state.cluster?.lostPace, now.at);
+  const lostWith = runnersLost !== null ? 'runner' : levelOf(state) < REMOVED_RUNNERS ? undefined : 'removedRunner';
+  const next = loseJob(job, { reason, runnersLost, lostWith, waitMs }, now);
+  if (state.cluster !== null && !isFinal(next)) state.cluster = { ...state.cluster, lostPace: used };
+  changes.putJob(job, next);
+}
+
+function attemptsAt({ allocations, jobs }: ClusterState, runner: NodeId): LiveJob[] {
+  const ids = [...(allocations.get(runner)?.jobs ?? [])].toSorted();
+  return ids.map((id) => jobs.get(id)).filter((job) => job !== undefined && isLive(job));
+}

@@ -1,0 +1,49 @@
+import type { JobId } from '../../base/ids.ts';
+import type { UnfinishedJob } from '../../jobs/job.ts';
+import { shareJob } from '../../jobs/lifecycle.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { cancelWithChildren } from './follow-ups.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/**
+ * Equal work is done once: while a job is not final, further submissions with its share key return the same job and wait
+ * for it. When no submission waits for it any longer, the job is cancelled.
+ *
+ * @returns null: there is no such job, or it is being cancelled
+ */
+export function joinShared(changes: ChangeSet, key: string | undefined): CommandResult | null {
+  const id = key === undefined ? undefined : changes.state.shared.get(key);
+  const job = id === undefined ? undefined : changes.state.jobs.get(id);
+  if (job?.shared === undefined) return null;
+  if (isBeingCancelled(job)) {
+    changes.putJob(job, shareJob(job, null, changes.now));
+    return null;
+  }
+  changes.putJob(job, shareJob(job, { ...job.shared, holders: job.shared.holders + 1 }, changes.now));
+  return { ok: true, job: job.id, existed: true };
+}
+
+/** Adds or removes one submission that waits for a shared job. */
+export function changeWaiters(changes: ChangeSet, id: JobId, change: 'add' | 'remove', by: string): CommandResult {
+  const job = changes.state.jobs.get(id);
+  if (job === undefined) return refuse('alreadyFinal', 'the job is final already, or there is none with this id');
+  const { shared } = job;
+  if (shared === undefined) return refuse('wrongState', 'the job is not shared, or not any more');
+  const holders = shared.holders + (change === 'add' ? 1 : -1);
+  changes.putJob(job, shareJob(job, holders === 0 ? null : { ...shared, holders }, changes.now));
+  if (holders === 0) cancelWithChildren(changes, id, by);
+  return DONE;
+}
+
+function isBeingCancelled(job: UnfinishedJob): boolean {
+  return 'cancel' in job && job.cancel !== null;
+}
+
+/** The result of the first of two equal submissions; null: it is no longer known. */
+export function repeatedShare({ jobs, shared }: ClusterState, key: string, id: JobId): CommandResult | null {
+  if (jobs.has(id)) return { ok: true, job: id };
+  const joined = shared.get(key);
+  return joined === undefined ? null : { ok: true, job: joined, existed: true };
+}

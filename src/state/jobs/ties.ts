@@ -1,0 +1,110 @@
+import { jobPrincipalId, type Scope } from '../../access/auth.ts';
+import type { JobId } from '../../base/ids.ts';
+import type { FinalState } from '../../jobs/job.ts';
+import type { JobPlan } from '../../jobs/plan.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { followUpKey } from '../tables/follow-up-key.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** How a job ended, as the proposer of a command read it: the heap does not hold final jobs. */
+export interface KnownOutcome {
+  readonly job: JobId;
+  readonly state: FinalState;
+}
+
+/** What binds a new job to others. */
+export interface Ties {
+  /** How many jobs stand above it. */
+  readonly depth: number;
+  /** The jobs that it depends on. */
+  readonly missing: readonly JobId[];
+  /** How those of `missing` ended that are final. */
+  readonly outcomes: ReadonlyMap<JobId, FinalState>;
+}
+
+export interface Submitter {
+  /** The id of its principal. */
+  readonly by: string;
+  /** Whether it has a scope in a project. */
+  readonly may: (scope: Scope, project: string) => boolean;
+  /** `some`: only the proposer knows which final jobs it may refer to, because the state does not hold them. */
+  readonly projects: 'all' | 'some';
+}
+
+/** Finds the parent, the group and the dependencies of a new job, or refuses the job for one of them. */
+export function findTies(
+  state: ClusterState,
+  plan: JobPlan,
+  known: readonly KnownOutcome[] | undefined,
+  { by, may, projects }: Submitter,
+): Ties | Refusal {
+  const depth = depthBelow(state, plan.parent, may);
+  if (typeof depth === 'object') return depth;
+  const closed = checkGroup(state, plan, may);
+  if (closed !== null) return closed;
+  const asks = plan.parent !== null && by === jobPrincipalId(plan.parent) ? plan.parent : null;
+  const maySee = (project: string): boolean => may('jobs:read', project) || may('jobs:write', project);
+  const outcomes = new Map<JobId, FinalState>();
+  for (const { job } of plan.dependsOn) {
+    const live = state.jobs.get(job);
+    const outcome = live === undefined ? outcomeOf(state, job, known, asks === null && projects === 'all') : null;
+    const isKnown =
+      live === undefined
+        ? outcome !== null
+        : maySee(live.plan.project) && (asks === null || job === asks || live.plan.parent === asks);
+    if (!isKnown) {
+      const next = 'submit it first, or leave it out; a final job is known until it is purged';
+      return refuse('unknownDependency', `dependsOn: no job has the id ${job}: ${next}`, 'dependsOn');
+    }
+    if (outcome !== null) outcomes.set(job, outcome);
+  }
+  return { depth, missing: plan.dependsOn.map(({ job }) => job), outcomes };
+}
+
+/**
+ * How a job that is not in memory ended. For a submitter that does not see all jobs, only what the proposer read is used,
+ * which knows the others.
+ */
+function outcomeOf(
+  state: ClusterState,
+  job: JobId,
+  known: readonly KnownOutcome[] | undefined,
+  seesAll: boolean,
+): FinalState | null {
+  const followUp = seesAll ? state.followUps.get(followUpKey('dependents', job)) : undefined;
+  if (followUp?.kind === 'dependents') return followUp.outcome;
+  return known?.find((one) => one.job === job)?.state ?? null;
+}
+
+function depthBelow(state: ClusterState, parent: JobId | null, may: Submitter['may']): number | Refusal {
+  if (parent === null) return 0;
+  const job = state.jobs.get(parent);
+  if (job === undefined || !may('jobs:write', job.plan.project))
+    return refuse('unknownParent', `parent: the job ${parent} is final, or there is none`, 'parent');
+  if ('cancel' in job && job.cancel !== null) {
+    return refuse('wrongState', `the parent ${parent} is being cancelled`, 'parent');
+  }
+  const depth = (job.depth ?? 0) + 1;
+  if (depth > LIMITS.childDepth) {
+    return refuse('childLimit', `parent: jobs submit jobs at most ${LIMITS.childDepth} deep (childDepth)`, 'parent');
+  }
+  if (state.relations.countChildrenOf(parent) >= LIMITS.liveChildren) {
+    return refuse('childLimit', `parent: it has ${LIMITS.liveChildren} children (liveChildren)`, 'parent');
+  }
+  return depth;
+}
+
+function checkGroup(state: ClusterState, { group: id, project }: JobPlan, may: Submitter['may']): Refusal | null {
+  if (id === null) return null;
+  const group = state.groups.get(id);
+  if (group === undefined || !may('jobs:write', group.project))
+    return refuse('unknownGroup', `group: no group has the id ${id}`, 'group');
+  if (group.state !== 'open') {
+    const next = 'make another group, or submit the job without one';
+    return refuse('groupClosed', `group: the group ${id} is ${group.state} and takes no more jobs: ${next}`, 'group');
+  }
+  if (group.project === project) return null;
+  const which = `the group ${id} is of the project ${group.project}, the job of ${project}`;
+  return refuse('wrongProject', `project: ${which}: name the project of the group`, 'project');
+}

@@ -1,0 +1,34 @@
+import type { JobPlan } from '../../jobs/plan.ts';
+import type { QueueLimits } from '../../jobs/queue-settings.ts';
+import type { Infeasible } from '../../matching/infeasible.ts';
+import { limitInTheWay, NO_USE } from '../../queue/use.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { findAbove } from './project-limits.ts';
+import { type ClusterState, settingsOf } from '../tables/state.ts';
+
+/** The level from which such jobs are refused. */
+const REFUSED = 2;
+
+const UNITS = {
+  cpuMilli: { field: 'resources.cpu', what: 'processors', perUnit: 1000 },
+  memoryBytes: { field: 'resources.memory', what: 'bytes of memory', perUnit: 1 },
+} as const;
+
+/** Why a limit of its queue or project keeps a job from starting, even if nothing else runs; null: none does. */
+export function demandOverLimit(state: ClusterState, { queue, project, demand }: JobPlan): Infeasible | null {
+  if (levelOf(state) < REFUSED) return null;
+  function over(limits: QueueLimits, whose: string): Infeasible | null {
+    // A limit of no running jobs is a pause.
+    const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand);
+    if (found === null || found.limit === 'running') return null;
+    const { field, what, perUnit } = UNITS[found.limit];
+    const [wanted, most] = [found.wanted / perUnit, found.most / perUnit];
+    return { message: `it asks for ${wanted} ${what}, and ${whose} may use ${most} at most`, field };
+  }
+  const { limits, projectLimits } = settingsOf(state, queue);
+  return (
+    over(limits, `the queue ${queue}`) ??
+    over(projectLimits, `each project in the queue ${queue}`) ??
+    findAbove(state, project, (name, ofProject) => over(ofProject, `the project ${name}`))
+  );
+}

@@ -1,0 +1,123 @@
+import type { JobId, NodeId } from '../../base/ids.ts';
+import type { Placement, QueuedJob } from '../../jobs/job.ts';
+import { isAt } from '../../jobs/lifecycle.ts';
+import type { JobPlan } from '../../jobs/plan.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { add, fits } from '../../resources/resources.ts';
+import { roomFor } from './claims.ts';
+import type { QueueOfLanes } from '../../queue/queue-order.ts';
+import { accepts, hasRoom, maxAttemptsOf } from '../../matching/feasibility.ts';
+import { isFull, limitInTheWay } from '../../queue/use.ts';
+import { projectLimitInTheWay } from './project-limits.ts';
+import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
+
+/**
+ * With up to this many lanes, and classes in each, a submission finds out whether limits of projects hold them all. With
+ * more it assumes that they do not: all replicas must decide alike, in whatever order they know the queues.
+ */
+const FEW_LANES = 64;
+const FEW_CLASSES = 4;
+
+/** Whether a job may be assigned there now: the node that chose the runner saw an older state. */
+export function checkPlacement(state: ClusterState, job: QueuedJob, placement: Placement): Refusal | null {
+  const { plan } = job;
+  const allocation = acceptingAllocation(state, plan, placement);
+  if ('code' in allocation) return allocation;
+  const offer = { free: roomFor(job, allocation), attempts: allocation.jobs.size };
+  if (!hasRoom(offer, plan)) return refuse('conflict', 'the runner has not enough free');
+  if (offer.attempts >= maxAttemptsOf(allocation.record))
+    return refuse('conflict', 'the runner has as many jobs as it may');
+  return checkQueue(state, plan);
+}
+
+/**
+ * Whether a job may be assigned to take over the resources of another job's attempt when that ends. It must need no more
+ * than that attempt has, and be its only successor. From now on it counts for its queue and project, as if it had the
+ * resources already. An attempt that is being stopped has no successor, because its resources may be for another job.
+ */
+export function checkSuccession(
+  state: ClusterState,
+  plan: JobPlan,
+  placement: Placement,
+  takesOverFrom: JobId,
+): Refusal | null {
+  const allocation = acceptingAllocation(state, plan, placement);
+  if ('code' in allocation) return allocation;
+  const { record, free, jobs } = allocation;
+  if (record.hosted !== undefined) return refuse('conflict', 'a hosted runner asks for its jobs one at a time');
+  const before = state.jobs.get(takesOverFrom);
+  if (before === undefined || !isLive(before) || !isAt(before.current, placement))
+    return refuse('conflict', 'the attempt whose room it was to take over is not there');
+  if (state.successors.has(takesOverFrom) || before.preempt !== undefined || before.cancel !== null)
+    return refuse('conflict', 'another takes over that room');
+  const { demand } = before.plan;
+  if (!fits(plan.demand, demand) || !hasRoom({ free: add(free, demand), attempts: jobs.size }, plan))
+    return refuse('conflict', 'the room that it was to take over is not enough');
+  return checkQueue(state, plan);
+}
+
+/** What the runner holds now, or why it accepts no such job at all. */
+export function acceptingAllocation(state: ClusterState, plan: JobPlan, placement: Placement): Allocation | Refusal {
+  const allocation = currentAllocation(state, placement);
+  if ('code' in allocation) return allocation;
+  const { record } = allocation;
+  if (record.state === 'draining') return refuse('wrongState', 'the runner is draining');
+  if (record.paused !== undefined) return refuse('wrongState', `the runner is paused: ${record.paused.reason}`);
+  if (!accepts(record, plan)) return refuse('conflict', 'the runner does not meet the constraints');
+  return allocation;
+}
+
+export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
+  const { queue, project, demand } = plan;
+  const { state: mode, limits, projectLimits } = settingsOf(state, queue);
+  if (mode === 'paused') return refuse('wrongState', `the queue ${queue} is paused`);
+  if (limitInTheWay(state.use.useOf(queue), limits, demand) !== null) {
+    return refuse('conflict', `it would pass a limit of the queue ${queue}`);
+  }
+  if (limitInTheWay(state.use.useOfProject(plan), projectLimits, demand) !== null) {
+    return refuse('conflict', `it would pass a limit of the project ${project} in the queue ${queue}`);
+  }
+  const inTheWay = projectLimitInTheWay(state, plan);
+  return inTheWay === null ? null : refuse('conflict', `it would pass a limit of the project ${inTheWay.project}`);
+}
+
+/**
+ * Whether no queued job that could start if there were room comes before a job that is submitted now with this plan.
+ */
+export function nothingWaitsAhead(state: ClusterState, plan: JobPlan): boolean {
+  if (state.queue.highestPriority < plan.priority) return true;
+  for (const { name, priorities, lanes } of state.queue.queues.values()) {
+    if (priorities.highest < plan.priority) continue;
+    const { state: mode, limits } = settingsOf(state, name);
+    if (mode === 'open' && !isFull(state.use.useOf(name), limits) && !isHeldByProjects(state, lanes)) return false;
+  }
+  return true;
+}
+
+/** Whether limits of projects keep all these jobs from starting, as far as it can be said quickly. */
+function isHeldByProjects(state: ClusterState, lanes: QueueOfLanes['lanes']): boolean {
+  if (state.projects.size === 0 || state.queue.laneCount > FEW_LANES) return false;
+  return lanes
+    .values()
+    .every(
+      ({ project, classes }) =>
+        classes.size <= FEW_CLASSES &&
+        classes.values().every(({ demand }) => projectLimitInTheWay(state, { project, demand }) !== null),
+    );
+}
+
+function currentAllocation(state: ClusterState, { runner, incarnation }: Placement): Allocation | Refusal {
+  const allocation = state.allocations.get(runner);
+  if (allocation === undefined) return unknownRunner(runner);
+  const { record } = allocation;
+  if (record.incarnation !== incarnation || record.state === 'lost') return staleRunner(runner);
+  return allocation;
+}
+
+export function unknownRunner(runner: NodeId): Refusal {
+  return refuse('unknownRunner', `no runner has the id ${runner}`);
+}
+
+export function staleRunner(runner: NodeId): Refusal {
+  return refuse('staleRunner', `the runner ${runner} is lost or was started anew since`);
+}

@@ -1,0 +1,41 @@
+import { DEFAULT_NAME } from '../../jobs/plan.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { NOTHING_STORED, type StoredBytes } from '../../projects/stored-bytes.ts';
+import { type Refusal, refuseOver } from '../../base/refusal.ts';
+import { findAbove, refuseTooManyJobs } from './project-limits.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+type StorageState = Pick<ClusterState, 'projects' | 'storedBytes' | 'names'>;
+
+/** What a project and everything below it have stored, caches and images among the files. */
+export function storageOf({ storedBytes, names }: Omit<StorageState, 'projects'>, project: string): StoredBytes {
+  const { files, logs } = storedBytes.get(project) ?? NOTHING_STORED;
+  return { files: files + names.bytes.of(project), logs };
+}
+
+/**
+ * Refuses what would store more while the project, or one that contains it, has reached its limit. Jobs that were
+ * accepted before still store their files and logs.
+ * @param growth bytes of files; null: a job, whose files and logs are not known yet
+ */
+export function refuseFullStorage(state: StorageState, project: string, growth: number | null): Refusal | null {
+  if (growth !== null && growth <= 0) return null;
+  return findAbove(state, project, (name, { storageBytes, logBytes }) => {
+    const { files, logs } = storageOf(state, name);
+    if (storageBytes !== null && files + (growth ?? 1) > storageBytes) {
+      const what = `the project ${name} stores ${files} bytes of ${storageBytes} in outputs, caches and images`;
+      return refuseOver('storageFull', { name: 'storage', value: storageBytes }, `${what} (storage)`);
+    }
+    if (growth !== null || logBytes === null || logs < logBytes) return null;
+    const message = `the project ${name} stores ${logs} bytes of ${logBytes} in logs (logs)`;
+    return refuseOver('storageFull', { name: 'logs', value: logBytes }, message);
+  });
+}
+
+/** Refuses a job that is submitted, or retried, while its project has too many already or has stored too much. */
+export function refuseMoreJobs(
+  state: StorageState & Parameters<typeof refuseTooManyJobs>[0],
+  spec: Pick<JobSpec, 'project'>,
+): Refusal | null {
+  return refuseTooManyJobs(state, spec) ?? refuseFullStorage(state, spec.project ?? DEFAULT_NAME, null);
+}

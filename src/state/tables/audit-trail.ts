@@ -1,0 +1,110 @@
+import {
+  AUDIT_OBJECTS_MAX,
+  type AuditAction,
+  type AuditChain,
+  type AuditEnd,
+  type AuditEntry,
+  NO_AUDIT,
+} from '../../access/audit/entry.ts';
+import { hashOf } from '../../access/audit/hash.ts';
+import { AUDIT_LIMITS } from '../../access/audit/verify.ts';
+import { isLaterLine } from '../../base/ids.ts';
+import type { LiveJob } from '../../jobs/job.ts';
+import type { ChangeSet } from './change-set.ts';
+import { levelOf } from './cluster-level.ts';
+import { secretsOf } from './secrets.ts';
+
+/** The level from which on there is an audit log. */
+export const AUDIT_LEVEL = 2;
+
+const NUMBER_DIGITS = 12;
+
+export function auditKey(chain: AuditChain, number: number): string {
+  return `${chain} ${String(number).padStart(NUMBER_DIGITS, '0')}`;
+}
+
+export type AuditedPrincipal = Pick<AuditAction, 'principal' | 'token' | 'address'>;
+type Done = Pick<AuditAction, 'action' | 'kind' | 'project'>;
+
+type Draft = { -readonly [Field in keyof AuditAction]: AuditAction[Field] } & {
+  readonly chain: AuditChain;
+  readonly objects: string[];
+};
+
+/** Collects what one entry of the log adds to the audit log. */
+export class AuditTrail {
+  readonly #drafts: Draft[] = [];
+  /** The last draft for each thing that one principal does to many objects. */
+  readonly #open = new Map<string, Draft>();
+  /** The newest of them. The commands of a proposal follow each other. */
+  #newest: { readonly by: AuditedPrincipal; readonly draft: Draft } | null = null;
+
+  note(chain: AuditChain, action: AuditAction): void {
+    this.#drafts.push({ ...action, chain, objects: action.objects.slice(0, AUDIT_OBJECTS_MAX) });
+  }
+
+  /**
+   * The same, but one entry for all objects with which the same was done: thousands of jobs may be submitted in a second,
+   * and each entry costs as much as a tenth of a job.
+   */
+  noteOne(by: AuditedPrincipal, done: Done, object: string): void {
+    const { action, kind, project } = done;
+    const newest = this.#newest?.by === by ? this.#newest.draft : null;
+    if (newest?.action === action && newest.project === project && addTo(newest, object)) return;
+    const key = [by.principal, by.token, by.address, action, kind, project].join('\0');
+    let draft = this.#open.get(key);
+    if (draft === undefined || !addTo(draft, object)) {
+      draft = { ...by, ...done, chain: 'activity', objects: [object], through: null, count: 1, refused: null };
+      this.#drafts.push(draft);
+      this.#open.set(key, draft);
+    }
+    this.#newest = { by, draft };
+  }
+
+  /** The machine of an attempt receives the values of its secrets when it is assigned. */
+  noteSecrets({ id, plan, spec }: LiveJob): void {
+    const names = secretsOf(spec).map(({ name }) => name);
+    if (names.length === 0) return;
+    const { project } = plan;
+    const objects = [...new Set(names)];
+    const what = { action: 'useSecrets', kind: 'secret', objects, through: null, count: objects.length, project };
+    this.note('secrets', { principal: `job:${id}`, token: null, address: null, ...what, refused: null });
+  }
+
+  write(changes: ChangeSet): void {
+    const { state, now } = changes;
+    const { cluster } = state;
+    if (this.#drafts.length === 0 || cluster === null || levelOf(state) < AUDIT_LEVEL) return;
+    const ends = { ...(cluster.audit ?? NO_AUDIT) };
+    for (const { chain, ...action } of this.#drafts) {
+      const { number: last, hash: previous }: AuditEnd = ends[chain];
+      const number = last + 1;
+      const content: Omit<AuditEntry, 'hash'> = {
+        ...action,
+        chain,
+        number,
+        at: Math.floor(now.at),
+        index: now.index,
+        previous,
+      };
+      const hash = hashOf(content);
+      changes.putAudit(auditKey(chain, number), { ...content, hash });
+      ends[chain] = { number, hash };
+      const surplus = number - AUDIT_LIMITS[chain];
+      if (surplus > 0) changes.putAudit(auditKey(chain, surplus), null);
+    }
+    state.cluster = { ...cluster, audit: ends };
+  }
+}
+
+/** @returns false if the draft is full */
+function addTo(draft: Draft, object: string): boolean {
+  const { objects, through } = draft;
+  const [first = ''] = objects;
+  const isSameBatch = draft.kind === 'job' && objects.length === 1 && isLaterLine(first, object);
+  if (isSameBatch) draft.through = through === null || object > through ? object : through;
+  else if (through === null && objects.length < AUDIT_OBJECTS_MAX) objects.push(object);
+  else return false;
+  draft.count += 1;
+  return true;
+}

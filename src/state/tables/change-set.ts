@@ -1,0 +1,279 @@
+import type { Moment } from '../../base/time.ts';
+import type { JobId, NodeId } from '../../base/ids.ts';
+import {
+  cancelGroup,
+  cancellationFor,
+  countJob,
+  failsWith,
+  type Group,
+  type GroupCancellation,
+  noteIdle,
+} from '../../jobs/group.ts';
+import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
+import { cancelBeforeQueueing, giveUpClaim, waitForTurn, releaseJob, takeOverRoom } from '../../jobs/lifecycle.ts';
+import type { JobPlan } from '../../jobs/plan.ts';
+import { takesJobs } from '../../matching/feasibility.ts';
+import { isInProject } from '../../projects/project-settings.ts';
+import type { StoredBytes } from '../../projects/stored-bytes.ts';
+import type { Schedule } from '../../schedules/schedule.ts';
+import { AuditTrail } from './audit-trail.ts';
+import { levelOf } from './cluster-level.ts';
+import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
+import { keyOfFollowUp } from './follow-up-key.ts';
+import { JobTally, NO_TOTALS } from './job-totals.ts';
+import type { ClusterRecord, FollowUpRecord, ProjectRecord, QueueRecord, RunnerRecord } from './records.ts';
+import { type ClusterState, isLive } from './state.ts';
+import { StorageTally } from './storage-tally.ts';
+import { TableChanges } from './table-changes.ts';
+import type { StateRecord } from './tables.ts';
+
+/** The level of the cluster from which on groups that are never closed are removed. */
+const EXPIRY_OF_IDLE_GROUPS = 2;
+
+function hasClaim(job: Job | null): boolean {
+  return job?.state === 'queued' && job.claim !== undefined;
+}
+
+/** The only way to change the state. It updates what is derived from records, and collects the changes of one entry. */
+export class ChangeSet extends TableChanges {
+  /** Only the command `setClock` changes its time, for the rest of the entry. */
+  now: Moment;
+  /** See `AppliedEntry.compareFrom`. */
+  compareFrom: string | null = null;
+  readonly audit = new AuditTrail();
+  readonly #jobs = new Map<JobId, Job | null>();
+  readonly #tally = new JobTally();
+  readonly #storage = new StorageTally();
+  /** Schedules that had a job which became final. */
+  readonly #endedOf = new Set<string>();
+
+  constructor(state: ClusterState, now: Moment) {
+    super(state);
+    this.now = now;
+  }
+
+  /** @param before the job as the state held it, or as it was when it was final; null for a new one */
+  putJob(before: Job | null, job: Job): void {
+    if (before === job) return;
+    if (before !== null && isUnmet(before) && isUnmet(job) && before.shared === job.shared) {
+      return this.#putCloser(before, job);
+    }
+    // The account of the queue stays open while the job changes its state.
+    this.state.use.open(job.plan);
+    if (before !== null && !isFinal(before)) leaveJob(this.state, before);
+    const after = this.admit(before, job);
+    if (isFinal(after)) {
+      this.state.jobs.delete(after.id);
+      if ((after.revivals ?? 0) > 0) this.put(this.state.revived, after.id, { index: this.now.index });
+      if (after.schedule !== undefined) this.#endedOf.add(after.schedule.name);
+    } else {
+      this.state.jobs.set(after.id, after);
+      enterJob(this.state, after);
+    }
+    if (isLive(after) && (before === null || !isLive(before))) {
+      this.state.use.charge(after.plan);
+      this.state.turns.change(after.plan);
+      this.audit.noteSecrets(after);
+    }
+    this.state.use.close(job.plan);
+    this.#tally.count(before, after);
+    this.#storage.count(before, after);
+    this.#jobs.set(after.id, after);
+    const event = { kind: 'job', job: after, before: before?.state ?? null } as const;
+    this.events.push(hasClaim(before) && !hasClaim(after) ? { ...event, claim: 'over' } : event);
+    this.#countInGroup(before, after);
+    if (isFinal(after) && this.state.relations.dependentsOf(after.id).size > 0) {
+      const { id, state: outcome, sequence: since } = after;
+      this.putFollowUp({ kind: 'dependents', job: id, outcome, since, at: this.now.at });
+    }
+    if (isFinal(after) && !isFinal(job) && this.state.relations.childrenOf(after.id).size > 0) {
+      this.putFollowUp({ kind: 'children', job: after.id, by: `its parent ${after.id}`, after: 0, at: this.now.at });
+    }
+    this.#letThrough(after.plan);
+    if (before !== null && isLive(before) && !isLive(after)) this.#passOn(before);
+  }
+
+  /**
+   * The job waits for fewer jobs than before, and nothing else changes. Most such steps are not written: see
+   * met-dependencies.ts.
+   */
+  #putCloser(before: UnmetJob, job: UnmetJob): void {
+    this.state.jobs.set(job.id, job);
+    this.state.relations.meet(before, job);
+    if (job.index === before.index) return;
+    this.#jobs.set(job.id, job);
+    this.events.push({ kind: 'job', job, before: before.state });
+  }
+
+  /**
+   * Removes a final job. The record that it was revived stays, so that an older record of the job cannot revive it
+   * again.
+   */
+  purgeJob(id: JobId, project: string | undefined): void {
+    this.#jobs.set(id, null);
+    this.events.push({ kind: 'purged', id, ...(project !== undefined && { project }) });
+  }
+
+  putQueue(name: string, settings: QueueRecord | null): void {
+    const isNew = this.state.queues.has(name) !== (settings !== null);
+    this.put(this.state.queues, name, settings);
+    if (isNew) this.state.use.regroup((queue) => queue === name);
+    this.state.turns.rebuild();
+  }
+
+  putProject(name: string, settings: ProjectRecord | null): void {
+    const isNew = this.state.projects.has(name) !== (settings !== null);
+    this.put(this.state.projects, name, settings);
+    if (isNew) this.state.use.regroup((_, project) => isInProject(project, name));
+    this.state.turns.rebuild();
+  }
+
+  putSchedule(name: string, schedule: Schedule | null): void {
+    this.put(this.state.schedules, name, schedule);
+    setScheduleDue(this.state, name, schedule);
+  }
+
+  /** The schedules that had a job which became final since the last call. */
+  takeEndedSchedules(): readonly string[] {
+    const names = [...this.#endedOf];
+    this.#endedOf.clear();
+    return names;
+  }
+
+  /** Replaces the follow-up of the same kind and subject. */
+  putFollowUp(record: FollowUpRecord): void {
+    const key = keyOfFollowUp(record);
+    this.put(this.state.followUps, key, record);
+    this.state.followUpOrder.set({ kind: 'followUp', key, at: record.at });
+  }
+
+  removeFollowUp(key: string): void {
+    this.put(this.state.followUps, key, null);
+    this.state.followUpOrder.delete('followUp', key);
+  }
+
+  putRunner(record: RunnerRecord): void {
+    this.put(this.state.runners, record.id, record);
+    allocate(this.state, record);
+    this.#giveUpClaimsAt(record.id, (claim) => !takesJobs(record) || claim.incarnation !== record.incarnation);
+  }
+
+  /** The caller must have ended all attempts at the runner. */
+  removeRunner(id: NodeId): void {
+    this.#giveUpClaimsAt(id, () => true);
+    this.put(this.state.runners, id, null);
+    deallocate(this.state, id);
+  }
+
+  /** Ends the claim of a queued job, which then waits like any other. */
+  giveUpClaim(id: JobId): void {
+    const job = this.state.jobs.get(id);
+    if (job?.state === 'queued' && job.claim !== undefined) this.putJob(job, giveUpClaim(job, this.now));
+  }
+
+  /** In the order of job ids, which is the same at every replica. */
+  #giveUpClaimsAt(runner: NodeId, isOver: (claim: Claim) => boolean): void {
+    const { claims } = this.state.allocations.get(runner) ?? {};
+    for (const job of [...(claims?.values() ?? [])].toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
+      if (job.claim !== undefined && isOver(job.claim)) this.giveUpClaim(job.id);
+    }
+  }
+
+  /** Removes a member for good: its id can never join again. */
+  removeNode(id: NodeId): void {
+    const { nodes, removed } = this.state;
+    if (nodes.has(id)) this.put(nodes, id, null);
+    this.put(removed, id, { index: this.now.index });
+  }
+
+  /** Makes a node a member again, also when it was removed, and drops what a user wanted of it. */
+  welcome(id: NodeId): void {
+    const { nodes, removed } = this.state;
+    if (removed.has(id)) this.put(removed, id, null);
+    const node = nodes.get(id);
+    if (node?.desiredRole === undefined) return;
+    const { desiredRole: _, ...free } = node;
+    this.put(nodes, id, free);
+  }
+
+  /** Must be called with what the jobs had stored that are purged. */
+  freeStorage(project: string, stored: StoredBytes): void {
+    this.#storage.subtract(project, stored);
+  }
+
+  /** @returns each changed record once, as it now is */
+  finish(): readonly StateRecord[] {
+    const { storedBytes } = this.state;
+    for (const [project, stored] of this.#storage.addTo(storedBytes)) this.put(storedBytes, project, stored);
+    const changes = this.finishTables();
+    for (const [key, value] of this.#jobs) changes.push({ table: 'job', key, value });
+    const cluster = this.#countTotals();
+    if (cluster !== null) changes.push({ table: 'cluster', key: 'cluster', value: cluster });
+    return changes;
+  }
+
+  #countTotals(): ClusterRecord | null {
+    const { cluster } = this.state;
+    if (cluster === null) return null;
+    const before = cluster.totals ?? NO_TOTALS;
+    const totals = this.#tally.addTo(before);
+    if (totals !== before) this.state.cluster = { ...cluster, totals };
+    return this.state.cluster;
+  }
+
+  /**
+   * A job that is about to be queued waits for the first semaphore without a free permit. It is cancelled if its group
+   * was, because the follow-up that cancels the members of the group may not have reached it yet.
+   */
+  admit(before: Job | null, job: Job): Job {
+    if (job.state !== 'queued' || before?.state === 'queued') return job;
+    const cancelled = this.#cancellationFor(job);
+    if (cancelled !== null) return cancelBeforeQueueing(job, cancelled.by, this.now);
+    const passages = this.state.relations.passagesOf(job.plan);
+    const passed = before?.state === 'waiting' ? passages.findIndex(({ why }) => why === before.why) : -1;
+    const closed = passages.slice(passed + 1).find(({ semaphore }) => !semaphore.hasRoom || semaphore.waiting > 0);
+    return closed === undefined ? job : waitForTurn(job, closed.why, this.now);
+  }
+
+  /** Gives the room of an ended attempt to its successor in the same entry, so that no other job gets it. */
+  #passOn({ id, current }: LiveJob): void {
+    const { jobs, successors } = this.state;
+    const next = successors.get(id);
+    const job = next === undefined ? undefined : jobs.get(next);
+    if (job !== undefined && isLive(job)) this.putJob(job, takeOverRoom(job, current, this.now));
+  }
+
+  /** Queues the jobs that can now acquire the semaphores of this plan. */
+  #letThrough(plan: JobPlan): void {
+    for (const { semaphore } of this.state.relations.passagesOf(plan)) {
+      for (let next = semaphore.next(); next !== null; next = semaphore.next()) {
+        // The follow-up of its group will cancel it, and then the jobs after it get their turn.
+        if (this.#cancellationFor(next) !== null) break;
+        this.putJob(next, releaseJob(next, this.now));
+      }
+    }
+  }
+
+  #cancellationFor(job: Job): GroupCancellation | null {
+    return job.plan.group === null ? null : cancellationFor(this.state.groups.get(job.plan.group), job);
+  }
+
+  #countInGroup(before: Job | null, { id, plan, state }: Job): void {
+    const group = plan.group === null ? undefined : this.state.groups.get(plan.group);
+    if (group === undefined) return;
+    const counted = countJob(group, before?.state ?? null, state, this.now);
+    if (failsWith(counted, state)) this.cancelGroup(counted, `the end of ${id}`);
+    else this.putGroup(counted);
+  }
+
+  putGroup(group: Group): void {
+    const noted = levelOf(this.state) < EXPIRY_OF_IDLE_GROUPS ? group : noteIdle(group, this.now);
+    this.put(this.state.groups, group.id, noted);
+  }
+
+  cancelGroup(group: Group, by: string): void {
+    const through = this.state.cluster?.submissions ?? 0;
+    this.putGroup(cancelGroup(group, by, through, this.now));
+    this.putFollowUp({ kind: 'members', group: group.id, by, after: 0, at: this.now.at });
+  }
+}

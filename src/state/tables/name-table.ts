@@ -1,0 +1,91 @@
+import { ManifestLinks } from '../../content/images/manifest-links.ts';
+import { type ContentName, expiryOfName } from '../../content/names/content-name.ts';
+import { CachesByUse } from './caches-by-use.ts';
+import { NamedBytes } from './named-bytes.ts';
+import { Table } from './table.ts';
+
+const NONE: ReadonlyMap<string, ContentName> = new Map();
+
+/** Names for content, also by space and project, and those of images by the manifests to which they refer. */
+export class NameTable extends Table<'contentName', string, ContentName> {
+  readonly images = new ManifestLinks();
+  readonly caches = new CachesByUse(this);
+  readonly bytes = new NamedBytes();
+  readonly #groups = new Map<string, Map<string, ContentName>>();
+  #parts = 0;
+  /** How many names list a blob. */
+  readonly #uses = new Map<string, number>();
+
+  constructor() {
+    super('contentName', 'a', {
+      event: (key, name) => ({ kind: 'contentName', key, name }),
+      expiresAt: expiryOfName,
+    });
+  }
+
+  /** The blobs that all names list besides their digest. */
+  get parts(): number {
+    return this.#parts;
+  }
+
+  /** Whether any name lists the blob besides its digest. */
+  isPart(blob: string): boolean {
+    return this.#uses.has(blob);
+  }
+
+  /** Those of one space and project by name, in any order. */
+  in(space: string, project: string): ReadonlyMap<string, ContentName> {
+    return this.#groups.get(`${space} ${project}`) ?? NONE;
+  }
+
+  override set(key: string, value: ContentName): this {
+    const before = this.get(key);
+    if (before !== undefined) this.#unlink(key, before);
+    this.#count(value.parts, 1);
+    this.images.add(value);
+    this.caches.add(key, value);
+    this.bytes.add(value);
+    const group = `${value.space} ${value.project}`;
+    const known = this.#groups.get(group);
+    if (known === undefined) this.#groups.set(group, new Map([[value.name, value]]));
+    else known.set(value.name, value);
+    return super.set(key, value);
+  }
+
+  override delete(key: string): boolean {
+    const value = this.get(key);
+    if (value === undefined) return false;
+    this.#unlink(key, value);
+    const group = `${value.space} ${value.project}`;
+    const known = this.#groups.get(group);
+    known?.delete(value.name);
+    if (known?.size === 0) this.#groups.delete(group);
+    return super.delete(key);
+  }
+
+  override clear(): void {
+    this.#parts = 0;
+    this.#uses.clear();
+    this.#groups.clear();
+    this.images.clear();
+    this.caches.clear();
+    this.bytes.clear();
+    super.clear();
+  }
+
+  #unlink(key: string, name: ContentName): void {
+    this.#count(name.parts, -1);
+    this.images.remove(name);
+    this.caches.remove(key, name);
+    this.bytes.remove(name);
+  }
+
+  #count(parts: readonly string[], by: 1 | -1): void {
+    this.#parts += by * parts.length;
+    for (const part of parts) {
+      const uses = (this.#uses.get(part) ?? 0) + by;
+      if (uses > 0) this.#uses.set(part, uses);
+      else this.#uses.delete(part);
+    }
+  }
+}

@@ -1,0 +1,219 @@
+import type { Timestamp } from '../../base/time.ts';
+import type { AuditEnds } from '../../access/audit/entry.ts';
+import type { Scope } from '../../access/auth.ts';
+import type { Grant } from '../../access/grants.ts';
+import type { GroupId, Incarnation, JobId, NodeId, TokenId } from '../../base/ids.ts';
+import type { FinalState } from '../../jobs/job.ts';
+import type { QueueSettings } from '../../jobs/queue-settings.ts';
+import type { HostedRunner, RunnerTerms } from '../../matching/hosted-runner.ts';
+import type { ProjectSettings } from '../../projects/project-settings.ts';
+import type { Resources } from '../../resources/resources.ts';
+import type { JobTotals } from './job-totals.ts';
+
+/** Records of the replicated state that no other part defines. `tables.ts` lists the tables of all records. */
+
+export interface RunnerRecord {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  readonly total: Resources;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly state: 'ready' | 'draining' | 'lost';
+  readonly registeredAt: Timestamp;
+  /** Starts that were declared lost and came back, the newest last. Absent: none did. */
+  readonly returned?: readonly Incarnation[];
+  /** Jobs whose attempts ended at an earlier start, and whose end is not reported yet. Absent: none. */
+  readonly ended?: readonly JobId[];
+  /**
+   * Its machine could not start an attempt, so it gets no jobs until its node has found that it can, and registers it
+   * again. Absent: it gets jobs.
+   */
+  readonly paused?: { readonly since: Timestamp; readonly reason: string };
+  /** Absent: it is the runner of a member. */
+  readonly hosted?: HostedRunner;
+}
+
+export interface NodeRecord {
+  readonly id: NodeId;
+  readonly addresses: readonly string[];
+  readonly http: string | null;
+  readonly version: string;
+  /** What a user wants it to be; the leader changes the membership accordingly. Absent: the leader decides. */
+  readonly desiredRole?: DesiredRole;
+}
+
+/** `voter`: as soon as it can; then the request is removed. `learner`: never a voter. `leave`: no longer a member. */
+export type DesiredRole = 'voter' | 'learner' | 'leave';
+
+/** A node that was removed for good: what it still sends is refused, and it cannot come back under this id. */
+export interface RemovedRecord {
+  /** The log index that removed it. */
+  readonly index: number;
+}
+
+/** How many nodes vote, and when a learner replaces a voter that is silent. */
+export interface VoterPolicy {
+  /** Learners become voters until there are so many. */
+  readonly voters: number;
+  /** Milliseconds of silence; `automatic`: a default if more than three nodes vote, otherwise never. */
+  readonly replaceDead: number | 'automatic' | 'never';
+}
+
+/** When the leader raises the level of the cluster without being asked. */
+export interface UpgradePolicy {
+  /** Milliseconds since all members support a higher level. Until then, they can be downgraded. */
+  readonly after: number | 'never';
+}
+
+export interface TokenRecord {
+  readonly id: TokenId;
+  readonly name: string;
+  readonly hash: string;
+  /** In the whole cluster. */
+  readonly scopes: readonly Scope[];
+  /** In some projects. Absent: none. */
+  readonly grants?: readonly Grant[];
+  /** The token with which it was created. Absent: none, or it was created at level 1. */
+  readonly createdWith?: TokenId;
+  /** The identity provider whose identity token was exchanged for it. Absent: none. */
+  readonly provider?: string;
+  readonly expiresAt: Timestamp | null;
+  /** It is for hosted runners, and for nothing else. Absent: it is for clients. */
+  readonly runners?: RunnerTerms;
+}
+
+export interface JoinTokenRecord {
+  readonly id: TokenId;
+  readonly hash: string;
+  readonly uses: number;
+  readonly usedBy: readonly NodeId[];
+  /** Absent: the cluster itself, a client without a token, or a token that was revoked since. */
+  readonly createdWith?: TokenId;
+  readonly expiresAt: Timestamp;
+}
+
+/**
+ * What was created under a client's key: a job or a group, where `bodyHash` distinguishes a repeated request from
+ * another one; or the accepted lines of a batch, as ranges, whose ids count from `batch`.
+ */
+export type IdempotencyRecord = (
+  | ({ readonly job: JobId } & Hashed)
+  | ({ readonly group: GroupId } & Hashed)
+  | { readonly batch: JobId; readonly lines: readonly number[] }
+) & { readonly expiresAt: Timestamp };
+
+interface Hashed {
+  readonly bodyHash: string;
+}
+
+/**
+ * Which proposals of one proposer (a start of a node) were applied, so that a repeated proposal changes nothing. A
+ * proposal whose sequence is not above `floor` has no effect and gets no result.
+ */
+export interface ProposerRecord {
+  readonly floor: number;
+  /** Applied sequences above the floor: first, last, first, last, …, ascending and never adjacent. */
+  readonly applied: readonly number[];
+  /** Those of them in which a command was refused, ascending. The refusals themselves are not kept. */
+  readonly refusing: readonly number[];
+  /** Whether proposals up to this sequence had refusals is no longer known. */
+  readonly refusingFloor: number;
+  /** The log index of its newest proposal. */
+  readonly index: number;
+}
+
+/** A job that was revived and is final again: an older record of it must not revive it again. */
+export interface RevivedRecord {
+  /** The log index that made it final. */
+  readonly index: number;
+}
+
+/**
+ * Work that one event causes for many jobs, which later entries do in parts. `after`: the sequence of the last job that
+ * is done.
+ */
+export type FollowUpRecord =
+  | {
+      readonly kind: 'dependents';
+      readonly job: JobId;
+      readonly outcome: FinalState;
+      /** The sequence of the job that ended. Jobs submitted before it know an earlier end of the same job. */
+      readonly since?: number;
+      readonly after?: number;
+      readonly at: Timestamp;
+    }
+  | {
+      readonly kind: 'children';
+      readonly job: JobId;
+      readonly by: string;
+      readonly after: number;
+      readonly at: Timestamp;
+    }
+  | {
+      readonly kind: 'members';
+      readonly group: GroupId;
+      readonly by: string;
+      readonly after: number;
+      readonly at: Timestamp;
+    }
+  /** Ends the attempts at a lost runner, or at an earlier start of it, as lost. */
+  | { readonly kind: 'runner'; readonly runner: NodeId; readonly reason: string; readonly at: Timestamp }
+  /** Cancels the jobs of a schedule up to the sequence `upTo`. */
+  | {
+      readonly kind: 'scheduled';
+      readonly schedule: string;
+      readonly by: string;
+      readonly after: number;
+      readonly upTo: number;
+      readonly at: Timestamp;
+    };
+
+/** The settings of a queue. One without a record has the defaults. */
+export interface QueueRecord extends QueueSettings {
+  /** The log index of the entry that last changed it. */
+  readonly index: number;
+}
+
+/** The settings of a project. One without a record has the defaults. */
+export interface ProjectRecord extends ProjectSettings {
+  /** The log index of the entry that last changed it. */
+  readonly index: number;
+}
+
+/** One record, of the whole cluster. */
+export interface ClusterRecord {
+  readonly clusterId: string;
+  readonly auth: 'required' | 'loopbackOpen';
+  /** The time of the last applied entry. Only the command `setClock` sets it back. */
+  readonly clock: Timestamp;
+  /** How many submissions and revivals were ever accepted. */
+  readonly submissions: number;
+  /** Absent: nothing was counted yet. */
+  readonly totals?: JobTotals;
+  /** Absent: the default. */
+  readonly voterPolicy?: VoterPolicy;
+  /** What the members may write (cluster-level.ts). Absent: 1. */
+  readonly level?: number;
+  /** Absent: the default. */
+  readonly upgradePolicy?: UpgradePolicy;
+  /** How other systems name this cluster when they check the identity of its jobs. Absent: jobs have none. */
+  readonly issuerUrl?: string;
+  /** The state of the limit on how fast lost attempts are queued again (lost-pace.ts). Absent: none were lost. */
+  readonly lostPace?: Timestamp;
+  /** The log index of the last entry that purged jobs which had stored something. Absent: none has. */
+  readonly purgedAt?: number;
+  /** What queues do that do not say it themselves. Absent: `enforce` from level 2 on. */
+  readonly memory?: 'reserve';
+  /** The ends of the audit log. Absent: it is empty. */
+  readonly audit?: AuditEnds;
+}
+
+/** Where the archived log of an attempt lies: `times`, `stdout` and `stderr` bytes, one after the other. */
+export interface LogRecord {
+  /** As `sha256:…`. */
+  readonly blob: string;
+  /** Its offset in the blob. */
+  readonly at: number;
+  readonly times: number;
+  readonly stdout: number;
+  readonly stderr: number;
+}

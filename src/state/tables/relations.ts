@@ -1,0 +1,194 @@
+import { assert } from '../../base/errors.ts';
+import type { GroupId, JobId } from '../../base/ids.ts';
+import type { Group } from '../../jobs/group.ts';
+import type { UnfinishedJob, UnmetJob, WaitingJob } from '../../jobs/job.ts';
+import type { JobPlan } from '../../jobs/plan.ts';
+import { Semaphore } from '../../queue/semaphore.ts';
+import { SortedRun } from '../../queue/sorted-run.ts';
+
+/** A semaphore that a job acquires before it is queued. They are acquired in the order of `why`. */
+export interface Passage {
+  readonly why: 'resourceGroup' | 'group';
+  readonly semaphore: Semaphore<WaitingJob>;
+}
+
+/** Jobs that are not final, in the order of submission. */
+export type JobsInOrder = Pick<SortedRun<JobId>, 'size' | 'values' | 'valuesFrom'>;
+
+interface SemaphoreKey {
+  readonly why: Passage['why'];
+  readonly key: string;
+  readonly capacity: number;
+}
+
+const NO_KEYS: readonly SemaphoreKey[] = [];
+const NO_PASSAGES: readonly Passage[] = [];
+const NONE: JobsInOrder = new SortedRun<JobId>();
+
+/** How jobs that are not final depend on each other; derived from the jobs. */
+export class Relations {
+  readonly #groups: ReadonlyMap<GroupId, Group>;
+  readonly #dependents = new RunsByKey<JobId>();
+  readonly #children = new RunsByKey<JobId>();
+  readonly #detached = new RunsByKey<JobId>();
+  readonly #members = new RunsByKey<GroupId>();
+  readonly #scheduled = new RunsByKey<string>();
+  readonly #semaphores = new Map<string, Semaphore<WaitingJob>>();
+
+  /** @param groups their `maxRunning` is the capacity of their semaphores */
+  constructor(groups: ReadonlyMap<GroupId, Group>) {
+    this.#groups = groups;
+  }
+
+  /** Jobs that wait for this job to be final. */
+  dependentsOf(job: JobId): JobsInOrder {
+    return this.#dependents.get(job);
+  }
+
+  /** All jobs that others wait for. */
+  awaited(): Iterable<JobId> {
+    return this.#dependents.keys();
+  }
+
+  /** Children that are cancelled with the job. */
+  childrenOf(job: JobId): JobsInOrder {
+    return this.#children.get(job);
+  }
+
+  /** Includes detached children. */
+  countChildrenOf(job: JobId): number {
+    return this.#children.get(job).size + this.#detached.get(job).size;
+  }
+
+  membersOf(group: GroupId): JobsInOrder {
+    return this.#members.get(group);
+  }
+
+  /** Jobs that a schedule of this name submitted. */
+  scheduledBy(schedule: string): JobsInOrder {
+    return this.#scheduled.get(schedule);
+  }
+
+  get semaphores(): ReadonlyMap<string, Semaphore<WaitingJob>> {
+    return this.#semaphores;
+  }
+
+  /** The semaphores for jobs of this plan, read-only: one that no job has reached yet is not stored. */
+  passagesOf(plan: JobPlan): readonly Passage[] {
+    const keys = this.#keysOf(plan);
+    if (keys === NO_KEYS) return NO_PASSAGES;
+    return keys.map(({ why, key, capacity }) => ({
+      why,
+      semaphore: this.#semaphores.get(key) ?? new Semaphore(capacity),
+    }));
+  }
+
+  /** The semaphore that the job waits for; null: none. */
+  semaphoreOf(job: WaitingJob): Semaphore<WaitingJob> | null {
+    const waitsAt = semaphoreKeyOf(job, this.#keysOf(job.plan));
+    return waitsAt === null ? null : this.#semaphore(waitsAt);
+  }
+
+  enter(job: UnfinishedJob): void {
+    const { plan, id, sequence, schedule } = job;
+    if (plan.parent !== null) this.#siblingsOf(plan).insert(plan.parent, sequence, id);
+    if (plan.group !== null) this.#members.insert(plan.group, sequence, id);
+    if (schedule !== undefined) this.#scheduled.insert(schedule.name, sequence, id);
+    if (job.state === 'waiting' && job.why === 'dependencies') {
+      for (const on of job.missing) this.#dependents.insert(on, sequence, id);
+    }
+    const keys = this.#keysOf(plan);
+    if (keys === NO_KEYS) return;
+    for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).inside += 1;
+    if (job.state === 'waiting') this.semaphoreOf(job)?.wait(job);
+  }
+
+  /** The reverse of `enter`. */
+  leave(job: UnfinishedJob): void {
+    const { plan, sequence, schedule } = job;
+    if (plan.parent !== null) this.#siblingsOf(plan).delete(plan.parent, sequence);
+    if (plan.group !== null) this.#members.delete(plan.group, sequence);
+    if (schedule !== undefined) this.#scheduled.delete(schedule.name, sequence);
+    if (job.state === 'waiting' && job.why === 'dependencies') {
+      for (const on of job.missing) this.#dependents.delete(on, sequence);
+    }
+    const keys = this.#keysOf(plan);
+    if (keys === NO_KEYS) return;
+    for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).inside -= 1;
+    if (job.state === 'waiting') {
+      const semaphore = this.semaphoreOf(job);
+      assert(semaphore === null || semaphore.remove(job), 'a job that waits for a semaphore is registered there');
+    }
+    for (const { key } of keys) if (this.#semaphores.get(key)?.isIdle === true) this.#semaphores.delete(key);
+  }
+
+  /** Some dependencies of the job are met, and nothing else changes. The cost does not depend on how many are left. */
+  meet(before: UnmetJob, { missing }: UnmetJob): void {
+    let kept = 0;
+    for (const on of before.missing) {
+      if (on === missing[kept]) kept += 1;
+      else this.#dependents.delete(on, before.sequence);
+    }
+    assert(kept === missing.length, 'what a job waits for grows no more');
+  }
+
+  #siblingsOf({ withParent }: JobPlan): RunsByKey<JobId> {
+    return withParent === 'cancelled' ? this.#children : this.#detached;
+  }
+
+  #keysOf({ project, group, resourceGroup }: JobPlan): readonly SemaphoreKey[] {
+    const maxRunning = group === null ? null : (this.#groups.get(group)?.maxRunning ?? null);
+    if (resourceGroup === null && maxRunning === null) return NO_KEYS;
+    const keys: SemaphoreKey[] = [];
+    if (resourceGroup !== null) {
+      keys.push({ why: 'resourceGroup', key: `resourceGroup ${project} ${resourceGroup}`, capacity: 1 });
+    }
+    if (maxRunning !== null) keys.push({ why: 'group', key: `group ${group}`, capacity: maxRunning });
+    return keys;
+  }
+
+  #semaphore({ key, capacity }: SemaphoreKey): Semaphore<WaitingJob> {
+    const known = this.#semaphores.get(key);
+    if (known !== undefined) return known;
+    const made = new Semaphore<WaitingJob>(capacity);
+    this.#semaphores.set(key, made);
+    return made;
+  }
+}
+
+function semaphoreKeyOf(job: WaitingJob, keys: readonly SemaphoreKey[]): SemaphoreKey | null {
+  return keys.find(({ why }) => why === job.why) ?? null;
+}
+
+/** The number of its semaphores that a job has acquired. */
+function passed(job: UnfinishedJob, keys: readonly SemaphoreKey[]): number {
+  if (job.state !== 'waiting') return keys.length;
+  return Math.max(
+    0,
+    keys.findIndex(({ why }) => why === job.why),
+  );
+}
+
+class RunsByKey<Key> {
+  readonly #runs = new Map<Key, SortedRun<JobId>>();
+
+  keys(): Iterable<Key> {
+    return this.#runs.keys();
+  }
+
+  get(key: Key): JobsInOrder {
+    return this.#runs.get(key) ?? NONE;
+  }
+
+  insert(key: Key, sequence: number, job: JobId): void {
+    const run = this.#runs.get(key) ?? new SortedRun<JobId>();
+    run.insert(sequence, job);
+    this.#runs.set(key, run);
+  }
+
+  delete(key: Key, sequence: number): void {
+    const run = this.#runs.get(key);
+    assert(run?.delete(sequence) === true, 'what leaves a relation was in it');
+    if (run.size === 0) this.#runs.delete(key);
+  }
+}

@@ -1,0 +1,38 @@
+import type { JobSpec } from '../../jobs/spec.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { secretKey } from '../../access/secrets/secret.ts';
+import type { ClusterState } from './state.ts';
+
+interface NamedSecret {
+  readonly name: string;
+  /** The field of the spec that names it. */
+  readonly field: string;
+}
+
+/** All secrets that a job uses, also those that only its machine sees, such as the credentials of its images. */
+export function secretsOf({ secrets = [], image, services: given }: JobSpec): readonly NamedSecret[] {
+  // A malformed spec in the log is refused only later.
+  const services = Array.isArray(given) ? given : [];
+  const containers = [
+    ...(typeof image === 'object' ? [{ ...image, field: 'image' }] : []),
+    ...services.map((service, i) => ({ ...service, field: `services[${i}]` })),
+  ];
+  return [
+    ...secrets.map((name, i) => ({ name, field: `secrets[${i}]` })),
+    ...containers.flatMap(({ credentials: name, field }) =>
+      name === undefined ? [] : [{ name, field: `${field}.credentials` }],
+    ),
+  ];
+}
+
+/** Refuses a job that names a secret which its project does not have. */
+export function checkSecrets({ secrets }: ClusterState, project: string, spec: JobSpec): Refusal | null {
+  for (const { name, field } of secretsOf(spec)) {
+    const secret = secrets.get(secretKey({ project, name }));
+    if (typeof secret?.sealed === 'string') continue;
+    const why = secret === undefined ? 'has no secret' : 'has no value any more, since a backup was restored, for';
+    const next = 'set it first, or name the project that has it';
+    return refuse('unknownSecret', `secrets: the project ${project} ${why} ${name}: ${next}`, field);
+  }
+  return null;
+}

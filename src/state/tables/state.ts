@@ -1,0 +1,79 @@
+import type { JobId, NodeId } from '../../base/ids.ts';
+import type { Job, LiveJob, QueuedJob, UnfinishedJob } from '../../jobs/job.ts';
+import { DEFAULT_QUEUE, type QueueSettings } from '../../jobs/queue-settings.ts';
+import { DEFAULT_PROJECT, type ProjectSettings } from '../../projects/project-settings.ts';
+import type { Resources } from '../../resources/resources.ts';
+import { JobQueue } from '../../queue/queue-order.ts';
+import { ProjectUse } from '../../queue/project-use.ts';
+import { QueueUse } from '../../queue/queue-use.ts';
+import { TurnOrder } from '../../queue/turn-order.ts';
+import { DueTimes } from './due-times.ts';
+import type { ClusterRecord, RunnerRecord } from './records.ts';
+import { Relations } from './relations.ts';
+import { Table } from './table.ts';
+import { type StateTable, Tables } from './tables.ts';
+
+export type HeapState = 'waiting' | 'queued' | 'assigned' | 'running';
+
+/** What one runner holds, derived from the jobs. */
+export interface Allocation {
+  record: RunnerRecord;
+  /** Derived from the id, so that all nodes order equal runners in the same way. */
+  readonly tieBreaker: number;
+  /**
+   * The total without the resources of its live attempts; successors have none yet. It is negative if the runner
+   * returned with less.
+   */
+  free: Resources;
+  readonly jobs: Set<JobId>;
+  /** Queued jobs for which room is being made here. Absent: none. */
+  claims?: Map<JobId, QueuedJob>;
+}
+
+/**
+ * The replicated state in memory: the records that are needed while jobs are not final, and what is derived from them.
+ * Only `apply` changes it. A job leaves it with the entry that makes the job final.
+ */
+export class ClusterState extends Tables {
+  /** The tables by name. */
+  readonly tables = tablesByName(this);
+  cluster: ClusterRecord | null = null;
+  readonly jobs = new Map<JobId, UnfinishedJob>();
+  readonly allocations = new Map<NodeId, Allocation>();
+  /** Those of members as a list, for random choices. Hosted runners are not in it: they ask for their jobs. */
+  readonly allocationList: Allocation[] = [];
+  /** From a job with a live attempt to the job that takes over its room. */
+  readonly successors = new Map<JobId, JobId>();
+  readonly queue = new JobQueue();
+  readonly use = new QueueUse(this);
+  readonly projectUse = new ProjectUse();
+  readonly turns = new TurnOrder(this);
+  readonly due = new DueTimes();
+  readonly relations = new Relations(this.groups);
+  /** From a share key to the unfinished job that was submitted under it. */
+  readonly shared = new Map<string, JobId>();
+  /** The follow-ups in the order in which they are carried out. */
+  readonly followUpOrder = new DueTimes();
+  /** When the leader has to plan or fire a schedule. */
+  readonly schedulesDue = new DueTimes();
+  readonly counts: Record<HeapState, number> = { waiting: 0, queued: 0, assigned: 0, running: 0 };
+}
+
+/** The settings of a queue, or the defaults. */
+export function settingsOf({ queues }: Pick<ClusterState, 'queues'>, queue: string): QueueSettings {
+  return queues.get(queue) ?? DEFAULT_QUEUE;
+}
+
+/** The settings of a project itself, or the defaults. Those of the projects that contain it count too. */
+export function projectSettingsOf({ projects }: Pick<ClusterState, 'projects'>, project: string): ProjectSettings {
+  return projects.get(project) ?? DEFAULT_PROJECT;
+}
+
+export function isLive(job: Job): job is LiveJob {
+  return job.state === 'assigned' || job.state === 'running';
+}
+
+function tablesByName(state: Tables): ReadonlyMap<string, Table<StateTable, string, unknown>> {
+  const tables = Object.values(state).filter((value) => value instanceof Table);
+  return new Map(tables.map((table) => [table.name, table]));
+}

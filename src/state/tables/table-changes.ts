@@ -1,0 +1,82 @@
+import type { AuditEntry } from '../../access/audit/entry.ts';
+import type { ChangeEvent } from './change-event.ts';
+import { setExpiry } from './derived.ts';
+import type { LogRecord } from './records.ts';
+import type { ClusterState } from './state.ts';
+import type { Table } from './table.ts';
+import type { StateRecord, StateTable } from './tables.ts';
+
+/** Changes the tables of a state by one entry of the log, and collects the changed records and the events. */
+export class TableChanges {
+  readonly state: ClusterState;
+  readonly events: ChangeEvent[] = [];
+  readonly #records = new Map<string, StateRecord>();
+  /** Keys of changed records, for tables that need a step at the end of the entry. */
+  readonly #touched = new Map<StateTable, Set<string>>();
+
+  constructor(state: ClusterState) {
+    this.state = state;
+  }
+
+  /** Puts a record into its table, or removes it (null), and applies the options of the table. */
+  put<Key extends string, Value>(table: Table<StateTable, Key, Value>, key: Key, value: Value | null): void {
+    const { event, eventPer, newest } = table.options;
+    if (value === null) table.delete(key);
+    else table.set(key, value);
+    setExpiry(this.state, table, key, value);
+    if (newest === undefined || value === null) this.#note(table.name, key, value);
+    if (newest !== undefined || eventPer === 'entry') this.#touch(table.name, key);
+    else if (event !== undefined) this.events.push(event(key, value));
+  }
+
+  /** Records where the log of an attempt lies. Only the database keeps these records. */
+  putLog(key: string, log: LogRecord): void {
+    this.#note('log', key, log);
+  }
+
+  /** Adds an entry to the audit log, or removes it (null). Only the database keeps these records. */
+  putAudit(key: string, entry: AuditEntry | null): void {
+    this.#note('audit', key, entry);
+  }
+
+  #note(table: StateTable, key: string, value: unknown): void {
+    this.#records.set(`${table} ${key}`, { table, key, value } as StateRecord);
+  }
+
+  #touch(table: StateTable, key: string): void {
+    const keys = this.#touched.get(table);
+    if (keys === undefined) this.#touched.set(table, new Set([key]));
+    else keys.add(key);
+  }
+
+  /** @returns each changed record once, as it now is */
+  protected finishTables(): StateRecord[] {
+    for (const table of this.state.tables.values()) {
+      const keys = this.#touched.get(table.name);
+      if (keys !== undefined) this.#finishTable(table, keys);
+    }
+    return [...this.#records.values()];
+  }
+
+  #finishTable(table: Table<StateTable, string, unknown>, touched: ReadonlySet<string>): void {
+    const { event, newest } = table.options;
+    if (event !== undefined) for (const key of touched) this.events.push(event(key, table.get(key) ?? null));
+    if (newest !== undefined) this.#keepNewest(table, touched, newest);
+  }
+
+  /** Within one entry, records are ordered by key, because that is their order after a reload. */
+  #keepNewest(table: Table<StateTable, string, unknown>, touched: ReadonlySet<string>, limit: number): void {
+    for (const key of [...touched].toSorted()) {
+      const value = table.get(key);
+      if (value === undefined) continue;
+      table.delete(key);
+      table.set(key, value);
+      this.#note(table.name, key, value);
+    }
+    for (const key of table.keys()) {
+      if (table.size <= limit) break;
+      table.delete(key);
+      this.#note(table.name, key, null);
+    }
+  }
+}

@@ -1,0 +1,142 @@
+import type { AuditEntry } from '../../access/audit/entry.ts';
+import type { GroupId, NodeId, TokenId } from '../../base/ids.ts';
+import type { Exchange, IdentityProvider } from '../../access/identities/identity-provider.ts';
+import type { SigningKey } from '../../access/identities/signing-key.ts';
+import type { Invocation } from '../../invocations/invocation.ts';
+import { expiryOf, type Group } from '../../jobs/group.ts';
+import type { Job } from '../../jobs/job.ts';
+import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
+import { LIMITS } from '../../base/limits.ts';
+import type { StoredBytes } from '../../projects/stored-bytes.ts';
+import type { Schedule } from '../../schedules/schedule.ts';
+import type { Secret } from '../../access/secrets/secret.ts';
+import type {
+  ClusterRecord,
+  FollowUpRecord,
+  IdempotencyRecord,
+  JoinTokenRecord,
+  LogRecord,
+  NodeRecord,
+  ProjectRecord,
+  ProposerRecord,
+  QueueRecord,
+  RemovedRecord,
+  RevivedRecord,
+  RunnerRecord,
+  TokenRecord,
+} from './records.ts';
+import { GitlabTable } from './gitlab-table.ts';
+import { NameTable } from './name-table.ts';
+import { Table } from './table.ts';
+
+/** How long an expired token is kept, so that its holder hears why it is refused. */
+const EXPIRED_TOKEN_KEPT_MS = 24 * 60 * 60 * 1000;
+/** Pipelines exchange many identity tokens, and their tokens are of no use to anybody later. */
+const EXCHANGED_TOKEN_KEPT_MS = 60 * 60 * 1000;
+/** How long a lost hosted runner is listed. Fleets replace their machines, which then come under new names. */
+const LOST_RUNNER_KEPT_MS = 24 * 60 * 60 * 1000;
+
+/**
+ * The records of the replicated state that are kept in memory whole, one line for each table. The state database has
+ * the same records, each as one key and one value. A letter is never used again for another table.
+ */
+export class Tables {
+  readonly runners = new Table<'runner', NodeId, RunnerRecord>('runner', 'r', {
+    event: (id, runner) => ({ kind: 'runner', id, runner }),
+    expiresAt: ({ hosted }) => (hosted?.lostAt === undefined ? null : hosted.lostAt + LOST_RUNNER_KEPT_MS),
+  });
+  readonly nodes = new Table<'node', NodeId, NodeRecord>('node', 'n', {
+    event: (id, node) => ({ kind: 'node', id, node }),
+  });
+  readonly tokens = new Table<'token', TokenId, TokenRecord>('token', 't', {
+    event: (id, token) => ({ kind: 'token', id, token }),
+    expiresAt: ({ expiresAt, provider }) =>
+      expiresAt === null
+        ? null
+        : expiresAt + (provider === undefined ? EXPIRED_TOKEN_KEPT_MS : EXCHANGED_TOKEN_KEPT_MS),
+  });
+  readonly joinTokens = new Table<'joinToken', TokenId, JoinTokenRecord>('joinToken', 'o', {
+    expiresAt: ({ expiresAt }) => expiresAt + EXPIRED_TOKEN_KEPT_MS,
+  });
+  /** Key: see `idempotencyKey`. */
+  readonly idempotency = new Table<'idempotency', string, IdempotencyRecord>('idempotency', 'i', {
+    expiresAt: ({ expiresAt }) => expiresAt,
+  });
+  /** Starts of nodes that have proposed something. Key: the origin of the proposals. */
+  readonly proposers = new Table<'proposer', string, ProposerRecord>('proposer', 'p', { newest: 10_000 });
+  /** Key: job id. */
+  readonly revived = new Table<'revived', string, RevivedRecord>('revived', 'v', { newest: 100_000 });
+  /** Key: node id. */
+  readonly removed = new Table<'removed', string, RemovedRecord>('removed', 'x', { newest: 10_000 });
+  readonly groups = new Table<'group', GroupId, Group>('group', 'g', {
+    event: (id, group) => ({ kind: 'group', id, group }),
+    eventPer: 'entry',
+    expiresAt: expiryOf,
+  });
+  /** Key: its kind, a blank and the id, or the name of the schedule. */
+  readonly followUps = new Table<'followUp', string, FollowUpRecord>('followUp', 'u');
+  /** Queues with settings of their own. Key: the name. */
+  readonly queues = new Table<'queue', string, QueueRecord>('queue', 'q', {
+    event: (name, queue) => ({ kind: 'queue', name, queue }),
+    upgrade: (stored) => ({ ...DEFAULT_QUEUE, ...stored }),
+  });
+  /** Projects with settings of their own. Key: the name. */
+  readonly projects = new Table<'project', string, ProjectRecord>('project', 'w', {
+    event: (name, project) => ({ kind: 'project', name, project }),
+  });
+  /** What the jobs of projects have stored. Key: the name of the project. */
+  readonly storedBytes = new Table<'storedBytes', string, StoredBytes>('storedBytes', 'h');
+  /** Key: the name. */
+  readonly schedules = new Table<'schedule', string, Schedule>('schedule', 's', {
+    event: (name, schedule) => ({ kind: 'schedule', name, schedule }),
+    eventPer: 'entry',
+  });
+  /** Key: the project, a blank and the name. */
+  readonly secrets = new Table<'secret', string, Secret>('secret', 'k');
+  /** Key: the name. */
+  readonly identityProviders = new Table<'identityProvider', string, IdentityProvider>('identityProvider', 'd');
+  /** Identity tokens that were exchanged. Key: the id of the token that each was exchanged for. */
+  readonly exchanges = new Table<'exchange', TokenId, Exchange>('exchange', 'y', { expiresAt: ({ until }) => until });
+  /** The keys that other systems need to verify identities of jobs. Key: the id. */
+  readonly signingKeys = new Table<'signingKey', string, SigningKey>('signingKey', 'l', {
+    expiresAt: ({ until }) => until,
+  });
+  readonly gitlab = new GitlabTable();
+  /** Key: see `nameKey`. */
+  readonly names = new NameTable();
+  /** Key: the id. */
+  readonly invocations = new Table<'invocation', string, Invocation>('invocation', 'b', {
+    expiresAt: ({ changedAt }) => changedAt + LIMITS.invocationTtlMs,
+  });
+}
+
+type AnyTable = Tables[keyof Tables];
+
+/** The records of every table, those included that are not in `Tables`. */
+export type StateTables = {
+  readonly [One in AnyTable as One['name']]: One extends Table<string, infer _, infer Value> ? Value : never;
+} & {
+  /** One record, of the whole cluster. */
+  readonly cluster: ClusterRecord;
+  /** Final jobs are not in memory. */
+  readonly job: Job;
+  /** Not in memory, and removed with the job. Key: see `log-key.ts`. */
+  readonly log: LogRecord;
+  /** Not in memory. Key: see `auditKey`. */
+  readonly audit: AuditEntry;
+};
+export type StateTable = keyof StateTables;
+
+/** A record as it now is; null: it is gone. */
+export type StateRecord<Name extends StateTable = StateTable> = {
+  readonly [One in Name]: { readonly table: One; readonly key: string; readonly value: StateTables[One] | null };
+}[Name];
+
+/** The first character of the keys of each table in the state database. */
+export const TABLE_LETTERS = {
+  cluster: 'c',
+  job: 'j',
+  log: 'e',
+  audit: 'z',
+  ...Object.fromEntries(Object.values(new Tables()).map(({ name, letter }: AnyTable) => [name, letter])),
+} as Readonly<Record<StateTable, string>>;

@@ -1,0 +1,47 @@
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { pino } from 'pino';
+import { DEFAULT_TIMING } from '../../../node/server/config/config.ts';
+import type { PeerNetwork } from '../../../node/server/p2p/network.ts';
+import { REPLICA_LIMITS, REPLICA_TIMES } from '../../../node/server/replica/limits.ts';
+import { raftOptions } from '../../../node/server/replica/options.ts';
+import { Reactions } from '../../../node/server/reactions.ts';
+import { Replica } from '../../../node/server/replica/replica.ts';
+import { openLogStore } from '../../../node/server/storage/log-store.ts';
+import { createSnapshotInbox } from '../../../node/server/storage/snapshot-inbox.ts';
+import { openStateStore } from '../../../node/server/storage/state-store.ts';
+import { SYSTEM_RUNTIME } from '../../../node/server/replica/system-runtime.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+
+/** Standard output is the report's. */
+export const LOGGER = pino({ level: 'warn' }, pino.destination(2));
+
+/** A replica with the storage and the options of a node, without HTTP, runner and leader's duties. */
+export async function openReplica(folder: string, network: PeerNetwork, voters: readonly NodeId[]): Promise<Replica> {
+  const log = await openLogStore(join(folder, 'log'));
+  const state = join(folder, 'state');
+  const replica = await Replica.open(
+    {
+      self: network.self,
+      session: randomBytes(9).toString('base64url'),
+      log,
+      store: await openStateStore(state, log.loaded.snapshot?.index ?? 0),
+      inbox: createSnapshotInbox(state),
+      network,
+      logger: LOGGER,
+      runtime: SYSTEM_RUNTIME,
+    },
+    {
+      timing: DEFAULT_TIMING,
+      raft: raftOptions(DEFAULT_TIMING),
+      limits: REPLICA_LIMITS,
+      times: REPLICA_TIMES,
+      initial: { voters, outgoing: [], learners: [], learnersNext: [] },
+    },
+    new Reactions((error) => {
+      throw error;
+    }),
+  );
+  replica.start();
+  return replica;
+}

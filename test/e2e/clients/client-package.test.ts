@@ -1,0 +1,97 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { installClient } from '../../support/packages/client-package.ts';
+import { checkTypes, readExamples } from '../../support/page-examples.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+
+const run = promisify(execFile);
+const ROOT = join(import.meta.dirname, '../../..');
+const PAGE = join(ROOT, 'docs/reference/client.md');
+
+/** A Node of the machine's own, older than that of the project; null: there is none. */
+function olderNode(): string | null {
+  const found = spawnSync('which', ['-a', 'node'], { encoding: 'utf8' }).stdout.split('\n');
+  return found.find((path) => path !== '' && !path.startsWith(ROOT)) ?? null;
+}
+
+const examples = await readExamples(PAGE);
+const older = olderNode();
+const cluster = useCluster({ size: 1 });
+let folder: string;
+
+beforeAll(async () => {
+  folder = join(cluster().folder, 'program');
+  await installClient(folder);
+});
+
+async function runProgram(node: string, file: string): Promise<string> {
+  const { http } = await cluster().node(0).requireFile();
+  const env = { ...process.env, QUORATE_URL: http, QUORATE_TOKEN: await cluster().adminToken() };
+  return (await run(node, [file], { cwd: folder, env })).stdout;
+}
+
+describe('the package of the client', () => {
+  it('brings nothing but itself', async () => {
+    const installed = await readdir(join(folder, 'node_modules'));
+    expect(installed.filter((name) => !name.startsWith('.'))).toEqual(['quorate']);
+    const files = await readdir(join(folder, 'node_modules/quorate'));
+    expect(files.toSorted()).toEqual(['LICENSE', 'README.md', 'client.d.ts', 'client.js', 'package.json']);
+    for (const name of ['client.js', 'client.d.ts']) {
+      const text = await readFile(join(folder, 'node_modules/quorate', name), 'utf8');
+      expect(text, name).not.toMatch(/^\s*(?:import|export)\b.*from\b|\bimport\s*\(|\brequire\s*\(|^import\b/m);
+    }
+  });
+
+  it('tells the type checker of all that the page uses, without further packages', async () => {
+    const files = examples.map((_, at) => `example-${at}.ts`);
+    for (const [at, { code }] of examples.entries()) await writeFile(join(folder, files[at] ?? ''), code);
+    expect(await checkTypes(folder, files)).toBe('');
+  });
+
+  it('has the types that programs were written against', async () => {
+    const program = await readFile(join(import.meta.dirname, 'client-program.ts'), 'utf8');
+    await writeFile(join(folder, 'program.ts'), program.replace('../../src/client/index.ts', 'quorate/client'));
+    expect(await checkTypes(folder, ['program.ts'])).toBe('');
+    await writeFile(
+      join(folder, 'wrong.ts'),
+      "import type { JobView } from 'quorate/client';\nexport const job: JobView = {};\n",
+    );
+    expect(await checkTypes(folder, ['wrong.ts'])).toContain('JobView');
+  });
+
+  it.skipIf(older === null)('runs on the Node that the machine has', async () => {
+    for (const { name, code, output } of examples) {
+      await writeFile(join(folder, 'older.js'), code);
+      expect(await runProgram(older ?? '', 'older.js'), name).toBe(output);
+    }
+  });
+});
+
+describe('a program that runs as a job', () => {
+  it('maps over items with nothing but its environment, and the jobs become its children', async () => {
+    const example = examples.find(({ name }) => name === 'Many jobs 1');
+    const file = join(folder, 'parent.js');
+    await writeFile(file, example?.code ?? '');
+    const { api } = cluster().node(0);
+    const { id } = await api.submit({ command: [process.execPath, file], resources: { cpu: 0 } });
+    const job = await api.waitFinal(id);
+    expect([job.state, await api.logs(id)]).toEqual(['succeeded', example?.output]);
+    expect((await api.jobs(`parent=${id}`)).items).toHaveLength(3);
+  });
+});
+
+describe('the page on the client', () => {
+  it('shows the output of each of its programs', async () => {
+    const page = await readFile(PAGE, 'utf8');
+    expect(examples).toHaveLength(page.split('```js\n').length - 1);
+  });
+
+  it.each(examples)('tells the truth below "$name"', async ({ name, code, output }) => {
+    const file = `${name.replaceAll(/\W+/g, '-')}.js`;
+    await writeFile(join(folder, file), code);
+    expect(await runProgram(process.execPath, file)).toBe(output);
+  });
+});

@@ -1,0 +1,336 @@
+import { spawn } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { flatten, type PipelineView } from '../../../node/cli/commands/pipelines/pipeline-view.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { startHere } from '../../support/command-line/command-here.ts';
+import { comparable, EXAMPLES, type ExpectedJob } from '../../support/workloads/example-pipelines.ts';
+import { cleanEnvironment } from '../../support/nodes/node-process.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+const cluster = useCluster({ size: 3, flags: ['--cpu', '2'] });
+let env: Record<string, string>;
+let client: QuorateClient;
+
+beforeAll(async () => {
+  const files = await Promise.all(cluster().nodes.map((node) => node.requireFile()));
+  env = { QUORATE_URL: files.map(({ http }) => http).join(','), QUORATE_TOKEN: await cluster().adminToken() };
+  client = await cluster().client(...cluster().nodes);
+});
+
+const pipeline = (...args: readonly string[]) => startHere(['pipeline', ...args], env);
+const idIn = (text: string) => /pipeline ([0-9a-f-]{36})/.exec(text)![1]!;
+const untilPrinted = (command: ReturnType<typeof pipeline>, line: string) =>
+  waitUntil(line, () => command.written.stdout.includes(`| ${line}\n`) || null);
+const waitFor = (file: string) => `until [ -e $HERE/${file} ]; do sleep 0.05; done`;
+
+async function project(config: string, files: Record<string, string> = {}) {
+  const folder = await projectFolder({ '.gitlab-ci.yml': config, ...files });
+  const args = ['run', '-C', folder.path, '--cpu', '0.1', '--variable', `HERE=${folder.path}`];
+  return { ...folder, args, run: (...flags: readonly string[]) => pipeline(...args, ...flags) };
+}
+
+async function statusOf(id: string) {
+  const view = JSON.parse((await pipeline('status', id, '--json').ended).stdout).pipeline as PipelineView;
+  return Object.fromEntries(
+    flatten(view).map(({ name, when, ends }) => [name, ends ?? (when === 'manual' ? when : 'success')]),
+  );
+}
+
+describe('the example', () => {
+  it.concurrent.for(EXAMPLES)('$project ends as expected after $event', async ({ flags, pipeline: expected }) => {
+    const { code, stdout, stderr } = await pipeline('run', '--json', '--cpu', '0.1', ...flags).ended;
+    expect(stderr).toBe('');
+    const actual = JSON.parse(stdout).pipeline as PipelineView;
+    expect(comparable(actual, expected)).toEqual(comparable(expected, expected));
+    expect(code).toBe(expected?.ends === 'failed' ? 1 : 0);
+    if (expected === null) return;
+    const ids = new Map(flatten(actual).map(({ name, id }) => [name, id]));
+    for (const { name, prints = [], printsNot = [] } of flatten(expected) as ExpectedJob[]) {
+      if (prints.length + printsNot.length === 0) continue;
+      const lines = stripVTControlCharacters(await cluster().node(0).api.logs(ids.get(name)!)).split('\n');
+      expect(lines, name).toEqual(expect.arrayContaining([...prints]));
+      expect(
+        lines.filter((line) => printsNot.includes(line)),
+        name,
+      ).toEqual([]);
+    }
+    for (const { id, needs = [] } of actual.jobs.filter((job) => job.id !== undefined)) {
+      const { submittedAt } = await client.jobs.get(id!);
+      for (const need of actual.jobs.filter((job) => needs.includes(job.name) && job.id && !job.child)) {
+        expect((await client.jobs.get(need.id!)).finalAt! <= submittedAt).toBe(true);
+      }
+    }
+  });
+});
+
+describe('a pipeline', () => {
+  it('runs on the working copy with its history, or on a ref', async () => {
+    const script = 'echo $(cat text) $(ls) $(git describe --tags --dirty) tag=$CI_COMMIT_TAG; echo more >> text';
+    const { run, commit, git, write } = await project(`show: {script: '${script}'}`, {
+      text: 'old',
+      '.gitignore': 'ignored',
+    });
+    commit();
+    git('tag', 'v1');
+    write({ text: 'new', added: '', ignored: '' });
+    expect((await run().ended).stdout).toContain('show | new added text v1-dirty tag=\n');
+    expect((await run('--ref', 'v1').ended).stdout).toContain('show | old text v1 tag=v1\n');
+  });
+
+  it('has an empty folder for a submodule that is not checked out', async () => {
+    const { run, commit, git, path } = await project('a: {script: echo $(ls) $(git status --short)}');
+    git('update-index', '--add', '--cacheinfo', `160000,${commit()},library`);
+    mkdirSync(join(path, 'library'));
+    commit();
+    expect((await run().ended).stdout).toContain('a | library\n');
+  });
+
+  it('starts a job whose optional need is missing in the parent pipeline', async () => {
+    const { run } = await project('t: {trigger: {include: child.yml}, variables: {PARENT: $CI_PIPELINE_ID}}', {
+      'child.yml': `
+        a: {script: echo, needs: [{pipeline: $PARENT, job: absent, optional: true}]}
+        b: {script: echo, needs: [{pipeline: $PARENT, job: absent}]}`,
+    });
+    expect(await statusOf(idIn((await run().ended).stdout))).toMatchObject({ 't > a': 'success', 't > b': 'failed' });
+  });
+
+  it('leaves no secrets if its group cannot be created', async () => {
+    const { args, path } = await project('a: {script: echo}', { 'v.yml': 'A: {value: long s3cret, masked: true}' });
+    const { token } = await client.tokens.create({
+      name: 'no-jobs',
+      scopes: ['blobs:read', 'blobs:write', 'secrets:write'],
+    });
+    const { stderr } = await pipeline(...args, '--token', token, '--variables-file', join(path, 'v.yml')).ended;
+    expect([stderr, await client.secrets.list()]).toEqual([expect.stringContaining('jobs:write'), []]);
+  });
+
+  it('runs although an earlier one cannot be interrupted', async () => {
+    const { run } = await project('a: {script: echo}');
+    const { labels } = await client.groups.get(idIn((await run().ended).stdout));
+    const { id } = await client.groups.create({ labels: { 'pipeline.origin': labels['pipeline.origin']! } });
+    await client.jobs.submit({ group: id, command: ['sleep', '600'] });
+    onTestFinished(async () => void (await client.groups.cancel(id)));
+    expect(await run().ended).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(`cannot interrupt the earlier pipeline ${id}`),
+    });
+  });
+
+  it('runs one job with its dependencies, and returns artifacts, reports and coverage', async () => {
+    const { run, path } = await project(`
+      build: {stage: build, script: [echo 1 > app, chmod +x app], artifacts: {paths: [app]}}
+      other: {stage: build, script: exit 1}
+      unit test:
+        needs: [build]
+        script: [cp app j.xml, echo total $((80 + 7)).5%]
+        coverage: '/total (\\d+\\.\\d+)%/'
+        artifacts: {reports: {junit: j.xml}}`);
+    const { code, stdout } = await run('--job', 'unit test', '--artifacts', join(path, 'out')).ended;
+    expect([code, stdout]).toEqual([0, expect.stringContaining('coverage 87.5%')]);
+    expect(statSync(join(path, 'out/build/app')).mode & 0o100).not.toBe(0);
+    expect(readFileSync(join(path, 'out/unit-test.reports/junit/j.xml'), 'utf8')).toBe('1\n');
+    expect(await run('--artifacts', path).ended).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('did not write'),
+    });
+  });
+
+  it('keeps large files writable that are both in a cache and in the artifacts', async () => {
+    const { run } = await project(`
+      default: {cache: {paths: [big]}}
+      a: {stage: build, script: head -c 3000000 /dev/urandom > big, artifacts: {paths: [big]}}
+      b: {script: ls -l big, dependencies: []}`);
+    expect((await run().ended).stdout).toMatch(/b \| -rw-.* 3000000 /);
+  });
+
+  it('passes private variables as secrets, and deletes these at its end', async () => {
+    const variables = [
+      { key: 'TOKEN', value: "s3cret 'to$ken'", masked: true },
+      { key: 'KEY', value: 'first s3cret\nsecond\n', variable_type: 'file' },
+      { key: 'LIVE', value: 'live s3cret', masked: true, environment_scope: 'production' },
+    ];
+    const { run, path } = await project(
+      `a:
+        variables: {HEADER: Bearer $TOKEN}
+        script: ['echo "$HEADER" \${#HEADER} $(wc -c < $KEY) live=$LIVE files=$(ls)']`,
+      { 'variables.json': JSON.stringify(variables) },
+    );
+    const { stdout } = await run('--variables-file', join(path, 'variables.json')).ended;
+    expect(stdout).toContain('a | Bearer *** 22 20 live= files=\n');
+    const group = await client.groups.get(idIn(stdout));
+    const record = Buffer.concat(await Array.fromAsync(await client.blobs.get(group.labels['pipeline']!.slice(7))));
+    expect(JSON.stringify([await client.jobs.list({ group: group.id }), record.toString()])).not.toContain('s3cret');
+    expect(await client.secrets.list()).toEqual([]);
+  });
+
+  it('compares private variables in the rules of child pipelines, or fails without their values', async () => {
+    const trigger = '{include: child.yml}';
+    const { run, path } = await project(
+      `t: {trigger: ${trigger}}\nm: {trigger: ${trigger}, when: manual}\nn: {trigger: ${trigger}, when: manual}`,
+      {
+        'child.yml': `a: {script: echo, rules: [if: $SITE == "s3cret"]}\nb: {script: echo, rules: [if: $SITE != "s3cret"]}`,
+        'v.yml': 'SITE: {value: s3cret, protected: true}',
+      },
+    );
+    const file = ['--variables-file', join(path, 'v.yml')];
+    const id = idIn((await run(...file).ended).stdout);
+    await pipeline('play', 'm', id, ...file).ended;
+    expect((await pipeline('play', 'n', id).ended).stdout).toContain('needs the value of SITE');
+    expect(await statusOf(id)).toEqual({
+      t: 'success',
+      't > a': 'success',
+      m: 'success',
+      'm > a': 'success',
+      n: 'failed',
+    });
+  });
+
+  it('masks the identity tokens of its jobs, and the token that gets them', async () => {
+    await startHere(['cluster', 'set', '--issuer-url', 'https://jobs.example'], env).ended;
+    const { run } = await project(`a:
+      id_tokens: {ID: {aud: vault}}
+      script: ['echo "id=$ID own=$QUORATE_TOKEN"', 'echo $ID | tr . "\\n" | grep -c .']`);
+    expect((await run().ended).stdout).toMatch(/a \| id=\*{3} own=\*{3}\n.*\na \| 3\n/);
+  });
+
+  it('runs a manual job once although two people play it, and continues', async () => {
+    const { run, path } = await project(`
+      deploy: {script: echo $TARGET >> $HERE/deployed, rules: [when: manual], manual_confirmation: Really?}
+      announce: {stage: deploy, script: echo done}`);
+    const id = idIn((await run().ended).stdout);
+    expect(await statusOf(id)).toEqual({ deploy: 'manual', announce: 'blocked' });
+    expect(await pipeline('play', 'deploy', id).ended).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('Really?'),
+    });
+    expect(await pipeline('play', 'announce', id).ended).toMatchObject({
+      code: 4,
+      stderr: expect.stringContaining('blocked'),
+    });
+    const { token } = await client.tokens.create({ name: 'other', scopes: ['admin'] });
+    const play = (...flags: string[]) => pipeline('play', 'deploy', id, '--yes', ...flags).ended;
+    await Promise.all([play('--variable', 'TARGET=a'), play('--variable', 'TARGET=b', '--token', token)]);
+    expect(readFileSync(join(path, 'deployed'), 'utf8')).toMatch(/^[ab]\n$/);
+    expect(await client.groups.get(id)).toMatchObject({ state: 'finished', counts: { succeeded: 2 } });
+  });
+
+  it('answers in JSON when it is resumed, played and cancelled', async () => {
+    const { run } = await project('a: {script: echo, when: manual}\nb: {script: echo, rules: [when: manual]}');
+    const { id } = JSON.parse((await run('--json').ended).stdout).pipeline;
+    const answer = async (...args: string[]) =>
+      JSON.parse((await pipeline(...args, id, '--json').ended).stdout).pipeline;
+    expect(await answer('resume')).toMatchObject({ id, ends: 'manual' });
+    expect((await answer('play', 'a')).jobs[0].ends).toBe('success');
+    expect(await answer('cancel')).toMatchObject({ ends: 'canceled' });
+  });
+
+  it('lets its jobs submit jobs', async () => {
+    const { run } = await project('a: {script: quorate run --cpu 0 -- expr 6 + 7}');
+    expect((await run().ended).stdout).toContain('a | 13\n');
+  });
+
+  it('fails a job that cannot start with the reason, and ignores tags that no runner has', async () => {
+    const { run } = await project('a: {script: echo, tags: [docker]}\nb: {script: echo, image: Not An Image}');
+    const { code, stdout } = await run().ended;
+    expect(stdout).toContain('a | WARNING: the tags are ignored');
+    expect(stdout).toContain('b | ERROR: the job cannot start: image');
+    expect([code, await statusOf(idIn(stdout))]).toEqual([1, { a: 'success', b: 'failed' }]);
+  });
+
+  it('holds the resource group of a trigger job until its child has ended', async () => {
+    const { run, write } = await project(
+      't: {trigger: {include: child.yml, strategy: depend, forward: {pipeline_variables: true}}, resource_group: the site}',
+      {
+        'child.yml': `a: {script: [echo begun, '${waitFor('go')}']}`,
+      },
+    );
+    const first = run();
+    await untilPrinted(first, 'begun');
+    const second = run();
+    const waiting = await waitUntil(
+      'the second trigger',
+      async () => (await client.jobs.list({ group: idIn(second.written.stderr) })).items[0] ?? null,
+    );
+    expect(waiting.waitsFor).toEqual({ why: 'resourceGroup' });
+    write({ go: '' });
+    expect([(await first.ended).code, (await second.ended).code]).toEqual([0, 0]);
+  });
+
+  it('is cancelled by an interrupt', async () => {
+    const { run } = await project(
+      'a: {script: [echo begun, sleep 600]}\nb: {stage: deploy, script: echo, when: always}',
+    );
+    const command = run();
+    await untilPrinted(command, 'begun');
+    command.interrupt();
+    const { code, stdout } = await command.ended;
+    expect([code, await statusOf(idIn(stdout))]).toEqual([130, { a: 'canceled', b: 'canceled' }]);
+  });
+
+  it('is cancelled by its first failure with on_job_failure', async () => {
+    const { run } = await project(
+      'workflow: {auto_cancel: {on_job_failure: all}}\na: {script: sleep 600}\nb: {script: exit 1}',
+    );
+    expect(await statusOf(idIn((await run().ended).stdout))).toEqual({ a: 'canceled', b: 'failed' });
+  });
+
+  it.each([
+    [true, 'canceled'],
+    [false, 'success'],
+  ])('with interruptible: %s is %s when a newer one starts', async (interruptible, end) => {
+    const { run, write } = await project(
+      `a: {interruptible: ${interruptible}, script: [echo begun, '${waitFor('go')}']}`,
+    );
+    const first = run();
+    await untilPrinted(first, 'begun');
+    const id = idIn(first.written.stderr);
+    await waitUntil('the start', async () => (await client.groups.get(id)).counts.running || null);
+    write({ '.gitlab-ci.yml': 'a: {script: echo}' });
+    await run().ended;
+    if (!interruptible) write({ go: '' });
+    await first.ended;
+    expect(await statusOf(id)).toEqual({ a: end });
+  });
+
+  it('is resumed with the uploaded files after its command was killed', async () => {
+    const { args, path, write } = await project(
+      `a: {script: [echo ran >> $HERE/runs, '${waitFor('go')}']}\nt: {stage: deploy, trigger: {include: child.yml}}`,
+      { 'child.yml': 'b: {script: echo uploaded}' },
+    );
+    const command = spawn(QUORATE, ['pipeline', ...args], { env: cleanEnvironment(env), stdio: 'ignore' });
+    onTestFinished(() => void command.kill('SIGKILL'));
+    await waitUntil('the job', () => existsSync(join(path, 'runs')) || null);
+    command.kill('SIGKILL');
+    write({ go: '', 'child.yml': 'broken' });
+    const { code, stdout } = await pipeline('resume', (await client.groups.list()).items[0]!.id).ended;
+    expect([code, stdout]).toEqual([0, expect.stringContaining('t > b | uploaded\n')]);
+    expect(readFileSync(join(path, 'runs'), 'utf8')).toBe('ran\n');
+  });
+
+  it('finishes although the machine dies that leads, serves the command and runs jobs', async () => {
+    const victim = cluster().node(0);
+    await cluster().transferTo(victim);
+    const { nodeId } = await victim.requireFile();
+    const { run, path } = await project(`
+      build: {stage: build, parallel: 3, script: echo $CI_NODE_INDEX > b$CI_NODE_INDEX, artifacts: {paths: [b*]}}
+      test: {parallel: 12, script: ['${waitFor('go')}', cat b? > t$CI_NODE_INDEX], artifacts: {paths: [t*]}}
+      deploy: {stage: deploy, script: echo $(cat t* | wc -l) lines}`);
+    const command = run('--cpu', '0.5');
+    const lost = await waitUntil('a test on the victim', async () => {
+      const { items } = await client.jobs.list({ group: idIn(command.written.stderr), labels: { stage: 'test' } });
+      return items.find(({ state, attempts }) => state === 'running' && attempts[0]!.runner === nodeId) ?? null;
+    });
+    await victim.killMachine();
+    writeFileSync(join(path, 'go'), '');
+    const { code, stdout } = await command.ended;
+    expect([code, stdout]).toEqual([0, expect.stringContaining('| 36 lines\n')]);
+    expect((await client.jobs.get(lost.id)).attempts.map(({ state }) => state)).toEqual(['lost', 'succeeded']);
+    expect((await client.groups.get(idIn(stdout))).counts.succeeded).toBe(16);
+  });
+});

@@ -1,0 +1,152 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { succeeds } from '../../node/test-runs/frameworks/suite-of.ts';
+import { startHere } from '../../support/command-line/command-here.ts';
+import { cleanEnvironment } from '../../support/nodes/node-process.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { shellSuite, UNTIL_GO } from '../../support/workloads/shell-suite.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+describe('quorate test on three nodes', () => {
+  const cluster = useCluster({ size: 3, flags: ['--cpu', '1'] });
+  let env: Record<string, string>;
+  let client: QuorateClient;
+
+  beforeAll(async () => {
+    const files = await Promise.all(cluster().nodes.map((node) => node.requireFile()));
+    env = { QUORATE_URL: files.map(({ http }) => http).join(','), QUORATE_TOKEN: await cluster().adminToken() };
+    client = await cluster().client(...cluster().nodes);
+  });
+
+  const untilWorkersEnded = async () => client.groups.wait((await client.groups.list()).items[0]!.id);
+
+  it('prepares again only when a lock file has changed, and uses the current sources', async () => {
+    const { run, project, shared, verdicts } = await shellSuite(
+      { a: '[ "$(cat venv/bin/tool ~/x)" = "$PWD" ]', gone: ':' },
+      env,
+    );
+    const flags = [
+      '--prepare',
+      'echo >> $SHARED/runs; mkdir -p venv/bin; touch venv/pyvenv.cfg ~/x; pwd > venv/bin/tool',
+    ];
+    project.commit();
+    await run(...flags);
+    project.git('mv', 't/gone', 't/added');
+    await run(...flags);
+    expect([verdicts(), shared.read('runs')]).toEqual([{ a: 'passed', added: 'passed' }, '\n']);
+    project.write({ 'uv.lock': 'new' });
+    await run(...flags);
+    expect(shared.read('runs')).toBe('\n\n');
+    expect(await run('--prepare', 'echo broken; exit 1')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('broken'),
+    });
+  });
+
+  it.skipIf(!succeeds('command -v go'))('gives its workers what was compiled, and the sources', async () => {
+    const project = await projectFolder({
+      'go.mod': 'module example.com/m\n',
+      'testdata/input': '',
+      'm_test.go': `package m
+        import ("os"; "testing")
+        func TestReads(t *testing.T) { if _, err := os.Stat("testdata/input"); err != nil { t.Fatal(err) } }`,
+    });
+    // With an empty cache, Go would compile its standard library.
+    const cache = execFileSync('go', ['env', 'GOCACHE'], { encoding: 'utf8' }).trim();
+    const flags = ['-C', project.path, '--env', 'PATH', '--env', `GOCACHE=${cache}`];
+    const { ended } = startHere(['test', ...flags, '--', 'go', 'test', '.'], { ...env, PATH: process.env['PATH']! });
+    expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('passed: 1 passed') });
+  });
+
+  it('masks secrets, passes on CI, and uploads ignored files only on request', async () => {
+    await client.secrets.set({ name: 'KEY' }, 'a long s3cret');
+    const { run, project, report } = await shellSuite({ a: 'echo $KEY $CI *.dat; exit 1' }, { ...env, CI: 'yes' });
+    project.write({ '.gitignore': '*.dat', 'a.dat': '', 'b.dat': '' });
+    expect(await run('--secret', 'KEY', '--include', 'b.dat')).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('*** yes b.dat'),
+    });
+    expect(JSON.stringify(report())).not.toContain('s3cret');
+  });
+
+  it('exits with 4 if the cluster refuses its workers', async () => {
+    const { run } = await shellSuite({ a: ':' }, env);
+    expect(await run('--secret', 'UNSET')).toMatchObject({ code: 4, stderr: expect.stringContaining('no secret') });
+  });
+
+  it('ends its jobs on an interrupt, and reports the results so far', async () => {
+    const { start, shared, verdicts } = await shellSuite({ a: ':', b: 'touch $SHARED/begun; sleep 600' }, env);
+    const command = start('--batch-size', '2');
+    await waitUntil('the test', () => shared.read('begun'));
+    command.interrupt();
+    expect([(await command.ended).code, verdicts()]).toEqual([130, { a: 'passed', b: 'notRun' }]);
+    await untilWorkersEnded();
+  });
+
+  /** @returns the process id of the test */
+  async function killDuringTest(...flags: readonly string[]): Promise<string> {
+    const { project, shared } = await shellSuite({ a: 'echo $$ > $SHARED/pid; sleep 600' }, env);
+    const args = [
+      'test',
+      ...flags,
+      '--workers',
+      '1',
+      '--env',
+      `SHARED=${shared.path}`,
+      '--list',
+      'echo t/a',
+      '--',
+      'sh',
+    ];
+    const command = spawn(QUORATE, args, {
+      cwd: project.path,
+      env: cleanEnvironment({ ...env, TMPDIR: shared.path }),
+      stdio: 'ignore',
+    });
+    onTestFinished(() => void command.kill('SIGKILL'));
+    const pid = await waitUntil('the test', () => shared.read('pid').trim() || null);
+    command.kill('SIGKILL');
+    return pid;
+  }
+
+  it('leaves no process on this machine when it is killed', async () => {
+    const file = `/proc/${await killDuringTest('--local', '--no-history')}/cmdline`;
+    expect(await waitUntil('its end', () => !existsSync(file) || readFileSync(file).length === 0 || null)).toBe(true);
+  });
+
+  it('says why its workers wait', async () => {
+    await client.call('PUT /v1/queues/:name', { params: { name: 'held' }, body: { paused: true } });
+    const command = (await shellSuite({ a: ':' }, env)).start('--queue', 'held');
+    await waitUntil('the reason', () => command.written.stderr.includes('paused') || null);
+    command.interrupt();
+    expect((await command.ended).code).toBe(130);
+  });
+
+  it('leaves no job when it is killed', async () => {
+    await killDuringTest();
+    expect((await client.jobs.wait((await client.jobs.list()).items[0]!.id)).exitCode).toBe(129);
+  });
+
+  it('loses and fails no test when the machine dies that leads, serves the command and runs tests', async () => {
+    const names = Array.from({ length: 30 }, (_, at) => `t${at}`);
+    const { start, shared, report } = await shellSuite(
+      Object.fromEntries(names.map((name) => [name, `echo >> $SHARED/begun; ${UNTIL_GO}`])),
+      env,
+    );
+    await cluster().transferTo(cluster().node(0));
+    const command = start('--retries', '0', '--batch-size', '4', '--env', `TMPDIR=${shared.path}`);
+    await waitUntil('three batches', () => shared.read('begun').length === 3 || null);
+    await cluster().node(0).killMachine();
+    shared.write({ go: '' });
+    expect(await command.ended).toMatchObject({ code: 0 });
+    const { cases, batches } = report();
+    expect(cases.map(({ name, verdict, attempts }) => [name, verdict, attempts.length])).toEqual(
+      names.toSorted().map((name) => [name, 'passed', 1]),
+    );
+    expect(batches.map(({ end }) => end)).toContain('lost');
+  });
+});

@@ -1,0 +1,179 @@
+import { randomBytes } from 'node:crypto';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
+import { QuorateClient } from '../../../src/client/client.ts';
+import { runQuorate } from '../../support/command-line/command-line.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
+import { startAtTerminal } from '../../support/command-line/terminal-session.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+describe('three nodes', () => {
+  const cluster = useCluster({ size: 3 });
+
+  it('takes a batch at a follower, runs it, and shows every log at the third node', async () => {
+    const [follower, third] = await cluster().followers();
+    const count = 60;
+    const specs = Array.from({ length: count }, (_, index) => ({ command: ['sh', '-c', `echo job ${index}`] }));
+
+    const lines = await follower!.api.submitBatch(specs);
+    const ids = lines.map((line) => ('id' in line ? line.id : expect.fail(JSON.stringify(line.error))));
+    expect(new Set(ids).size).toBe(count);
+
+    for (const [index, id] of ids.entries()) {
+      expect((await third!.api.waitFinal(id)).state).toBe('succeeded');
+      expect(await third!.api.logs(id)).toBe(`job ${index}\n`);
+    }
+  });
+
+  it('runs jobs on every machine', async () => {
+    const node = cluster().node(1);
+    const lines = await node.api.submitBatch(Array.from({ length: 30 }, () => ({ command: ['sleep', '0.3'] })));
+    const runners = new Set<string>();
+    for (const line of lines) {
+      if (!('id' in line)) expect.fail(JSON.stringify(line.error));
+      const job = await node.api.waitFinal(line.id);
+      for (const attempt of job.attempts) runners.add(attempt.runner);
+    }
+    expect(runners.size).toBe(3);
+  });
+
+  it('answers the same linearizable read at every node as soon as the submission is acknowledged', async () => {
+    for (let round = 0; round < 10; round += 1) {
+      const { id } = await cluster()
+        .node(round % 3)
+        .api.submit({ command: ['true'] });
+      for (const node of cluster().nodes) expect((await node.api.job(id)).id).toBe(id);
+    }
+  });
+
+  it('follows the log of a job that runs elsewhere, as it is written', async () => {
+    const [first, second] = cluster().nodes;
+    const { id } = await first!.api.submit({
+      command: ['sh', '-c', 'for i in 1 2 3; do echo line $i; sleep 0.2; done'],
+      constraints: [`host == ${first!.name}`],
+    });
+    expect(await second!.api.logs(id, 'follow=true')).toBe('line 1\nline 2\nline 3\n');
+    expect((await second!.api.waitFinal(id)).state).toBe('succeeded');
+    expect(await second!.api.logs(id, 'follow=true&tail=2')).toBe('line 2\nline 3\n');
+  });
+
+  it('shows a large output of a job that runs elsewhere, as a whole and as it is written', async () => {
+    const [first, second] = cluster().nodes;
+    const { id } = await first!.api.submit({
+      command: ['sh', '-c', 'sleep 0.3; head -c 3000000 /dev/zero | tr "\\0" x; echo end'],
+      constraints: [`host == ${first!.name}`],
+    });
+    const whole = `${'x'.repeat(3_000_000)}end\n`;
+    expect((await second!.api.logs(id, 'follow=true')) === whole).toBe(true);
+    expect((await second!.api.logs(id)) === whole).toBe(true);
+  });
+
+  it('gives one job for one idempotency key, whichever node is asked', async () => {
+    const headers = { 'idempotency-key': 'once' };
+    const spec = { command: ['true'], name: 'once' };
+    const first = await cluster().node(0).api.http.post('/v1/jobs', spec, { headers });
+    const again = await cluster().node(1).api.http.post('/v1/jobs', spec, { headers });
+    const other = await cluster()
+      .node(2)
+      .api.http.post('/v1/jobs', { ...spec, name: 'other' }, { headers });
+    expect([first.status, again.status, other.status]).toEqual([201, 200, 409]);
+    expect(again.json<{ id: string }>().id).toBe(first.json<{ id: string }>().id);
+    expect(other.json<{ code: string }>().code).toBe('idempotencyConflict');
+  });
+
+  describe('a command in a job on another machine', () => {
+    async function runningJob() {
+      const [first, second] = cluster().nodes;
+      const { id } = await first!.api.submit({ command: ['sleep', '1000'], constraints: [`host == ${first!.name}`] });
+      await waitUntil('the job to run', async () => ((await first!.api.job(id)).state === 'running' ? true : null));
+      onTestFinished(async () => void (await first!.api.cancel(id)));
+      const { http } = await second!.requireFile();
+      const token = await cluster().adminToken();
+      return { id, url: `http://${http}`, token, env: { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token } };
+    }
+
+    it('has the terminal of its user, which is as before afterwards', async () => {
+      const { id, env } = await runningJob();
+      const user = await startAtTerminal(`${QUORATE} shell ${id}; echo left with $?; stty -a`, env);
+      await user.shows(/[$#] $/);
+      user.resize(111, 33);
+      user.type('stty size; echo job $QUORATE_JOB_ID\n');
+      await user.shows(new RegExp(`job ${id}`));
+      user.type('until [ "$(stty size)" = "33 111" ]; do sleep 0.05; done; bash -c "echo sleeps; exec sleep 1000"\n');
+      await user.shows(/[\r\n]sleeps\r\n/);
+      user.type('\x03');
+      await user.shows(/\^C[^$#]*[$#] $/);
+      user.type('exit 7\n');
+      await user.shows(/left with 7\r\n[^]* icanon [^]* echo /);
+    });
+
+    it('passes 10 MB through unchanged', async () => {
+      const { id, url, token } = await runningJob();
+      const client = new QuorateClient({ urls: [url], token });
+      const session = await client.jobs.exec(id, { command: ['cat'] });
+      const sent = randomBytes(10_000_000);
+      void session.write(sent).then(() => session.endInput());
+      const received: Uint8Array[] = [];
+      let step = await session.output.next();
+      for (; step.done !== true; step = await session.output.next()) received.push(step.value.data);
+      expect(step.value).toEqual({ exitCode: 0, signal: null });
+      expect(Buffer.compare(Buffer.concat(received), sent)).toBe(0);
+    });
+
+    it('ends when its client is killed', async () => {
+      const { id, env } = await runningJob();
+      const user = await startAtTerminal(`exec ${QUORATE} exec ${id} -- bash -c 'echo pid $$; exec sleep 1000'`, env);
+      await user.shows(/pid \d+\r\n/);
+      const pid = Number(/pid (\d+)/.exec(user.text())?.[1]);
+      process.kill(user.pid, 'SIGKILL');
+      await waitUntil('the command to end', () => (readProcessStat(pid) === null ? true : null));
+    });
+
+    it('ends with its exit code, and is refused with the next step', async () => {
+      const { id, env } = await runningJob();
+      const run = (...args: string[]) => runQuorate(args, { env, stdin: 'in' });
+      expect(await run('exec', '-i', id, '--', 'sh', '-c', 'cat; echo err >&2; exit 9')).toEqual({
+        code: 9,
+        stdout: 'in',
+        stderr: 'err\n',
+      });
+      const { id: waiting } = await cluster()
+        .node(0)
+        .api.submit({ command: ['true'], constraints: ['host == none'] });
+      const refused = await run('exec', waiting, '--', 'true');
+      expect(refused).toMatchObject({ code: 4, stderr: expect.stringMatching(/has not started yet.*\n {2}next: /) });
+    });
+  });
+
+  describe('an interactive job', () => {
+    async function start(command: string) {
+      const token = await cluster().adminToken();
+      const { http } = await cluster().node(1).requireFile();
+      const name = `interactive ${randomBytes(4).toString('hex')}`;
+      const script = `${QUORATE} run -it --name '${name}' --constraint 'host == ${cluster().node(0).name}' -- ${command}`;
+      const user = await startAtTerminal(script, { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token });
+      const api = cluster().node(2).api;
+      const job = async () => (await api.jobs(`name=${encodeURIComponent(name)}`)).items[0]!;
+      return { user, ended: async () => await api.waitFinal((await job()).id) };
+    }
+
+    it('is used at the terminal, and ends with the exit code of its command', async () => {
+      const { user, ended } = await start('bash --norc');
+      await user.shows(/[$#] $/);
+      user.type('echo job $QUORATE_JOB_ID; exit 3\n');
+      expect(await user.exit).toMatchObject({ exitCode: 3 });
+      const job = await ended();
+      expect(user.text()).toContain(`job ${job.id}`);
+      expect(job).toMatchObject({ state: 'failed', exitCode: 3 });
+      expect(await cluster().node(1).api.logs(job.id)).toContain(`job ${job.id}\r\n`);
+    });
+
+    it('ends when its client is killed', async () => {
+      const { user, ended } = await start("bash -c 'echo ready; exec sleep 1000'");
+      await user.shows(/ready/);
+      process.kill(-user.pid, 'SIGKILL');
+      expect(await ended()).toMatchObject({ state: 'failed', exitCode: 129 });
+    });
+  });
+});

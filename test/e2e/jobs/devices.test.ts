@@ -1,0 +1,71 @@
+import { execFile } from 'node:child_process';
+import { cpSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, it } from 'vitest';
+import type { Report } from '../../../src/testing/report.ts';
+import { startHere } from '../../support/command-line/command-here.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+const EXAMPLE = join(import.meta.dirname, '../../../deploy/android');
+const FLAGS = ['--config', join(EXAMPLE, 'node.json'), '--cpu', '4', '--resource', 'license=2'];
+const cluster = useCluster({ size: 1, flags: FLAGS });
+
+async function access(): Promise<Record<string, string>> {
+  const { http } = await cluster().node(0).requireFile();
+  return { QUORATE_URL: http, QUORATE_TOKEN: await cluster().adminToken() };
+}
+
+async function quorate(...args: readonly string[]): Promise<string> {
+  return (await startHere(args, await access()).ended).stdout.trim();
+}
+
+it('never gives a device to two jobs, also after a crash of the node', async () => {
+  const node = cluster().node(0);
+  const { jobs } = await cluster().client(node);
+  const holder = await quorate('submit', '--resource', 'android=1', '--resource', 'license=2', '--', 'sleep', '600');
+  await waitUntil('the job to run', async () => (await jobs.get(holder)).state === 'running');
+  await node.killNode();
+  await node.start('up', FLAGS);
+
+  const { path } = await projectFolder({ 'emulator-5554': 'held' });
+  const command = ['sh', '-ec', 'cd "$0"; mkdir $ANDROID_SERIAL; sleep 0.01; rmdir $ANDROID_SERIAL', path];
+  const spec = { command, resources: { custom: { android: 1 } } };
+  const states = Array.from({ length: 20 }, async () => (await jobs.wait((await jobs.submit(spec)).id)).state);
+  expect(new Set(await Promise.all(states))).toEqual(new Set(['succeeded']));
+  const printed = await quorate('exec', holder, '--', 'printenv', 'ANDROID_SERIAL', 'QUORATE_DEVICE_LABELS');
+  await jobs.cancel(holder);
+  expect(printed).toBe('emulator-5554\n{"abi":"x86_64","os-version":"34"}');
+});
+
+it('runs the tests of the Android example once for each ABI', async () => {
+  const { path: devices } = await projectFolder({});
+  cpSync(join(import.meta.dirname, '../../support/workloads/fake-adb.sh'), join(devices, 'adb'));
+  const project = await projectFolder({
+    '.gitignore': 'build\n',
+    'app/build/outputs/apk/debug/app-debug.apk': 'app ',
+    'app/build/outputs/apk/androidTest/debug/app-debug-androidTest.apk': 'tests',
+  });
+  cpSync(EXAMPLE, join(project.path, 'android'), { recursive: true });
+  project.commit();
+
+  const env = { ...(await access()), HOME: devices, PATH: [devices, dirname(QUORATE), process.env['PATH']].join(':') };
+  const flags = ['--env', 'PATH', '--env', `FAKE_DEVICES=${devices}`];
+  const failure = await new Promise<Error | null>((resolve) =>
+    execFile('android/test-android', flags, { cwd: project.path, env }, resolve),
+  );
+  expect(failure, failure?.message).toMatchObject({ code: 1 });
+  const { cases } = JSON.parse(readFileSync(join(project.path, '.quorate-test/results.json'), 'utf8')) as Report;
+  expect(
+    cases.map(({ pool, test, verdict, attempts }) => `${pool} ${test} ${verdict} ${attempts.length}`).toSorted(),
+  ).toEqual([
+    "arm64-v8a com.example.CartTest#adds[it's $5] passed 1",
+    'arm64-v8a com.example.CartTest#crashesOnce flaky 2',
+    'arm64-v8a com.example.NativeTest#loads failed 3',
+    "x86_64 com.example.CartTest#adds[it's $5] passed 1",
+    'x86_64 com.example.CartTest#crashesOnce passed 1',
+    'x86_64 com.example.NativeTest#loads passed 1',
+  ]);
+});

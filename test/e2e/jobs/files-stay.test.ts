@@ -1,0 +1,61 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import type { Problem } from '../../../src/api/views/views.ts';
+import { formatName } from '../../../src/content/cas/digest.ts';
+import { encodeDirectory } from '../../../src/content/cas/directory.ts';
+import { digestOf } from '../../support/digest-of.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+
+const MIB = 1024 * 1024;
+const cluster = useCluster({ size: 1, flags: ['--blob-space', '8MiB'] });
+
+async function put(bytes: Uint8Array<ArrayBuffer>): Promise<number> {
+  const { http } = await cluster().node(0).requireFile();
+  const hash = createHash('sha256').update(bytes).digest('hex');
+  const headers = { authorization: `Bearer ${await cluster().adminToken()}` };
+  return (await fetch(`http://${http}/v1/blobs/sha256/${hash}`, { method: 'PUT', headers, body: bytes })).status;
+}
+
+async function fill(blobs: number): Promise<void> {
+  for (let at = 0; at < blobs; at += 1) expect(await put(new Uint8Array(randomBytes(MIB)))).toBe(201);
+}
+
+it('what jobs need outlives any number of other blobs, and what they left goes last and is told to be gone', async () => {
+  const { api } = cluster().node(0);
+  const leave = { command: ['sh', '-c', 'head -c 1048576 /dev/urandom > out'], outputs: ['out'] };
+  const [awaited, forgotten] = [await api.submit(leave), await api.submit(leave)];
+  for (const { id } of [awaited, forgotten]) expect((await api.waitFinal(id)).state).toBe('succeeded');
+
+  const input = new Uint8Array(randomBytes(MIB));
+  const file = { name: 'in', digest: digestOf(input), executable: false, mode: null };
+  const folder = encodeDirectory({ files: [file], directories: [], symlinks: [] });
+  for (const bytes of [input, folder]) expect(await put(bytes)).toBe(201);
+  const open = join(cluster().folder, 'open');
+  const gate = await api.submit({ command: ['sh', '-c', `until [ -e ${open} ]; do sleep 0.1; done`] });
+  const job = await api.submit({
+    command: ['sh', '-c', 'cat in out | wc -c; sha256sum < in'],
+    dependsOn: [{ job: gate.id }, { job: awaited.id }],
+    inputs: { rootDigest: formatName(digestOf(folder)), outputsOf: [{ job: awaited.id }] },
+  });
+
+  await fill(16);
+  const left = await api.http.get(`/v1/jobs/${forgotten.id}/outputs/out`, { headers: { range: 'bytes=0-1' } });
+  expect(left.status).toBe(206);
+  // What later jobs left is wanted for longer.
+  const leaveMore = async (): Promise<void> => {
+    for (let at = 0; at < 8; at += 1) await api.waitFinal((await api.submit(leave)).id);
+  };
+  await leaveMore();
+  const gone = await api.http.get(`/v1/jobs/${forgotten.id}/outputs/out`);
+  expect([gone.status, gone.json<Problem>().code]).toEqual([410, 'gone']);
+
+  await writeFile(open, '');
+  expect(await api.waitFinal(job.id)).toMatchObject({ state: 'succeeded' });
+  expect(await api.logs(job.id)).toBe(`${2 * MIB}\n${file.digest.hash}  -\n`);
+
+  // Now nobody needs them any more.
+  await leaveMore();
+  expect((await api.http.get(`/v1/jobs/${awaited.id}/outputs/out`)).status).toBe(410);
+});

@@ -1,0 +1,212 @@
+import { execFile } from 'node:child_process';
+import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { cleanEnvironment, NodeProcess } from '../../support/nodes/node-process.ts';
+import { killAllOf } from '../../support/processes.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
+import { commandsOf, PAGES } from '../../support/shell-blocks.ts';
+import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
+
+/** A page runs up to forty commands, which takes minutes on a busy machine. */
+vi.setConfig({ testTimeout: 600_000 });
+
+/** What the commands of a page need and do. */
+interface Reader {
+  /** Creates what the page assumes. Each line that it prints, `WORD=TEXT`, gives a placeholder of the page its value. */
+  readonly before?: string;
+  /** What a reader would replace as well. */
+  readonly replace?: Readonly<Record<string, string>>;
+  /** The commands that exit with another code than 0, as the page says. */
+  readonly fails?: readonly string[];
+  /** Part of the output. */
+  readonly prints?: readonly string[];
+}
+
+const READERS: Readonly<Record<string, Reader>> = {
+  'README.md': {
+    before: 'echo "ID=$(quorate submit -- echo from curl)"; echo "TOKEN=@$PWD/q1/join.token"',
+    replace: {
+      '/tmp/q': './q',
+      '127.0.0.1:8760': '127.0.0.1:0',
+      '127.0.0.1:8761': '127.0.0.1:0',
+      '127.0.0.1:8762': '127.0.0.1:0',
+      '127.0.0.1:8770': '127.0.0.1:0',
+      '127.0.0.1:8771': '127.0.0.1:0',
+      '127.0.0.1:8772': '127.0.0.1:0',
+    },
+    fails: ["scripts/quorate run -- sh -c 'uname -a; exit 3'"],
+    prints: ['Linux', '"command":["echo","hi"]', 'from curl\n'],
+  },
+  'docs/reference/api.md': { prints: ['from a child\n'] },
+  'docs/operations/audit.md': {
+    before: `
+      echo 'a long value' | quorate secret set DEPLOY_KEY
+      quorate run --secret DEPLOY_KEY -- true`,
+    prints: ['setSecret', 'useSecrets', 'unaltered'],
+  },
+  'docs/guides/blobs.md': { before: 'echo bytes > FILE; echo "HASH=$(quorate blob put FILE)"' },
+  'docs/reference/command-line.md': {
+    before: `
+      printf 'all test:\\n\\ttrue\\n' > Makefile
+      echo '{"command":["true"]}' > jobs.ndjson
+      mkdir -p ~/.config/fish/completions
+      echo "ID=$(quorate submit -- sh -c 'echo hello; exit 1')"`,
+    fails: ['quorate wait ID'],
+    replace: {
+      'quorate shell ID': `
+        RUNNING=$(quorate submit -- sleep 600)
+        until quorate status "$RUNNING" | grep -q running; do sleep 0.1; done
+        quorate shell "$RUNNING" < /dev/null`,
+      'cancel ID': 'cancel "$RUNNING"',
+      '${fpath[1]}': '$HOME',
+    },
+  },
+  'docs/guides/caches.md': {
+    before: 'echo {} > package-lock.json',
+    replace: {
+      'npm install': 'mkdir -p node_modules && echo installed >> node_modules/log',
+      'npm test': 'cat node_modules/log',
+    },
+    // There is none yet.
+    fails: ['found=$(quorate cache get "$key" --fallback npm- -o node_modules)'],
+    prints: ['installed\n', 'npm-'],
+  },
+  'docs/guides/files.md': {
+    before: `
+      git init --quiet
+      printf 'all:\\n\\tmkdir dist && echo app > dist/app\\n' > Makefile
+      echo 'int answer(void) { return 42; }' > answer.c
+      echo 'int printf(const char *, ...); int answer(void); int main(void) { printf("%d", answer()); }' > main.c
+      ID=$(quorate submit --input . --output dist -- make)
+      quorate wait "$ID"
+      echo "ID=$ID"`,
+    prints: ['dist/app', '42'],
+  },
+  'docs/guides/pipelines.md': {
+    before: `printf 'test: {script: echo tested}\\ndeploy: {script: echo deployed, when: manual}' > .gitlab-ci.yml`,
+    prints: ['| tested\n', '| deployed\n'],
+  },
+  'docs/guides/tests.md': { before: 'mkdir t; echo true > t/a.sh', prints: ['passed: 1 passed'] },
+  'docs/guides/logs.md': { before: 'echo "ID=$(quorate submit -- echo hello)"', prints: ['hello\nhello\n'] },
+  'docs/operations/running-a-cluster.md': {
+    before: `
+      id_of() { sed -n 's/.*"nodeId": *"\\([^"]*\\)".*/\\1/p' "$1/node.json"; }
+      echo "ID=$(id_of ../README.md/q2)"
+      echo "OLD_ID=$(id_of ../README.md/q3)"`,
+    replace: { '/var/lib/quorate': './restored' },
+  },
+  'docs/guides/secrets.md': {
+    before: 'echo "the private key" > id_ed25519',
+    replace: { 'npm publish': `sh -c 'test "$NPM_TOKEN" = "typed by a user"'` },
+  },
+  'docs/operations/security.md': {
+    before: `
+      quorate token create --name old --scope jobs:read > token
+      echo "ID=$(quorate token list --json | sed -n 's/.*"id":"\\([^"]*\\)","name":"old".*/\\1/p')"`,
+    prints: ['hello\n', 'team-a'],
+  },
+};
+
+/** `up` runs until it is stopped, in a terminal of its own. Here it continues in the background once it is ready. */
+const QUORATE_OF_READER = `#!/bin/bash
+[ "$1" = up ] || exec ${QUORATE} "$@"
+log=$(mktemp ./up-XXXXXX)
+${QUORATE} "$@" > "$log" 2>&1 &
+until grep -q 'Quorate is up' "$log"; do
+  kill -0 $! || { cat "$log" >&2; exit 1; }
+  sleep 0.1
+done
+`;
+
+let temp: TempFolder;
+let node: NodeProcess;
+
+beforeAll(async () => {
+  temp = await makeTempFolder('docs');
+  const path = `${join(QUORATE, '..')}:${process.env['PATH'] ?? ''}`;
+  node = new NodeProcess({
+    name: 'node',
+    folder: join(temp.path, 'node'),
+    place: { prefix: [], env: { PATH: path }, socketPath: null },
+  });
+  await node.start('dev', ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0']);
+});
+
+afterAll(async () => {
+  killAllOf(temp.path);
+  await temp.remove();
+});
+
+/** Runs the commands of a page in one shell in a folder of its own, as a reader would who has started a node. */
+async function follow(page: string, env: Readonly<Record<string, string>> = {}): Promise<void> {
+  const { before = '', replace = {}, fails = [], prints = [] } = READERS[page] ?? {};
+  const { http } = await node.requireFile();
+  const folder = join(temp.path, page.replace('docs/', ''));
+  await mkdir(join(folder, 'scripts'), { recursive: true });
+  await writeFile(join(folder, 'scripts/quorate'), QUORATE_OF_READER);
+  await chmod(join(folder, 'scripts/quorate'), 0o755);
+  await writeFile(join(folder, '.curlrc'), 'fail-with-body\nsilent\nshow-error\n');
+  const shell = { folder, env: { QUORATE_URL: `http://${http}`, ...env } };
+
+  const prepared = await runShell(before, shell);
+  expect(prepared.failed, prepared.stderr).toEqual([]);
+  let script = commandsOf(page).replaceAll('127.0.0.1:8750', http);
+  for (const [text, other] of Object.entries(replace)) script = script.replaceAll(text, other);
+  const placeholders = new Map(
+    [...prepared.stdout.matchAll(/^([A-Z_]+)=(.*)$/gm)].map(([, word = '', text = '']) => [word, text]),
+  );
+  const fill = (text: string) => text.replaceAll(/\b[A-Z_]+\b/g, (word) => placeholders.get(word) ?? word);
+
+  const { stdout, stderr, failed } = await runShell(fill(script), shell);
+  expect(failed, `${page}:\n${stderr}`).toEqual(fails.map(fill));
+  for (const text of prints) expect(stdout).toContain(text);
+}
+
+interface Shell {
+  readonly folder: string;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+interface ShellResult {
+  readonly stdout: string;
+  readonly stderr: string;
+  /** The commands that exited with another code than 0; the shell continued after each. */
+  readonly failed: readonly string[];
+}
+
+async function runShell(script: string, { folder, env }: Shell): Promise<ShellResult> {
+  const failures = join(folder, '.failures');
+  await writeFile(failures, '');
+  await writeFile(join(folder, '.typed'), 'typed by a user\n');
+  // In the first line of the script, which no command of a page is in: errors name the line of the page.
+  const start = `exec < .typed; trap 'printf "%s\\0" "$BASH_COMMAND" >> ${failures}' ERR; `;
+  const path = `${join(folder, 'scripts')}:${process.env['PATH'] ?? ''}`;
+  const anyPort = { QUORATE_HTTP: '127.0.0.1:0', QUORATE_P2P: '127.0.0.1:0', QUORATE_GRPC: '127.0.0.1:0' };
+  const { promise, resolve } = Promise.withResolvers<Omit<ShellResult, 'failed'>>();
+  execFile(
+    'bash',
+    ['-uc', start + script],
+    { cwd: folder, env: { ...cleanEnvironment({ ...anyPort, ...env }), PATH: path, HOME: folder } },
+    (_error, stdout, stderr) => resolve({ stdout, stderr }),
+  );
+  const output = await promise;
+  return { ...output, failed: (await readFile(failures, 'utf8')).split('\0').slice(0, -1) };
+}
+
+const TOGETHER = ['README.md', 'docs/operations/running-a-cluster.md'];
+/** `fan-out-page.test.ts` runs its commands in jobs. */
+const ELSEWHERE = ['docs/guides/fan-out.md'];
+const others = PAGES.filter((page) => commandsOf(page) !== '' && ![...TOGETHER, ...ELSEWHERE].includes(page));
+
+it.concurrent.each(others)('the commands of %s work', async (page) => {
+  await follow(page);
+});
+
+it.concurrent('the commands of README.md start three nodes, which those of running-a-cluster.md manage', async () => {
+  await follow('README.md');
+  const folder = join(temp.path, 'README.md/q1');
+  const { http } = JSON.parse(await readFile(join(folder, 'node.json'), 'utf8')) as { readonly http: string };
+  const token = (await readFile(join(folder, 'admin.token'), 'utf8')).trim();
+  await follow('docs/operations/running-a-cluster.md', { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token });
+});

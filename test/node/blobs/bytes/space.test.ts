@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import { systemDisk } from '../../../../node/blobs/bytes/disk.ts';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { Semaphore } from '../../../../node/platform/async/semaphore.ts';
+import { Space } from '../../../../node/blobs/bytes/space.ts';
+
+const GIB = 1024 ** 3;
+const FULL = { code: 'diskFull' };
+
+/** The space for blobs on a disk with this many free bytes besides those for the log. */
+function spaceOn(free: number) {
+  const room = { free: free + BLOB_LIMITS.reservedBytes, total: 100 * GIB };
+  const disk = { ...systemDisk(new Semaphore(1)), roomNow: () => room };
+  const space = new Space(
+    { disk, folder: '/', used: () => 0, evict: async () => 0 },
+    { capacityBytes: 100 * GIB, limits: BLOB_LIMITS },
+  );
+  return { room, space };
+}
+
+test('blobs that do not fit on the disk together are not both accepted', async () => {
+  const { space } = spaceOn(10 * GIB);
+  const first = await space.reserve(8 * GIB);
+  await expect(space.reserve(8 * GIB)).rejects.toMatchObject(FULL);
+  await expect(space.expectDisk(3 * GIB)).rejects.toMatchObject(FULL);
+  // A file that is on the disk already takes no more of it.
+  (await space.reserve(8 * GIB, 0)).release();
+  first.release();
+  await space.reserve(8 * GIB);
+});
+
+test('bytes that were written count only once', async () => {
+  const { room, space } = spaceOn(10 * GIB);
+  const first = await space.reserve(8 * GIB);
+  room.free -= 6 * GIB;
+  first.wrote(6 * GIB);
+  const second = await space.reserve(2 * GIB);
+  await expect(space.reserve(1)).rejects.toMatchObject(FULL);
+  first.shrinkTo(6 * GIB);
+  (await space.reserve(2 * GIB)).release();
+  first.release();
+  second.release();
+  await space.reserve(4 * GIB);
+});
+
+test('a blob that has its space is refused when others have filled the disk', async () => {
+  const { room, space } = spaceOn(10 * GIB);
+  const reservation = await space.reserve(8 * GIB);
+  await reservation.growTo(1);
+  room.free = BLOB_LIMITS.reservedBytes - 1;
+  await expect(reservation.growTo(2)).rejects.toMatchObject(FULL);
+});

@@ -1,0 +1,63 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { lstat, readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { describe, expect, it } from 'vitest';
+import { answerJson, type FakeHandler, JOB_ID } from '../../../../support/command-line/fake-api.ts';
+import { cleanEnvironment } from '../../../../support/nodes/node-process.ts';
+import { QUORATE } from '../../../../support/nodes/program.ts';
+import { useFakeCommandLine } from '../../../../support/command-line/use-fake-command-line.ts';
+
+const cli = useFakeCommandLine();
+const FILES = [
+  { path: 'app', kind: 'file', size: 3, executable: true },
+  { path: 'notes', kind: 'file', size: 5, executable: false, mode: '600' },
+];
+
+/** @param bytes sends what is in a file */
+function left(bytes: FakeHandler): FakeHandler {
+  return (request, response) => {
+    if (!request.path.endsWith('/outputs')) return bytes(request, response);
+    const wanted = request.query.get('path');
+    const items = FILES.filter(({ path }) => wanted === null || path === wanted);
+    return answerJson(response, { rootDigest: 'sha256:x', entries: 2, bytes: 8, items, nextCursor: null });
+  };
+}
+
+describe('quorate get', () => {
+  it('keeps the permissions of files', async () => {
+    cli.api.handler = left(({ path }, response) => response.end(path.endsWith('app') ? 'run' : 'notes'));
+    const [app, all] = [join(cli.folder, 'app'), join(cli.folder, 'all')];
+    expect(await cli.quorate(['get', JOB_ID, 'app', '-o', app])).toMatchObject({ code: 0, stderr: '' });
+    expect((await lstat(app)).mode & 0o100).toBe(0o100);
+    expect((await cli.quorate(['get', JOB_ID, '-o', all])).code).toBe(0);
+    expect((await lstat(join(all, 'app'))).mode & 0o100).toBe(0o100);
+    expect((await lstat(join(all, 'notes'))).mode & 0o777).toBe(0o600);
+    const notes = join(cli.folder, 'notes');
+    expect(await cli.quorate(['get', JOB_ID, 'notes', '-o', notes])).toMatchObject({ code: 0 });
+    expect((await lstat(notes)).mode & 0o777).toBe(0o600);
+    expect(await readFile(join(all, 'notes'), 'utf8')).toBe('notes');
+  });
+
+  it.each([
+    ['a file', ['notes']],
+    ['all of it', []],
+  ])('leaves nothing behind when it is interrupted while it writes %s', async (_what, words) => {
+    const begun = Promise.withResolvers<void>();
+    cli.api.handler = left((_request, response) => {
+      response.write('no');
+      begun.resolve();
+    });
+    const child = spawn(QUORATE, ['get', JOB_ID, ...words, '-o', join(cli.folder, 'here')], {
+      env: cleanEnvironment({ QUORATE_URL: cli.api.url }),
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    const [exit, stderr] = [once(child, 'exit'), text(child.stderr)];
+    await begun.promise;
+    child.kill('SIGINT');
+    expect(await exit).toEqual([130, null]);
+    expect(await stderr).toContain('(interrupted)');
+    expect(await readdir(cli.folder)).toEqual([]);
+  });
+});

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { textLog } from '../../../../../node/cli/commands/node/log-text.ts';
+import { createLogger } from '../../../../../node/server/observability/logger.ts';
+
+it('the log is shown to a person in short lines that no field can break', () => {
+  const lines: string[] = [];
+  const logger = createLogger('info', textLog({ write: (line) => lines.push(line) }));
+  logger.info('started');
+  logger.warn({ member: 'n1', forMs: 500, why: 'no\u001b[2J\nanswer', err: new Error('reset') }, 'a member is away');
+  expect(lines).toEqual([
+    expect.stringMatching(/^\d\d:\d\d:\d\d info {2}started\n$/),
+    expect.stringMatching(
+      /^\d\d:\d\d:\d\d warn {2}a member is away {2}member=n1 forMs=500 why=".*answer" err=reset\n$/,
+    ),
+  ]);
+  expect(lines.join('')).not.toContain('\u001b');
+});

@@ -1,0 +1,30 @@
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import { processContext } from '../../../../../node/cli/terminal/command-context.ts';
+import { Output } from '../../../../../node/cli/terminal/output.ts';
+import { recover, type RecoverOptions } from '../../../../../node/cli/commands/node/recover.ts';
+import { survivorFolder } from '../../../server/recovery/survivor-folder.ts';
+
+test('recover refuses a state that differs from that of the majority, unless it is accepted', async () => {
+  const { path: data } = await survivorFolder('{"index":11,"tables":["job"]}');
+  const run = async (options: RecoverOptions) => {
+    const stream = new PassThrough();
+    const context = { ...processContext(), stdout: new Output(stream, 'the output') };
+    const error: unknown = await recover(context, [], { data, ...options }).then(
+      () => null,
+      (thrown: unknown) => thrown,
+    );
+    stream.end();
+    return { error, printed: await text(stream) };
+  };
+  const where = 'differs from that of the majority of the members in the table job at log index 11';
+  expect((await run({})).printed).toContain(`WRONG: it ${where}`);
+  expect((await run({ yes: true })).error).toMatchObject({
+    message: `nothing was changed: the state in ${data} ${where}`,
+    next: expect.stringContaining('--accept-wrong-state'),
+    code: 'stateDiffers',
+  });
+  const accepted = await run({ yes: true, acceptWrongState: true });
+  expect(accepted).toEqual({ error: null, printed: expect.stringContaining('Recovered as cluster') });
+});

@@ -1,0 +1,28 @@
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { Output } from '../../../../../node/cli/terminal/output.ts';
+import { LiveOutput } from '../../../../../node/cli/commands/pipelines/live-output.ts';
+import type { PipelineState } from '../../../../../node/pipelines/run/pipeline-state.ts';
+import type { QuorateClient } from '../../../../../src/client/client.ts';
+
+function stateWith(...names: readonly string[]): PipelineState {
+  const jobs = names.map((id) => ({
+    path: [id],
+    status: 'canceled',
+    child: null,
+    view: { id, state: 'cancelled', spec: {}, attempts: [] },
+  }));
+  return { jobs } as unknown as PipelineState;
+}
+
+it('lets one job at a time wait for a slow reader', async () => {
+  const stream = new PassThrough({ highWaterMark: 1 });
+  using output = new LiveOutput({} as QuorateClient, new Output(stream), { logs: 'all', before: stateWith() });
+  output.show(stateWith('a', 'b', 'c'));
+  await setImmediate();
+  expect(stream.listenerCount('drain')).toBe(1);
+  const [written] = await Promise.all([text(stream), output.flush().then(() => stream.end())]);
+  expect(written).toBe('a | canceled\nb | canceled\nc | canceled\n');
+});

@@ -1,0 +1,93 @@
+import { describe, expect, it } from 'vitest';
+import { answerJson, answerProblem, JOB_ID, jobView } from '../../../support/command-line/fake-api.ts';
+import { useCommandLine } from '../use-command-line.ts';
+
+const cli = useCommandLine();
+
+const job = (id: string, name: string) => jobView({ id, spec: { command: ['true'], name } });
+const BUILD = job('019b2222-0000-7000-8000-000000000001', 'build');
+const TEST_2 = job('019b1111-0000-7000-8000-000000000002', 'test');
+const TEST_1 = job('019b1111-0000-7000-8000-000000000001', 'test');
+const JOBS = [BUILD, TEST_2, TEST_1];
+const GROUPS = [
+  { id: '019b3333-0000-7000-8000-000000000001', state: 'open', name: 'nightly', counts: {} },
+  { id: '019b3333-0000-7000-8000-000000000002', state: 'open', name: 'twice', counts: {} },
+  { id: '019b4444-0000-7000-8000-000000000003', state: 'open', name: 'twice', counts: {} },
+];
+
+/** Lists as a node does: newest first, below the cursor, by name. */
+function answerLists(): void {
+  cli.api.handler = ({ path, query }, response) => {
+    const cursor = query.get('cursor') ?? 'g';
+    const name = query.get('name');
+    const id = path.split('/')[3];
+    const all: readonly { readonly id: string }[] = path.startsWith('/v1/groups')
+      ? GROUPS.toReversed()
+      : JOBS.filter(({ spec }) => name === null || spec.name === name);
+    if (id === undefined)
+      return answerJson(response, { items: all.filter((one) => one.id < cursor), nextCursor: null });
+    const found = all.find((one) => one.id === id);
+    return found === undefined ? answerProblem(response, 404, 'notFound') : answerJson(response, found);
+  };
+}
+
+describe('a job on the command line', () => {
+  it.each(['build', '019b2', BUILD.id.slice(0, -1)])('may be named as %s', async (text) => {
+    answerLists();
+    const { stdout, code } = await cli.quorate(['status', '--json', text]);
+    expect([code, JSON.parse(stdout)]).toEqual([0, BUILD]);
+  });
+
+  it.each(['test', '019b1111', '019b'])('is never guessed: %s fits several, which are listed', async (text) => {
+    answerLists();
+    const { code, stderr } = await cli.quorate(['cancel', text]);
+    expect(code).toBe(2);
+    expect(stderr).toContain(`${TEST_1.id} (succeeded, test)`);
+    expect(stderr).toContain(`${TEST_2.id} (succeeded, test)`);
+    expect(stderr).toContain('(ambiguous)');
+    expect(cli.api.requests.every(({ method }) => method === 'GET')).toBe(true);
+  });
+
+  it('costs no further request when the whole id is given', async () => {
+    cli.api.handler = (_request, response) => answerJson(response, jobView());
+    await cli.quorate(['status', JOB_ID]);
+    expect(cli.api.requests.map(({ path }) => path)).toEqual([`/v1/jobs/${JOB_ID}`]);
+  });
+
+  it.each(['019', 'nothing', '019bffff'])('that does not exist is reported: %s', async (text) => {
+    answerLists();
+    const stderr = `quorate: no job has the id or name ${text} (notFound)\n  next: list what there is: quorate jobs\n`;
+    for (const command of ['status', 'get']) {
+      expect(await cli.quorate([command, text])).toEqual({ code: 4, stdout: '', stderr });
+    }
+  });
+});
+
+describe('a group on the command line', () => {
+  it.each(['nightly', GROUPS[0]?.id ?? ''])('may be named as %s', async (text) => {
+    answerLists();
+    const { stdout, stderr } = await cli.quorate(['group', 'status', '--json', text]);
+    expect(stderr).toBe('');
+    expect(JSON.parse(stdout)).toEqual(GROUPS[0]);
+    await cli.quorate(['submit', '--group', text, '--after', 'build:finished', '--', 'true']);
+    const sent = cli.api.requests.find(({ method }) => method === 'POST');
+    expect(JSON.parse(sent?.body ?? '')).toMatchObject({
+      group: GROUPS[0]?.id,
+      dependsOn: [{ job: BUILD.id, on: 'finished' }],
+    });
+  });
+
+  it('that does not exist is reported', async () => {
+    answerLists();
+    const { code, stderr } = await cli.quorate(['group', 'status', '--json', 'nothing']);
+    const detail = 'no group has the id or name nothing';
+    expect([code, JSON.parse(stderr)]).toMatchObject([4, { status: 404, code: 'unknownGroup', detail }]);
+  });
+
+  it.each(['twice', '019b3333'])('is never guessed: %s fits several', async (text) => {
+    answerLists();
+    const { code, stderr } = await cli.quorate(['group', 'cancel', text]);
+    expect(code).toBe(2);
+    expect(stderr).toContain('several groups fit');
+  });
+});

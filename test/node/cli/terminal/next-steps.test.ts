@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { nextOnThisMachine } from '../../../../node/cli/terminal/next-steps.ts';
+import { listenError } from '../../../../node/platform/net/listen-error.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+
+it.each([
+  ['HTTP', '--http HOST:PORT'],
+  ['p2p', '--p2p HOST:PORT'],
+  ['gRPC', '--grpc HOST:PORT'],
+  ['bulk', '--bulk HOST:PORT'],
+] as const)('a node whose %s port is in use says how to use the running one or another port', (what, flag) => {
+  const next = nextOnThisMachine(listenError(what, '127.0.0.1:1', new Error('EADDRINUSE')) as Rejection);
+  expect(next).toContain('quorate cluster status');
+  expect(next).toContain(flag);
+});
+
+it('other conflicts are explained by their messages', () => {
+  expect(nextOnThisMachine(new Rejection('conflict', 'x exists: choose another name'))).toBeNull();
+});

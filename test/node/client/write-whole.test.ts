@@ -1,0 +1,30 @@
+import { lstat, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { writeWhole } from '../../../node/client/write-whole.ts';
+import { tempDataDir } from '../runner/support.ts';
+
+async function* bytes(...texts: string[]): AsyncGenerator<Uint8Array, void> {
+  for (const text of texts) yield Buffer.from(text);
+}
+
+describe('a file that is written whole', () => {
+  it('replaces what a link leads to, and not the link', async () => {
+    const folder = tempDataDir();
+    const [file, link] = [join(folder, 'file'), join(folder, 'link')];
+    await writeFile(file, 'before');
+    await symlink(file, link);
+    expect(await writeWhole(link, bytes('af', 'ter'))).toBe(5);
+    expect((await lstat(link)).isSymbolicLink()).toBe(true);
+    expect(await readFile(file, 'utf8')).toBe('after');
+  });
+
+  it('leaves a device what it is: root may replace /dev/null by a file', async () => {
+    const folder = tempDataDir();
+    const link = join(folder, 'device');
+    await symlink('/dev/null', link);
+    expect(await writeWhole(link, bytes('gone'))).toBe(4);
+    expect(await readFile(link, 'utf8')).toBe('');
+    expect(await readdir(folder)).toEqual(['device']);
+  });
+});

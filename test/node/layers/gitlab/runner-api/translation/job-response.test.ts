@@ -1,0 +1,84 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import {
+  toJobResponse,
+  whyUnsupported,
+} from '../../../../../../node/layers/gitlab/runner-api/translation/job-response.ts';
+import type { Variable } from '../../../../../../node/layers/gitlab/runner-api/translation/script.ts';
+import type { LiveJob } from '../../../../../../src/jobs/job.ts';
+import type { JobSpec } from '../../../../../../src/jobs/spec.ts';
+import { amounts, assign, I1, R1, register, submit, TestReplica } from '../../../../../src/builders.ts';
+
+interface Response {
+  readonly runner_info: { readonly timeout: number };
+  readonly variables: readonly Variable[];
+  readonly steps: readonly { readonly script: readonly string[] }[];
+  readonly [field: string]: unknown;
+}
+
+function responseFor(spec: Partial<JobSpec>, variables: 'raw' | 'escaped' = 'raw'): Response {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 2 }, register(R1, I1, amounts(), { 'isolation.image': 'yes' }));
+  replica.local(submit(1, { spec }));
+  replica.system(assign(1, 1));
+  const surroundings = { token: 'T', url: 'http://node:8750', secrets: { KEY: 'se$cret' }, variables };
+  return toJobResponse(replica.job(1) as LiveJob, surroundings) as Response;
+}
+
+/** Runs the script as a runner does, which writes the variables of the kind `file` to files. */
+function run(response: Response): string {
+  const env = Object.fromEntries(response.variables.map(({ key, value }) => [key, value]));
+  const isFile = response.variables.find(({ file }) => file);
+  const begin = isFile === undefined ? '' : `f=$(mktemp); printf %s "$${isFile.key}" > $f; ${isFile.key}=$f\n`;
+  const script = `${begin}${response.steps[0]?.script.join('\n')}\nrm -f "$f"`;
+  return execFileSync('/bin/sh', ['-ec', script], { env: { PATH: process.env['PATH'], ...env }, encoding: 'utf8' });
+}
+
+describe('a job for a gitlab-runner', () => {
+  it('passes arguments and its standard input unchanged', () => {
+    const argument = `it's "$HOME" \`x\`\n* ü`;
+    const stdin = `line $A\n'end'`;
+    const spec = { command: ['sh', '-c', 'printf "%s|" "$1"; cat', 'sh', argument], stdin };
+    expect(run(responseFor(spec))).toBe(`${argument}|${stdin}`);
+    expect(run(responseFor({ command: ['cat'] }))).toBe('');
+  });
+
+  it('has variables whose names shells do not know', () => {
+    const spec = { command: ['printenv', 'discovery.type'], env: { 'discovery.type': 'a $b' } };
+    expect(run(responseFor(spec))).toBe('a $b\n');
+  });
+
+  it('masks secrets and tokens, and needs no repository', () => {
+    const { variables } = responseFor({ env: { CI_JOB_STATUS: 'x', A: '1' } });
+    const masked = variables.filter(({ masked: is }) => is).map(({ key }) => key);
+    expect(masked).toEqual(['KEY', 'QUORATE_TOKEN', 'CI_JOB_TOKEN']);
+    expect(variables).toContainEqual(expect.objectContaining({ key: 'GIT_STRATEGY', value: 'empty' }));
+    expect(variables.some(({ key }) => key === 'CI_JOB_STATUS')).toBe(false);
+  });
+
+  it('protects values from runners that expand all variables', () => {
+    const { variables } = responseFor({}, 'escaped');
+    expect(variables.find(({ key }) => key === 'KEY')).toMatchObject({ value: 'se$$cret', raw: false });
+  });
+
+  it('has its image, services and timeout', () => {
+    const image = { name: 'debian:12', entrypoint: [], user: 'me' };
+    const services = [{ image: 'postgres:16', alias: 'db', env: { A: '1' } }];
+    expect(responseFor({ image, services, timeout: '90s' })).toMatchObject({
+      image: { name: 'debian:12', entrypoint: [], executor_opts: { docker: { user: 'me' } } },
+      services: [{ name: 'postgres:16', alias: 'db', variables: [{ key: 'A', value: '1' }] }],
+      runner_info: { timeout: 90 },
+    });
+  });
+
+  it.each<[string, Partial<JobSpec>, string | null]>([
+    ['a plain command', {}, null],
+    ['an image of Docker Hub', { image: 'debian:12' }, null],
+    ['an image of this cluster', { image: 'team/app' }, 'the image team/app'],
+    ['caches and limits', { caches: [{ key: 'k', path: 'a' }], limits: { processes: 3 } }, 'caches, limits'],
+  ])('is refused if the runner cannot do all of it: %s', (_what, spec, reason) => {
+    const why = whyUnsupported({ command: ['true'], ...spec });
+    if (reason === null) expect(why).toBeNull();
+    else expect(why).toContain(reason);
+  });
+});

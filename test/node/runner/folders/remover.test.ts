@@ -1,0 +1,45 @@
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import { pino } from 'pino';
+import { expect, test, vi } from 'vitest';
+import { createRemover } from '../../../../node/runner/folders/remover.ts';
+import { tempFolder } from '../../server/storage/temp-folder.ts';
+
+test('removals of an earlier process are completed, also next to unrelated files', async () => {
+  const folder = await tempFolder();
+  for (const name of ['a', 'c', 'e', 'g']) writeFileSync(join(folder, name), 'no folder');
+  for (const name of ['b', 'd', 'f', 'h']) mkdirSync(join(folder, name, '0', 'work'), { recursive: true });
+  createRemover({ logger: pino({ level: 'silent' }) }, { folder });
+  await vi.waitFor(() => expect(readdirSync(folder).toSorted()).toEqual(['a', 'c', 'e', 'g']), { timeout: 3000 });
+});
+
+test('a path is free immediately, and its contents are removed soon', async () => {
+  const [folder, jobs] = [await tempFolder(), await tempFolder()];
+  const remover = createRemover({ logger: pino({ level: 'silent' }) }, { folder });
+  const work = join(jobs, 'work');
+  mkdirSync(join(work, 'inner'), { recursive: true });
+  expect([remover.remove(work), existsSync(work)]).toEqual([true, false]);
+  await vi.waitFor(() => expect(readdirSync(folder)).toEqual([]), { timeout: 3000 });
+});
+
+test('without a free thread, folders are removed together with the next ones', async () => {
+  const [folder, jobs] = [await tempFolder(), await tempFolder()];
+  mkdirSync(join(folder, 'earlier'));
+  const program = new URL('../../../../node/runner/folders/remover-thread.ts', import.meta.url);
+  const createThread = vi
+    .fn(() => new Worker(program))
+    .mockImplementationOnce(noThread)
+    .mockImplementationOnce(noThread);
+  const remover = createRemover({ logger: pino({ level: 'silent' }), createThread }, { folder });
+  for (const [calls, name] of ['first', 'second'].entries()) {
+    mkdirSync(join(jobs, name));
+    expect(remover.remove(join(jobs, name))).toBe(true);
+    await vi.waitFor(() => expect(createThread).toHaveBeenCalledTimes(calls + 2), { timeout: 3000 });
+  }
+  await vi.waitFor(() => expect(readdirSync(folder)).toEqual([]), { timeout: 3000 });
+});
+
+function noThread(): never {
+  throw new Error('ERR_WORKER_INIT_FAILED');
+}

@@ -1,0 +1,267 @@
+import { randomInt } from 'node:crypto';
+import { chownSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
+import type { ContainerImage } from '../../../../../node/runner/protocol/container-image.ts';
+import type { Terminal } from '../../../../../node/runner/protocol/exec-messages.ts';
+import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
+import { ExecClient } from '../../exec/exec-client.ts';
+import { USER } from '../../../../support/user-without-root.ts';
+import { connectNode, runs, tempDataDir, until, useSharedNode } from '../../support.ts';
+import { hostSystem, imageOf, whyNoContainers } from '../host-image.ts';
+import { startRunnerOfUser } from '../start-runner-of-user.ts';
+
+const missing = whyNoContainers();
+
+const title = `a job in an image${missing === null ? '' : ` (skipped: ${missing})`}, of a node %s root`;
+
+describe.skipIf(missing !== null).each(['with', 'without'])(title, (root) => {
+  const options = { graceMs: 3_000 };
+  const uid = root === 'with' ? 0 : USER.uid;
+  const startRunner = async (dataDir: string) => {
+    if (root === 'without') await startRunnerOfUser(dataDir, options);
+  };
+  const shared = useSharedNode(options, startRunner);
+  /** By which the processes of this run are found. */
+  const seconds = String(randomInt(1e6, 1e9));
+  const system = missing === null ? hostSystem(uid) : '';
+
+  function within(more: Partial<ContainerImage> = {}): Partial<Assignment> {
+    return { isolation: 'image', images: { job: imageOf(system, more), services: [] } };
+  }
+
+  async function run(spec: Partial<Assignment['spec']>, more: Partial<Assignment> = within()) {
+    const node = shared();
+    const key = node.start({ image: 'test', command: [], ...spec }, more);
+    const { end } = await node.ended(key);
+    const lines = node.output(key).trimEnd().split('\n');
+    return { ...node.layout(key), end, lines, stderr: node.output(key, 'stderr') };
+  }
+
+  test('runs what the image defines, with its environment, folder and user', async () => {
+    const script = 'echo $FROM $ONLY $HOME; pwd; id; ls /quorate; touch $QUORATE_OUTPUTS/mine; echo $$; ls /proc/1/fd';
+    const image = { entrypoint: ['sh', '-c'], command: [script], user: 'app', workdir: '/srv' };
+    const { end, lines, stderr, outputs } = await run({ env: { FROM: 'job' } }, within(image));
+    expect({ ...end, usage: null }).toEqual({
+      outcome: 'succeeded',
+      exitCode: 0,
+      signal: null,
+      reason: null,
+      logBytes: lines.join('\n').length + 1,
+      usage: null,
+    });
+    const groups = 'uid=1234(app) gid=1235(app) groups=1235(app),1300(more)';
+    expect([stderr, ...lines]).toEqual(['', 'job image /srv', '/srv', groups, 'outputs', 'work', '1', '0', '1', '2']);
+    expect(readdirSync(outputs)).toEqual(['mine']);
+  });
+
+  test('passes its command to the entrypoint, or to its own one', async () => {
+    const image = within({ entrypoint: ['env', 'X=1'], command: ['unused'] });
+    expect((await run({ command: ['sh', '-c', 'echo $X'] }, image)).lines).toEqual(['1']);
+    const own = { image: { name: 'test', entrypoint: [] }, command: ['sh', '-c', 'echo "<$X>"'] };
+    expect((await run(own, image)).lines).toEqual(['<>']);
+  });
+
+  test('gets only its own variables and those of the image, if it asks for no others', async () => {
+    const { lines } = await run({ command: ['env'], baseEnv: 'none', env: { FROM: 'job' } });
+    expect(lines.toSorted()).toEqual(['FROM=job', 'HOME=/root', 'ONLY=image', 'PATH=/bin']);
+  });
+
+  test('starts in its work folder when it has files there, with its standard input', async () => {
+    const inputs = join(shared().dataDir, 'inputs');
+    mkdirSync(inputs);
+    writeFileSync(join(inputs, 'in'), 'input\n');
+    for (const path of [inputs, join(inputs, 'in')]) chownSync(path, uid, uid);
+    const spec = { command: ['sh', '-c', 'pwd; cat in -; echo out > out; exit 3'], stdin: 'and stdin', inputs: {} };
+    const { end, lines, work } = await run(spec, { ...within({ workdir: '/srv', user: 'app' }), inputs });
+    expect([end.exitCode, end.reason, ...lines]).toEqual([3, null, '/quorate/work', 'input', 'and stdin']);
+    expect(readFileSync(join(work, 'out'), 'utf8')).toBe('out\n');
+    const below = await run({ command: ['sh', '-c', 'pwd'], workdir: 'a/b' }, within({ workdir: '/srv' }));
+    expect(below.lines).toEqual(['/quorate/work/a/b']);
+  });
+
+  test('keeps its changes of the system to itself', async () => {
+    const { lines, container } = await run({ command: ['sh', '-c', 'touch /srv/mine /new; ls /srv'] });
+    expect([lines, readdirSync(join(system, 'srv')), existsSync(container)]).toEqual([['mine'], [], false]);
+    expect((await run({ command: ['ls', '/srv'] })).lines).toEqual(['']);
+    expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain('quorate:');
+  });
+
+  test('leaves no files that the node cannot read or remove', async () => {
+    const script = `mkdir "/srv/x"; mkdir "/srv/x/y"; mkdir "$ENV{QUORATE_OUTPUTS}/z", 0700;
+chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
+    const { end, outputs } = await run({ command: ['perl', '-e', script] });
+    expect([end.outcome, lstatSync(join(outputs, 'z')).uid]).toEqual(['succeeded', root === 'with' ? 1234 : uid]);
+    const { removed } = runnerLayout(runnerRoot(shared().dataDir));
+    await until(() => readdirSync(removed).length === 0);
+  });
+
+  test.each<[string, Partial<Assignment['spec']>, string | RegExp]>([
+    ['command', { command: ['nothing'] }, /executable file .*not found/],
+    ['command at all', {}, 'neither the job nor its image has a command'],
+    ['user', { command: ['id'], image: { name: 'test', user: 'nobody' } }, 'the image has no user "nobody"'],
+    ['group', { command: ['id'], image: { name: 'test', user: 'app:none' } }, 'the image has no group "none"'],
+  ])('fails when the image has no such %s', async (_what, spec, reason) => {
+    const { end } = await run(spec);
+    expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringMatching(reason) });
+  });
+
+  test('fails when the environment of the image is too long', async () => {
+    const { end } = await run({ command: ['id'] }, within({ env: [`LONG=${'x'.repeat(3e6)}`] }));
+    expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringContaining('are too long') });
+  });
+
+  test('can end itself when it is stopped', async () => {
+    const node = shared();
+    const script = 'trap "echo bye; exit 4" TERM; echo ready; while :; do sleep 0.01; done';
+    const key = node.start({ image: 'test', command: ['sh', '-c', script] }, within());
+    await until(() => existsSync(node.layout(key).stdout) && node.output(key) !== '');
+    node.supervisor.stop(key, 'cancelled');
+    expect((await node.ended(key)).end).toMatchObject({ outcome: 'cancelled', exitCode: 4 });
+    expect(node.output(key)).toBe('ready\nbye\n');
+  });
+
+  // Without root, limits need version 2 of control groups.
+  test.runIf(root === 'with')('fails when it uses more memory than it may', async () => {
+    const limits = { cpuShareMilli: 1000, cpuQuotaMilli: null, memoryBytes: 64 * 1024 * 1024, processes: 100 };
+    const { end } = await run({ command: ['perl', '-e', '$x = "x" x 2e8; print length $x'] }, { ...within(), limits });
+    expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringMatching(/^outOfMemory: /) });
+  });
+
+  test('reaches its services by name, and they end with it', async () => {
+    const [db, cache] = [serving('data', 5432), serving('fast', 6379)];
+    const services = [
+      { image: 'postgres:16', ...db },
+      { image: 'x/redis', alias: 'cache' },
+    ];
+    const images = {
+      job: imageOf(system),
+      services: [imageOf(system, { ports: [5432] }), imageOf(system, { command: cache.command, ports: [9999, 6379] })],
+    };
+    const command = ['sh', '-c', `${reading('postgres', 5432)}; ${reading('cache', 6379)}`];
+    const { end, lines, stderr } = await run({ command, services }, { isolation: 'image', images });
+    expect([end.reason, stderr, ...lines]).toEqual([null, '', 'data', 'fast']);
+    await until(() => processesOf(['perl', ...db.command.slice(1), ''].join('\0')).length === 0);
+  });
+
+  test('fails with the output of a service that does not start', async () => {
+    const services = [{ image: 'postgres:16', command: ['sh', '-c', 'echo no password; exit 1'] }];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [5432] })] };
+    const { end, stderr } = await run({ command: ['id'], services }, { isolation: 'image', images });
+    expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringContaining('the service postgres ended') });
+    expect(stderr).toContain('no password');
+  });
+
+  test('reaches the job API without a network', async () => {
+    const server = createServer((socket) => socket.end('api\n'));
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    onTestFinished(() => void server.close());
+    const { port } = server.address() as AddressInfo;
+    const spec = {
+      command: ['sh', '-c', `${reading('127.0.0.1', port)}; cat /proc/net/route`],
+    };
+    const { lines } = await run(
+      { ...spec, network: 'none' },
+      { ...within(), env: { QUORATE_URL: `http://127.0.0.1:${port}` } },
+    );
+    expect(lines).toEqual(['api', expect.stringMatching('^Iface')]);
+  });
+
+  test('can be entered, also with a terminal', async () => {
+    const node = shared();
+    const script = 'touch $QUORATE_OUTPUTS/runs; cat';
+    const image = { name: 'test', entrypoint: [] };
+    const spec = { image, command: ['sh', '-c', `${script}; sleep ${seconds}`], env: { SHADE: 'green' } };
+    const key = node.start(
+      spec,
+      within({ user: 'app', workdir: '/srv', entrypoint: ['/start', "it's"], command: ['x y'] }),
+    );
+    await until(() => existsSync(join(node.layout(key).outputs, 'runs')));
+    const open = (command: readonly string[], terminal: Terminal | null) =>
+      new ExecClient(node.supervisor.openExec({ key, command, terminal }));
+    const request = { key, command: ['sh', '-c', 'echo "$QUORATE_ENTRYPOINT $QUORATE_COMMAND"'], terminal: null };
+    const ofJob = new ExecClient(node.supervisor.openExec({ ...request, role: 'job' }));
+    await ofJob.end();
+    expect(ofJob.text()).toBe("'/start' 'it'\\''s' 'x y'\n");
+    const plain = open(['sh', '-c', 'echo "$SHADE $PWD"; id -u; ls /proc/$$/fd; cat; exit 7'], null);
+    plain.type('hello');
+    plain.send({ kind: 'endOfInput' });
+    expect(await plain.end()).toMatchObject({ kind: 'exited', exitCode: 7 });
+    expect(plain.text()).toBe('green /srv\n1234\n0\n1\n2\nhello');
+    const shell = open(['sh'], { columns: 100, rows: 30, type: 'vt100' });
+    await until(() => shell.text().endsWith('$ '));
+    expect(shell.text()).toBe('$ ');
+    shell.type('echo "$TERM"; cat /nothing\n');
+    await until(() => shell.text().includes('vt100\r\ncat: '));
+    shell.type('exit 5\n');
+    expect(await shell.end()).toEqual({ kind: 'exited', exitCode: 5, signal: null });
+    // It ignores TERM.
+    node.supervisor.stop(key, 'cancelled');
+    await node.ended(key);
+    await until(() => processesOf(`sleep\0${seconds}\0`).length === 0);
+  });
+
+  test('gets each signal once, and its services outlast it', async () => {
+    const node = shared();
+    // The first process of a container would ignore TERM.
+    const [program = '', ...args] = serving('still there', 5432).command;
+    const service = ['sh', '-c', '"$@"; true', 'sh', program, ...args];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [5432] })] };
+    const script = `$| = 1; $n = 0; $SIG{TERM} = sub { $n++ }; print "ready\\n"; sleep 1 until $n;
+select undef, undef, undef, 0.1; print "$n\\n"; ${connecting('db', 5432)}; exit 4`;
+    const command = ['perl', '-MSocket', '-e', script];
+    const spec = { image: 'test', command, services: [{ image: 'postgres', alias: 'db', command: service }] };
+    const key = node.start(spec, { isolation: 'image', images });
+    await until(() => existsSync(node.layout(key).stdout) && node.output(key) !== '');
+    node.supervisor.stop(key, 'cancelled');
+    expect((await node.ended(key)).end).toMatchObject({ outcome: 'cancelled', exitCode: 4 });
+    expect(node.output(key)).toBe('ready\n1\nstill there\n');
+  });
+
+  test('is gone with its files after its runner process was killed', async () => {
+    const dataDir = tempDataDir();
+    await startRunner(dataDir);
+    const node = await connectNode(dataDir);
+    const command = ['sh', '-c', `touch file; exec sleep ${seconds}`];
+    const key = node.start({ image: 'test', command }, within({ user: 'app' }));
+    const sleeping = () => processesOf(`sleep\0${seconds}\0`);
+    await until(() => sleeping().length > 0);
+    await node.supervisor.close('keep');
+    process.kill(node.pid, 'SIGKILL');
+    await until(() => !runs(node.pid));
+    await startRunner(dataDir);
+    await connectNode(dataDir);
+    const { work, container } = node.layout(key);
+    await until(() => sleeping().length === 0 && !existsSync(work) && !existsSync(container));
+  });
+});
+
+/** A server that sends a text to each client. */
+function serving(text: string, port: number): { readonly command: string[] } {
+  const script = `socket(S, PF_INET, SOCK_STREAM, 0); setsockopt(S, SOL_SOCKET, SO_REUSEADDR, 1);
+bind(S, sockaddr_in(${port}, INADDR_ANY)) or die; listen(S, 5); while (accept(C, S)) { syswrite(C, "${text}\\n"); close(C) }`;
+  return { command: ['perl', '-MSocket', '-e', script] };
+}
+
+/** A shell command that prints what a server sends. */
+function reading(host: string, port: number): string {
+  return `perl -MSocket -e '${connecting(host, port)}'`;
+}
+
+/** The same in Perl. */
+function connecting(host: string, port: number): string {
+  return `socket(S, PF_INET, SOCK_STREAM, 0); connect(S, sockaddr_in(${port}, inet_aton("${host}"))) or die $!; print <S>`;
+}
+
+function processesOf(commandLine: string): readonly string[] {
+  return readdirSync('/proc').filter((name) => {
+    try {
+      return readFileSync(`/proc/${name}/cmdline`, 'latin1') === commandLine;
+    } catch {
+      return false;
+    }
+  });
+}

@@ -1,0 +1,68 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { chooseLauncher } from '../../../../../node/runner/launch/choose-launcher.ts';
+import { failureIn } from '../../../../../node/runner/isolation/container/container.ts';
+import { JobNetworks } from '../../../../../node/runner/isolation/network/job-networks.ts';
+import { chooseMakeInputPipe, chooseMakePipe } from '../../../../../node/runner/system/make-pipe.ts';
+import { createMakeMemoryFile } from '../../../../../node/runner/system/memory-file.ts';
+import { tempFolder } from '../../../server/storage/temp-folder.ts';
+import { silent, until } from '../../support.ts';
+
+/** @param filesMax how many pipes and files in memory can be made; `script`: the program that stands for pasta */
+async function setUp(filesMax: number, script = 'exec cat') {
+  const launcher = await chooseLauncher({ logger: silent }, { prefer: 'posixSpawn' });
+  onTestFinished(() => launcher.close());
+  const pasta = join(await tempFolder(), 'pasta');
+  // As the real one, it ends with its input.
+  writeFileSync(pasta, `#!/bin/sh\n${script}\n`, { mode: 0o700 });
+  let made = 0;
+  const limited =
+    <Text, Made>(make: (text: Text) => Made) =>
+    (text: Text) => {
+      made += 1;
+      if (made > filesMax) throw new Error('too many open files');
+      return make(text);
+    };
+  const networks = new JobNetworks(
+    {
+      logger: silent,
+      launcher,
+      makePipe: limited(await chooseMakePipe()),
+      makeInputPipe: limited(await chooseMakeInputPipe()),
+      makeMemoryFile: limited(await createMakeMemoryFile()),
+      openApiPort: () => Promise.reject(new Error('no port is free')),
+      inNetworkOf: null,
+    },
+    { pasta, isRoot: true, within: [] },
+  );
+  const descriptors = () => readdirSync('/proc/self/fd').length;
+  const before = descriptors();
+  return { networks, areClosed: () => until(() => descriptors() <= before) };
+}
+
+test.each([0, 1, 2, 3])('a network for which only %i files can be made leaves nothing open', async (filesMax) => {
+  const { networks, areClosed } = await setUp(filesMax);
+  expect(() => networks.take({ reach: 'none', api: null })).toThrow('too many open files');
+  await areClosed();
+});
+
+test('a network without a port for the job API leaves nothing open', async () => {
+  const { networks, areClosed } = await setUp(Infinity);
+  const network = networks.take({ reach: 'none', api: 'http://api.invalid:80' });
+  network.opened();
+  await areClosed();
+});
+
+test('a network that cannot be made is the fault of the machine, unless the container of the job has started', async () => {
+  const { networks } = await setUp(Infinity, 'echo no tun device >&2; exit 1');
+  const network = networks.take({ reach: 'none', api: null });
+  network.opened();
+  const folder = await tempFolder();
+  expect(failureIn(folder, network)).toBe(null);
+  await until(() => network.problem() !== null);
+  const reason = 'this machine could not make its network: no tun device';
+  expect(failureIn(folder, network)).toMatchObject({ outcome: 'lost', causedBy: 'machine', reason });
+  writeFileSync(join(folder, 'job.pid'), '7');
+  expect(failureIn(folder, network)).toBe(null);
+});

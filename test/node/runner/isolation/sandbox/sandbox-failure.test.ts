@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import { prepare } from '../../../../../node/runner/isolation/sandbox/sandbox.ts';
+import type { MakeMemoryFile, MemoryFile } from '../../../../../node/runner/system/memory-file.ts';
+
+function prepareWith(makeMemoryFile: MakeMemoryFile) {
+  const nothing = () => undefined;
+  const enter = (all: readonly string[]) => all;
+  const start = <Result>(launch: () => Result) => launch();
+  const network = { api: null, files: [], enter, start, opened: nothing, release: nothing };
+  const program = { command: ['x'], env: {}, cwd: '/', stdin: '/dev/null', before: [], options: [] };
+  return prepare(
+    {
+      executable: 'bwrap',
+      system: () => [],
+      seccomp: fileWith(''),
+      makeMemoryFile,
+      openOwner: () => expect.fail('nothing enters it'),
+      networks: { take: () => expect.fail('it has a network') },
+      account: null,
+    },
+    { ...program, network: { ...network, problem: () => null, end: nothing } },
+    { outputs: '' },
+  );
+}
+
+function fileWith(text: string): MemoryFile {
+  return { path: '/dev/null', read: () => text, close: () => undefined };
+}
+
+function failureWith(output: string) {
+  return prepareWith(() => fileWith(output)).failure?.();
+}
+
+it('blames the machine for a sandbox that could not be made, and the job for what its program did', () => {
+  const ofMachine = { outcome: 'lost', causedBy: 'machine' };
+  expect(failureWith('its network could not be made\n')).toMatchObject(ofMachine);
+  expect(failureWith('{ "child-pid": 7 }\nbwrap: Creating new namespace failed\n')).toMatchObject(ofMachine);
+  expect(failureWith('{ "child-pid": 7 }\nbwrap: execvp x: Argument list too long\n')).toContain('too long');
+  expect(failureWith('{ "child-pid": 7 }\n{ "exit-code": 1 }\n')).toBe(null);
+});
+
+it('leaves no file open when not all can be made', () => {
+  const open = new Set<MemoryFile>();
+  const makeOnlyOne = () => {
+    if (open.size === 1) throw new Error('too many open files');
+    const file = { ...fileWith(''), close: () => void open.delete(file) };
+    open.add(file);
+    return file;
+  };
+  expect(() => prepareWith(makeOnlyOne)).toThrow('too many open files');
+  expect(open.size).toBe(0);
+});

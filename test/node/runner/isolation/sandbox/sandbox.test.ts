@@ -1,0 +1,247 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
+import { DEFAULT_PATH } from '../../../../../node/runner/launch/job-environment.ts';
+import { findCommand } from '../../../../../node/runner/system/find-command.ts';
+import { enterSandbox } from '../../../../../node/runner/isolation/sandbox/enter-sandbox.ts';
+import type { JobAccount } from '../../../../../node/runner/isolation/users/job-account.ts';
+import { SETPRIV } from '../../../../../node/runner/isolation/users/switch-user.ts';
+import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
+import { ExecClient } from '../../exec/exec-client.ts';
+import { connectNode, type ConnectedNode, pidIn, tempDataDir, until, useSharedNode } from '../../support.ts';
+
+/** In CI a missing program is a failure. */
+const isMissing =
+  process.env['CI'] === undefined && findCommand('bwrap', { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found';
+
+const RUNNER = join(import.meta.dirname, '../../../../../node/runner/main.ts');
+/** A user without a name. */
+const OTHER = 54_321;
+const become = (user: number) => [`--reuid=${user}`, `--regid=${user}`, '--clear-groups'];
+/** Only root can become another user, who must be able to read the sources and to create namespaces. */
+const check = ['unshare', '--user', '--map-root-user', process.execPath, '--check', RUNNER];
+const canBeOther = spawnSync(SETPRIV, [...become(OTHER), ...check]).status === 0;
+
+describe.skipIf(isMissing)(`a job in a sandbox${isMissing ? ' (skipped: bubblewrap is not installed)' : ''}`, () => {
+  const shared = useSharedNode({ graceMs: 60_000 });
+
+  beforeAll(async () => {
+    expect(await shared().offered).toContain('sandbox');
+  });
+
+  async function run(spec: Partial<Assignment['spec']>, more: Partial<Assignment> = {}) {
+    const node = shared();
+    const key = node.start({ command: [], ...spec }, { isolation: 'sandbox', ...more });
+    const { end } = await node.ended(key);
+    const lines = node.output(key).trimEnd().split('\n');
+    return { ...node.layout(key), end, lines, stderr: node.output(key, 'stderr') };
+  }
+
+  const script = (text: string, ...more: readonly string[]) => ({ command: ['sh', '-c', text, ...more] });
+
+  test('sees neither the data of the node nor the files and processes of other jobs', async () => {
+    const node = shared();
+    const other = node.start(script('echo $$ > $QUORATE_OUTPUTS/pid; echo secret > file; exec sleep 100'));
+    const { work, outputs } = node.layout(other);
+    const pid = await pidIn(join(outputs, 'pid'));
+    const look =
+      'for path; do test -e "$path" && echo "$path"; done; cat /proc/[0-9]*/environ | tr "\\0" "\\n" | grep JOB_ID';
+    const paths = [
+      node.dataDir,
+      join(node.dataDir, 'runner/runner.json'),
+      `${work}/file`,
+      `/proc/${pid}`,
+      '/root',
+      '/home',
+      '/run/user',
+    ];
+    const { lines, root } = await run(script(look, 'sh', ...paths));
+    node.supervisor.stop(other, 'lost');
+    const [visible, ...jobs] = lines;
+    // The folder itself is there, with nothing in it but the path to the job's own folders.
+    expect(visible).toBe(node.dataDir);
+    expect(new Set(jobs)).toEqual(new Set([`QUORATE_JOB_ID=${root.slice(-38, -2)}`]));
+    const { lines: entries } = await run(script('find "$0" -mindepth 1 | grep -v "$HOME"', node.dataDir));
+    expect(entries.length).toBe(4);
+  });
+
+  test('changes nothing but its folders and its own memory', async () => {
+    const write =
+      'for path in /usr/x /etc/x /x /dev/x /var/x "$0/x" /tmp/x /dev/shm/x x $QUORATE_OUTPUTS/x; do (echo > $path) && echo $path; done; grep -c NoNewPrivs:.1 /proc/self/status; grep Cap /proc/self/status';
+    const { lines, stderr, work, outputs } = await run(script(write, shared().dataDir));
+    const none = ['Inh', 'Prm', 'Eff', 'Bnd', 'Amb'].map((set) => `Cap${set}:\t0000000000000000`);
+    expect(lines).toEqual(['/tmp/x', '/dev/shm/x', 'x', `${outputs}/x`, '1', ...none]);
+    expect(stderr.match(/Read-only|Permission denied/g)).toHaveLength(6);
+    expect([existsSync(join(work, 'x')), existsSync(join(outputs, 'x'))]).toEqual([true, true]);
+  });
+
+  test('finds its files, variables and standard streams as outside', async () => {
+    const inputs = join(shared().dataDir, 'inputs');
+    mkdirSync(join(inputs, 'folder'), { recursive: true });
+    writeFileSync(join(inputs, 'folder/in'), 'input\n', { mode: 0o400 });
+    const odd = 'grep -z odd /proc/$$/environ | tr "\\0" "\\n"';
+    const text = `cd ..; pwd; echo "$ODD"; ${odd}; cat folder/in /dev/stdin; echo new > folder/new; echo error > /dev/stderr; exit 3`;
+    const spec = {
+      ...script(text),
+      inputs: {},
+      workdir: 'sub',
+      stdin: 'from stdin',
+      env: { "it's \\ odd": '$HOME "x" \\n', ODD: "a'b\nc" },
+    };
+    const { end, lines, stderr, work } = await run(spec, { inputs });
+    expect([end.exitCode, end.signal, end.reason, stderr]).toEqual([3, null, null, 'error\n']);
+    expect(lines).toEqual([work, "a'b", 'c', `it's \\ odd=$HOME "x" \\n`, 'input', 'from stdin']);
+    expect(readFileSync(join(work, 'folder/new'), 'utf8')).toBe('new\n');
+  });
+
+  test('gets variables that would change the programs which start it', async () => {
+    const { end, lines } = await run({ command: ['true'], env: { LD_TRACE_LOADED_OBJECTS: '1' } });
+    expect([end.exitCode, end.reason]).toEqual([0, null]);
+    expect(lines.join()).toContain('libc.');
+  });
+
+  test('can end by itself after TERM, and its end is that of its program', async () => {
+    const node = shared();
+    const trap = 'trap "echo ending; exit 7" TERM; echo > $QUORATE_OUTPUTS/ready; while :; do sleep 0.01; done';
+    const key = node.start(script(trap), { isolation: 'sandbox' });
+    await until(() => existsSync(join(node.layout(key).outputs, 'ready')));
+    node.supervisor.stop(key, 'cancelled');
+    const { end } = await node.ended(key);
+    expect([end.outcome, end.exitCode, node.output(key)]).toEqual(['cancelled', 7, 'ending\n']);
+    const killed = await run(script('kill -KILL $$'));
+    expect([killed.end.exitCode, killed.end.signal]).toEqual([null, 'SIGKILL']);
+    expect(await run({ command: ['no-such-program'] })).toMatchObject({
+      end: { exitCode: 127, reason: 'command not found: no-such-program' },
+    });
+  });
+
+  test('lets others enter it, with its own privileges', () => expectSameInside(shared()));
+
+  test.skipIf(!canBeOther)('of a node that does not run as root lets others enter it, too', async () => {
+    const node = await connectNode(await startRunnerAs(OTHER));
+    expect(await node.offered).toContain('sandbox');
+    await expectSameInside(node);
+  });
+
+  test.skipIf(process.getuid?.() !== 0)('has another user than plain jobs', async () => {
+    const look = script('id -u; id -g; echo > x; cat');
+    const users = ['daemon', 'nobody'].map(async (user) => (await run({ ...look, stdin: 'in' }, { user })).lines);
+    expect(await Promise.all(users)).toEqual([
+      ['65534', '65534', 'in'],
+      ['65533', '65533', 'in'],
+    ]);
+  });
+
+  test('leaves no daemon', async () => {
+    const daemon =
+      'setsid sh -c "sleep 98765; :" <&- >&- 2>&- & until pgrep -x sleep; do :; done; ls -l /proc/self/ns/pid';
+    const { lines } = await run(script(daemon));
+    const namespace = /pid:\[\d+\]/.exec(lines.join())?.[0] ?? '';
+    expect(namespace).not.toBe('');
+    await until(() => !namespaces().includes(namespace));
+  });
+
+  // Only loopback addresses: the way out would lead to machines that no test may reach.
+  test.each([
+    ['none', '127.0.0.1', 1],
+    ['outgoing', '127.0.0.1', 3],
+    ['outgoing', '127.0.0.2', 3],
+  ] as const)('with the network "%s" reaches the job API at %s, but no other server', async (network, host, routes) => {
+    const [api, other] = [await serve(host), await serve(host)];
+    const text = `
+      connect() { bash -c 'exec 3<>/dev/tcp/$0/$1 && cat <&3' $1 $2; }
+      url=\${QUORATE_URL#http://}
+      connect \${url%:*} \${url#*:}
+      connect ${host} ${other}
+      grep -c . /proc/net/route`;
+    const spec = { ...script(text), network };
+    const { lines, stderr } = await run(spec, { env: { QUORATE_URL: `http://${host}:${api}` } });
+    expect(lines).toEqual([`this is ${api}`, String(routes)]);
+    expect(stderr).toContain('Connection refused');
+  });
+
+  test('cannot use the system calls that are refused', async () => {
+    const { stderr } = await run(script('unshare --user true'));
+    expect(stderr).toBe('unshare: unshare failed: Operation not permitted\n');
+  });
+});
+
+/** Compares what a job in a sandbox and a command that enters it can see and do. */
+async function expectSameInside(node: ConnectedNode): Promise<void> {
+  // Processes that it could trace must have the filter of system calls, too.
+  const look = `id; pwd; echo $HOME; test -e "$0" || echo gone; ls /proc/self/fd
+    grep -E "^(Cap|NoNewPrivs|Seccomp)" /proc/self/status; readlink /proc/self/ns/user; unshare --user true 2>&1
+    for process in /proc/[0-9]*; do readlink $process/cwd > /dev/null && grep -H "^Seccomp:.0" $process/status; done`;
+  const hidden = `${node.dataDir}/runner/runner.json`;
+  const script = `${look}; echo $$ > $QUORATE_OUTPUTS/pid; exec sleep 1000`;
+  const key = node.start({ command: ['sh', '-c', script, hidden] }, { isolation: 'sandbox' });
+  const pid = await pidIn(join(node.layout(key).outputs, 'pid'));
+  const command = ['sh', '-c', `${look}; readlink /proc/${pid}/cwd; kill -INT $$`, hidden];
+  const client = new ExecClient(node.supervisor.openExec({ key, command, terminal: null }));
+  expect(await client.end()).toMatchObject({ kind: 'exited', exitCode: 130 });
+  const seen = await until(() => /^[^]*\ngone\n[^]*: Operation not permitted\n$/.exec(node.output(key))?.[0]);
+  expect(client.text()).toBe(`${seen}${node.layout(key).work}\n`);
+  node.supervisor.stop(key, 'lost');
+}
+
+/**
+ * A runner process without root. Its networks lead nowhere, because many machines let only root use /dev/net/tun.
+ * @returns its data folder
+ */
+async function startRunnerAs(user: number): Promise<string> {
+  const dataDir = tempDataDir();
+  const { root, lockFile } = runnerLayout(runnerRoot(dataDir));
+  const programs = join(dataDir, 'programs');
+  for (const folder of [root, programs]) mkdirSync(folder);
+  for (const folder of [dataDir, root]) chownSync(folder, user, user);
+  const pasta =
+    '#!/bin/sh\nuntil [ "$1" = -- ]; do shift; done\nshift\nexec unshare --user --map-root-user --net "$@"\n';
+  writeFileSync(join(programs, 'pasta'), pasta, { mode: 0o755 });
+  const program = [process.execPath, '--disable-warning=ExperimentalWarning', RUNNER, '--dir', root];
+  spawn(SETPRIV, [...become(user), ...program], { env: { PATH: `${programs}:${DEFAULT_PATH}` }, stdio: 'ignore' });
+  await until(() => existsSync(lockFile));
+  return dataDir;
+}
+
+/** A server that answers every connection with its port. */
+async function serve(host: string): Promise<number> {
+  const server = createServer((socket) => socket.end(`this is ${port}\n`));
+  onTestFinished(() => void server.close());
+  await new Promise<void>((resolve) => server.listen(0, host, resolve));
+  const { port } = server.address() as AddressInfo;
+  return port;
+}
+
+/** The pid namespaces of all processes. */
+function namespaces(): readonly string[] {
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map((pid) => {
+      try {
+        return readlinkSync(`/proc/${pid}/ns/pid`);
+      } catch {
+        return '';
+      }
+    });
+}
+
+test('a sandbox can be entered only once its program has started: until then, its first process sees the machine', async () => {
+  const seccomp = { path: '/dev/null' };
+  const account = { uid: 1, gid: 1, additionalGids: [] } as unknown as JobAccount;
+  const openOwner = () => expect.fail('root can enter without it');
+  const enter = (pid: number) =>
+    enterSandbox({ executable: 'bwrap', seccomp, account, openOwner }, { command: ['true'], env: {}, cwd: '/' }, pid)
+      .kind;
+  const processes = spawn('sh', ['-c', 'sh -c "sleep 1000; :"; :'], { detached: true });
+  const pid = processes.pid ?? 0;
+  onTestFinished(() => void process.kill(-pid, 'SIGKILL'));
+  const childOf = (parent: number) =>
+    until(() => Number(readFileSync(`/proc/${parent}/task/${parent}/children`, 'latin1').split(' ')[0]) || null);
+  const inner = await childOf(pid);
+  await childOf(inner);
+  expect([enter(pid), enter(inner)]).toEqual(['ready', 'notReady']);
+});

@@ -1,0 +1,42 @@
+import { spawnSync } from 'node:child_process';
+import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { giveInputs } from '../../../../../node/runner/isolation/users/give-folders.ts';
+import { makeTempFolder } from '../../../../support/temp-folder.ts';
+
+const isRoot = process.getuid?.() === 0;
+
+const temporary = async (): Promise<string> => {
+  const temp = await makeTempFolder('give-folders');
+  onTestFinished(() => temp.remove());
+  return temp.path;
+};
+
+test.skipIf(!isRoot)('a job gets the files of its caches, and no inputs that others use too', async () => {
+  const work = join(await temporary(), 'attempt/work');
+  mkdirSync(join(work, 'deps'), { recursive: true });
+  writeFileSync(join(work, 'deps/cached'), '', { mode: 0o644 });
+  writeFileSync(join(work, 'input'), '', { mode: 0o444 });
+  const [program = '', ...rest] = giveInputs({ work }, { inputs: work }, { uid: 1, gid: 1 });
+  expect(spawnSync(program, [...rest, 'true'], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
+  expect(['deps', 'deps/cached', 'input'].map((path) => statSync(join(work, path)).uid)).toEqual([1, 1, 0]);
+});
+
+test.skipIf(!isRoot)('a link among the inputs of a job leads to no file that is changed or given away', async () => {
+  const folder = await temporary();
+  const [work, victim] = [join(folder, 'attempt/work'), join(folder, 'victim')];
+  mkdirSync(work, { recursive: true });
+  writeFileSync(victim, 'of root');
+  writeFileSync(join(work, 'key'), 'key');
+  chmodSync(join(work, 'key'), 0o400);
+  // A name is guessed from those of temporary files that programs make beside a file.
+  for (const name of ['.1', '.tmp', '~']) symlinkSync(victim, join(work, `key${name}`));
+  const [program = '', ...rest] = giveInputs({ work }, { inputs: work }, { uid: 1, gid: 1 });
+  expect(spawnSync(program, [...rest, 'echo', 'done'], { encoding: 'utf8' })).toMatchObject({
+    stdout: 'done\n',
+    stderr: '',
+  });
+  expect([readFileSync(victim, 'utf8'), statSync(victim).uid]).toEqual(['of root', 0]);
+  expect(statSync(join(work, 'key'))).toMatchObject({ uid: 1, gid: 1 });
+});

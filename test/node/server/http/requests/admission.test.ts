@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { httpRoutes } from '../../../../../node/layers/gitlab/runner-api/http-routes.ts';
+import { Admission } from '../../../../../node/server/http/requests/admission.ts';
+import { hashSecret } from '../../../../../node/server/identity/token-service.ts';
+import type { TokenId } from '../../../../../src/base/ids.ts';
+import { jobId } from '../../../../src/builders.ts';
+import { hostingParts } from '../../hosted/hosting-replica.ts';
+import { FakeCore } from '../fake-core.ts';
+
+it('requests of hosted runners count as those without a token, unless their headers have a valid one', () => {
+  const core = new FakeCore();
+  const [id, secret] = ['0123456789abcdef' as TokenId, 's'.repeat(43)];
+  core.replica.system({ kind: 'raiseLevel', level: 2 });
+  const runners = { protocol: 'gitlab', labels: {}, maxJobs: 1, waitMs: 0 } as const;
+  const token = { id, name: 'fleet', hash: hashSecret(secret), scopes: [], expiresAt: null, runners };
+  expect(core.replica.local({ kind: 'createToken', ...token })).toEqual([{ ok: true }]);
+  const job = hostingParts().tokens.format({ id: jobId(1), attempt: 1 });
+  const admission = new Admission();
+  for (const route of httpRoutes({ core })) {
+    const groupOf = (headers: Record<string, string>) => admission.enter(route, headers).group;
+    expect(groupOf({ 'runner-token': `glrt-${id}_${secret}` })).toBe('hosted');
+    expect([groupOf({ 'job-token': job }), groupOf({ 'private-token': job })]).toEqual(['hosted', 'hosted']);
+    for (const wrong of [`glrt-${id}_${'x'.repeat(43)}`, `qt_${id}_${secret}`, `${job}x`, '']) {
+      expect(groupOf({ 'runner-token': wrong })).toBe('publicWrite');
+    }
+    expect(groupOf({})).toBe('publicWrite');
+  }
+});

@@ -1,0 +1,202 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import type { JobView, OutputsView, Problem } from '../../../../../src/api/views/views.ts';
+import { formatName } from '../../../../../src/content/cas/digest.ts';
+import { buildTree, type TreeEntry } from '../../../../../src/content/cas/tree.ts';
+import { digestOf } from '../../../../support/digest-of.ts';
+import { FakeBlobs } from '../fake-blobs.ts';
+import { FakeCore } from '../fake-core.ts';
+import { serve } from '../serving.ts';
+
+/** A job whose second attempt left these files, served. */
+async function serveOutputs(files: Readonly<Record<string, string>>, links: Readonly<Record<string, string>> = {}) {
+  const core = new FakeCore();
+  const blobs = new FakeBlobs();
+  const entries: TreeEntry[] = Object.entries(files).map(([path, text]) => {
+    blobs.add(Buffer.from(text));
+    const [executable, mode] = [path.endsWith('.sh'), path === 'key' ? 0o600 : null];
+    return { kind: 'file', path, digest: digestOf(Buffer.from(text)), executable, mode };
+  });
+  for (const [path, target] of Object.entries(links)) entries.push({ kind: 'symlink', path, target });
+  const tree = buildTree(entries, digestOf);
+  for (const { bytes } of tree.directories.values()) blobs.add(Buffer.from(bytes));
+  const outputs = { rootDigest: formatName(tree.root), entries: entries.length, bytes: 0 };
+  const job = core.addJob('succeeded');
+  const attempt = { attempt: 1, outputs: null } as unknown as JobView['attempts'][number];
+  core.stored.set(job.id as never, { ...job, attempts: [attempt, { ...attempt, attempt: 2, outputs }] });
+  return { ...(await serve(core, { blobs })), blobs, path: `/v1/jobs/${job.id}/outputs`, tree };
+}
+
+const FILES = { 'dist/a': 'one', 'dist/run.sh': 'two', top: 'three' };
+
+describe('what a job left', () => {
+  it('is listed, each folder before what it holds', async () => {
+    const { ask, path, tree } = await serveOutputs(FILES, { 'dist/link': 'a' });
+    const told = (await ask('GET', path)).json<OutputsView>();
+    expect(told).toMatchObject({ rootDigest: formatName(tree.root), nextCursor: null });
+    expect(told.items).toEqual([
+      { path: 'top', kind: 'file', size: 5, hash: digestOf(Buffer.from('three')).hash, executable: false },
+      { path: 'dist', kind: 'directory' },
+      { path: 'dist/a', kind: 'file', size: 3, hash: digestOf(Buffer.from('one')).hash, executable: false },
+      { path: 'dist/run.sh', kind: 'file', size: 3, hash: digestOf(Buffer.from('two')).hash, executable: true },
+      { path: 'dist/link', kind: 'symlink', target: 'a' },
+    ]);
+  });
+
+  it('is listed with unusual permissions', async () => {
+    const { ask, path } = await serveOutputs({ key: 'x' });
+    expect((await ask('GET', path)).json<OutputsView>().items).toMatchObject([{ path: 'key', mode: '600' }]);
+  });
+
+  it('is listed in pages', async () => {
+    const { ask, path } = await serveOutputs(FILES);
+    const paths: string[] = [];
+    let cursor: string | null = '0';
+    while (cursor !== null) {
+      const page: OutputsView = (await ask('GET', `${path}?limit=2&cursor=${cursor}`)).json<OutputsView>();
+      expect(page.items.length).toBeLessThanOrEqual(2);
+      paths.push(...page.items.map((item) => item.path));
+      cursor = page.nextCursor;
+    }
+    expect(paths).toEqual(['top', 'dist', 'dist/a', 'dist/run.sh']);
+  });
+
+  it('is listed while others are served, however large it is', async () => {
+    const names = Array.from({ length: 200 }, (_, n) => `${n}`);
+    // Of these folders three are different, so that nothing is waited for but these.
+    const files = names.flatMap((above) => names.map((folder) => [`${above}/${folder}/file`, '']));
+    const { ask, path } = await serveOutputs(Object.fromEntries(files));
+    const turnsOf = async (query: string): Promise<number> => {
+      const before = turns;
+      expect((await ask('GET', `${path}?${query}`)).json<OutputsView>().items).toHaveLength(1);
+      return turns - before;
+    };
+    let turns = 0;
+    let counting: NodeJS.Immediate;
+    const count = (): void => {
+      turns += 1;
+      counting = setImmediate(count);
+    };
+    count();
+    const few = await turnsOf('limit=1');
+    expect(await turnsOf(`limit=1&cursor=${names.length + 2 * files.length - 1}`)).toBeGreaterThan(few + 20);
+    clearImmediate(counting!);
+  });
+
+  it('is continued only while it is the same file', async () => {
+    const { ask, path } = await serveOutputs(FILES);
+    const asked = await ask('HEAD', `${path}/top`, { headers: { range: 'bytes=2-' } });
+    expect([asked.status, asked.headers['content-length'], asked.text]).toEqual([200, '5', '']);
+    const rest = { range: 'bytes=2-', 'if-range': asked.headers.etag ?? '' };
+    expect((await ask('GET', `${path}/top`, { headers: rest })).text).toBe('ree');
+    expect((await ask('GET', `${path}/dist/a`, { headers: rest })).text).toBe('one');
+  });
+
+  it('is looked up in folders that are read once, however many files are read', async () => {
+    const { ask, path, blobs } = await serveOutputs(FILES);
+    const opened: string[] = [];
+    const open = blobs.open.bind(blobs);
+    blobs.open = async (name, range) => {
+      opened.push(name.hash);
+      return await open(name, range);
+    };
+    for (const file of ['dist/a', 'dist/run.sh', 'top']) expect((await ask('GET', `${path}/${file}`)).status).toBe(200);
+    // Two folders, and the three files.
+    expect(opened).toHaveLength(5);
+  });
+
+  it('is told of one file alone', async () => {
+    const { ask, path } = await serveOutputs(FILES);
+    const told = (await ask('GET', `${path}?path=dist/run.sh`)).json<OutputsView>();
+    expect(told.items).toMatchObject([{ path: 'dist/run.sh', size: 3, executable: true }]);
+    expect((await ask('GET', `${path}?path=dist`)).problem()).toMatchObject({ code: 'notFound' });
+  });
+
+  it('is told to be gone when there was no room for it any more', async () => {
+    const { ask, blobs, path, tree } = await serveOutputs(FILES);
+    blobs.stored.delete(digestOf(Buffer.from('one')).hash);
+    const file = await ask('GET', `${path}/dist/a`);
+    expect([file.status, file.json<Problem>().code]).toEqual([410, 'gone']);
+    const other = await serveOutputs(FILES);
+    other.blobs.stored.delete(tree.root.hash);
+    const list = await other.ask('GET', other.path);
+    expect([list.status, list.json<Problem>().code]).toEqual([410, 'gone']);
+  });
+
+  it('is nothing for an attempt that left nothing', async () => {
+    const { ask, path } = await serveOutputs(FILES);
+    expect((await ask('GET', `${path}?attempt=1`)).json()).toEqual({
+      rootDigest: null,
+      entries: 0,
+      bytes: 0,
+      items: [],
+      nextCursor: null,
+    });
+    expect((await ask('GET', `${path}/top?attempt=1`)).problem()).toMatchObject({ code: 'notFound' });
+    expect((await ask('GET', `${path}?attempt=3`)).problem()).toMatchObject({ code: 'notFound', field: 'attempt' });
+  });
+
+  it('is read file by file, all or a range', async () => {
+    const { ask, path } = await serveOutputs(FILES);
+    const whole = await ask('GET', `${path}/dist/run.sh`);
+    expect([whole.status, whole.text, whole.headers['content-disposition']]).toEqual([200, 'two', 'attachment']);
+    const part = await ask('GET', `${path}/dist/a`, { headers: { range: 'bytes=1-' } });
+    expect([part.status, part.text, part.headers['content-range']]).toEqual([206, 'ne', 'bytes 1-2/3']);
+  });
+
+  it('is read by names with any characters', async () => {
+    const { ask, path } = await serveOutputs({ 'a b/ü?#%.txt': 'odd' });
+    const name = 'a b/ü?#%.txt'.split('/').map(encodeURIComponent).join('/');
+    expect((await ask('GET', `${path}/${name}`)).text).toBe('odd');
+  });
+
+  it.each([
+    ['nope', 'there is no nope'],
+    ['dist', 'dist is a folder'],
+    ['dist/link', 'is a symbolic link to ../../../etc/passwd'],
+    ['dist/link/x', 'there is no folder'],
+    ['top/x', 'there is no folder'],
+    ['..%2f..%2fetc%2fpasswd', 'there is no'],
+    ['dist/%2e%2e/top', 'there is no'],
+  ])('has no file %s', async (name, detail) => {
+    const { ask, path } = await serveOutputs(FILES, { 'dist/link': '../../../etc/passwd' });
+    const problem = (await ask('GET', `${path}/${name}`)).problem();
+    expect(problem).toMatchObject({ status: 404, code: 'notFound' });
+    expect(problem.detail).toContain(detail);
+  });
+
+  it('comes all at once as an archive that tar reads', async () => {
+    const big = 'x'.repeat(1_000_000);
+    const { ask, path } = await serveOutputs({ ...FILES, [`deep/${'n'.repeat(200)}/file`]: big }, { 'dist/link': 'a' });
+    const { bytes, headers } = await ask('GET', `${path}?format=tar`);
+    expect(headers['content-type']).toBe('application/x-tar');
+    const listed = execFileSync('tar', ['-tvf', '-'], { input: bytes, encoding: 'utf8' });
+    expect(listed).toMatch(/-rw-r--r-- .* 3 .* dist\/a\n/);
+    expect(listed).toMatch(/-rwxr-xr-x .* 3 .* dist\/run.sh\n/);
+    expect(listed).toMatch(/l.* dist\/link -> a\n/);
+    expect(execFileSync('tar', ['-xOf', '-', `deep/${'n'.repeat(200)}/file`], { input: bytes }).toString()).toBe(big);
+  });
+
+  it('is cut when a blob of it is gone, so that the archive does not look whole', async () => {
+    const { ask, path, blobs } = await serveOutputs(FILES);
+    blobs.stored.delete(digestOf(Buffer.from('two')).hash);
+    await expect(ask('GET', `${path}?format=tar`)).rejects.toThrow('aborted');
+    expect((await ask('GET', `${path}/dist/run.sh`)).problem()).toMatchObject({ code: 'gone' });
+    expect((await ask('GET', `${path}/top`)).text).toBe('three');
+  });
+});
+
+describe('POST /v1/blobs/missing', () => {
+  it('tells which are nowhere, in their order', async () => {
+    const { ask } = await serveOutputs({ a: 'one' });
+    const names = ['two', 'one', 'three'].map((text) => formatName(digestOf(Buffer.from(text))));
+    const answer = await ask('POST', '/v1/blobs/missing', { json: { names } });
+    expect(answer.json()).toEqual({ missing: [names[0], names[2]] });
+  });
+
+  it.each(['x', `sha512:${'a'.repeat(128)}`])('refuses %s, which no file has as its name', async (name) => {
+    const { ask } = await serveOutputs({});
+    const answer = await ask('POST', '/v1/blobs/missing', { json: { names: [name] } });
+    expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest' });
+  });
+});

@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import type { InProject } from '../../../../../node/server/service/core.ts';
+import { ProjectAccess } from '../../../../../node/server/service/access/project-access.ts';
+import type { Identity } from '../../../../../src/access/auth.ts';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import type { Grant } from '../../../../../src/access/grants.ts';
+import { createGroup, createSchedule, groupId, jobId, submit, TestReplica } from '../../../../src/builders.ts';
+
+function setUp() {
+  const replica = TestReplica.founded();
+  const project = 'team';
+  replica.local(
+    submit(1, { spec: { project } }),
+    createGroup(1, { project }),
+    createSchedule('nightly', { spec: { command: ['true'], project } }),
+  );
+  const get = async (id: string) => {
+    const job = replica.state.jobs.get(id as never);
+    if (job === undefined) throw new Rejection('notFound', `no job has the id ${id}`);
+    return job;
+  };
+  const access = new ProjectAccess({ replica: { state: replica.state, barrier: async () => {} }, jobs: { get } });
+  return { access };
+}
+
+const THINGS: readonly InProject[] = [
+  { kind: 'job', id: jobId(1) },
+  { kind: 'group', id: groupId(1) },
+  { kind: 'schedule', name: 'nightly' },
+];
+const UNKNOWN: readonly InProject[] = [
+  { kind: 'job', id: jobId(2) },
+  { kind: 'group', id: groupId(2) },
+  { kind: 'schedule', name: 'other' },
+];
+
+const limited = (project: string, ...scopes: Grant['scopes']): Identity => ({
+  principal: { id: 'token:t', token: 't' as never, kind: 'token' },
+  scopes: [],
+  grants: [{ projects: [project], scopes }],
+});
+
+describe('a token that is limited to projects', () => {
+  it('reaches what is in them, as far as its scopes go', async () => {
+    const { access } = setUp();
+    for (const thing of THINGS) {
+      await access.check(limited('team', 'jobs:read'), 'jobs:read', thing);
+      await expect(access.check(limited('team', 'jobs:read'), 'jobs:write', thing)).rejects.toMatchObject({
+        code: 'forbidden',
+        message: 'this needs the scope jobs:write in the project team',
+      });
+    }
+  });
+
+  it('is answered for other projects as if there was nothing', async () => {
+    const { access } = setUp();
+    const other = limited('other', 'jobs:read', 'jobs:write');
+    for (const [at, thing] of THINGS.entries()) {
+      const hidden = await access.check(other, 'jobs:read', thing).catch((error: unknown) => error as Rejection);
+      const unknown = await access
+        .check(other, 'jobs:read', UNKNOWN[at]!)
+        .catch((error: unknown) => error as Rejection);
+      const idOf = (one: InProject) => ('id' in one ? one.id : one.name);
+      expect(hidden).toMatchObject({ code: unknown!.code });
+      expect(hidden!.message.replace(idOf(thing), 'X')).toBe(unknown!.message.replace(idOf(UNKNOWN[at]!), 'X'));
+    }
+  });
+});

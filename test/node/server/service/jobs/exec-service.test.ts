@@ -1,0 +1,113 @@
+import { duplexPair } from 'node:stream';
+import { pino } from 'pino';
+import { describe, expect, it } from 'vitest';
+import { encodeFrame } from '../../../../../node/runner/protocol/frames.ts';
+import type { FromProcess } from '../../../../../node/runner/protocol/exec-messages.ts';
+import { ExecHere } from '../../../../../node/worker/exec/exec-here.ts';
+import { ExecService } from '../../../../../node/server/service/jobs/exec-service.ts';
+import type { Rights } from '../../../../../src/access/grants.ts';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../../src/base/ids.ts';
+import type { Job } from '../../../../../src/jobs/job.ts';
+import type { RunnerRecord } from '../../../../../src/state/tables/records.ts';
+import { jobId, R1, TestReplica } from '../../../../src/builders.ts';
+
+const ID = jobId(1);
+const NEVER = new AbortController().signal;
+const HOSTED = 'hosted' as NodeId;
+const JOB = { id: ID, plan: { project: 'default' } };
+const RUNNING = { ...JOB, state: 'running', current: { attempt: 2, runner: R1 } };
+const EXITED: FromProcess = { kind: 'exited', exitCode: 0, signal: null };
+
+/** Two members: a client asks the first, and the second runs the job. */
+function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
+  const lines: string[] = [];
+  const logger = pino({ base: null, timestamp: false }, { write: (line: string) => lines.push(line) });
+  const asked: unknown[] = [];
+  const recorded: unknown[] = [];
+  const { state } = TestReplica.founded();
+  state.runners.set(HOSTED, { id: HOSTED, hosted: {} } as RunnerRecord);
+  const here = new ExecHere(
+    {
+      logger,
+      supervisor: () => ({
+        openExec(request) {
+          asked.push(request);
+          const [process, runner] = duplexPair();
+          runner.resume().end(encodeFrame(EXITED));
+          return process;
+        },
+      }),
+    },
+    { mode },
+  );
+  const service = new ExecService({
+    self: 'first' as NodeId,
+    replica: { barrier: async () => undefined, state },
+    jobs: { get: async () => job as Job },
+    network: {
+      async connect(_to, body) {
+        const [client, server] = duplexPair();
+        here.answer(body, server);
+        return client;
+      },
+    },
+    here,
+    access: { record: async (...noted) => void recorded.push(noted) },
+  });
+  const principal = { id: 'token:ann', token: null, kind: 'token' } as const;
+  const exec = async (rights: Rights = { scopes: ['jobs:write'] }) => {
+    const identity = { principal, ...rights };
+    const channel = await service.open(identity, ID, { command: ['sh', '-c', 'date'], terminal: null }, NEVER);
+    return await Array.fromAsync(channel.messages());
+  };
+  return { exec, asked, recorded, logged: () => lines.map((line) => JSON.parse(line) as object) };
+}
+
+describe('a command in a running job', () => {
+  it('is started by the member that runs the job, which logs who wanted it, and is in the audit log without its text', async () => {
+    const { exec, asked, recorded, logged } = setUp(RUNNING);
+    expect(await exec()).toEqual([EXITED]);
+    expect(asked).toEqual([{ key: { job: ID, attempt: 2 }, command: ['sh', '-c', 'date'], terminal: null }]);
+    expect(logged()).toMatchObject([{ by: 'token:ann', job: ID, attempt: 2, command: 'sh -c date' }]);
+    expect(recorded).toEqual([
+      [
+        expect.objectContaining({ id: 'token:ann' }),
+        { action: 'execInJob', kind: 'job', objects: [ID], project: RUNNING.plan.project },
+      ],
+    ]);
+  });
+
+  it('is refused where an administrator has disabled it, and that is logged', async () => {
+    const { exec, asked, logged } = setUp(RUNNING, 'disabled');
+    await expect(exec()).rejects.toMatchObject({ code: 'notSupported', message: expect.stringContaining('--no-exec') });
+    expect(asked).toEqual([]);
+    expect(logged()).toMatchObject([{ by: 'token:ann', job: ID }]);
+  });
+
+  it('is refused before the job runs and after it', async () => {
+    await expect(setUp({ ...JOB, state: 'queued' }).exec()).rejects.toMatchObject({ code: 'wrongState' });
+    await expect(setUp({ ...JOB, state: 'failed', finalAt: 3 }).exec()).rejects.toEqual(
+      new Rejection('alreadyFinal', 'the job has ended: it is failed'),
+    );
+  });
+
+  it('is refused at a hosted runner, which no member can reach', async () => {
+    const { exec } = setUp({ ...RUNNING, current: { attempt: 1, runner: HOSTED } });
+    await expect(exec()).rejects.toMatchObject({ code: 'notSupported' });
+  });
+
+  it.each([
+    ['the same limits', {}, {}, true],
+    ['narrower limits', { queues: ['ci/*'], priority: 9 }, { queues: ['ci/a'], priority: 3 }, true],
+    ['no limits', {}, undefined, false],
+    ['more queues', { queues: ['ci'] }, { queues: ['ci', 'night'] }, false],
+    ['a higher priority', { priority: 3 }, { priority: 9 }, false],
+    ['plain processes', {}, { isolation: ['process', 'sandbox', 'image'] }, false],
+  ])('of a token that is limited to projects, in a job with %s', async (_what, own, limits, isAllowed) => {
+    const { exec } = setUp({ ...RUNNING, plan: { project: 'team' }, limits });
+    const started = exec({ scopes: [], grants: [{ projects: ['team'], scopes: ['jobs:write'], ...own }] });
+    if (isAllowed) expect(await started).toEqual([EXITED]);
+    else await expect(started).rejects.toMatchObject({ code: 'forbidden' });
+  });
+});

@@ -1,0 +1,332 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { Replica } from '../../../../../node/server/replica/replica.ts';
+import { JobService } from '../../../../../node/server/service/jobs/job-service.ts';
+import type { JobStore } from '../../../../../node/server/service/jobs/job-store.ts';
+import { JobWatch } from '../../../../../node/server/service/jobs/job-watch.ts';
+import type { Identity, Principal } from '../../../../../src/access/auth.ts';
+import { type JobId, lineId } from '../../../../../src/base/ids.ts';
+import type { Grant } from '../../../../../src/access/grants.ts';
+import type { Job, JobState } from '../../../../../src/jobs/job.ts';
+import type { Command } from '../../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../../src/state/tables/state.ts';
+import {
+  assign,
+  bearer,
+  cancel,
+  createToken,
+  ended,
+  ending,
+  jobId,
+  setQueue,
+  started,
+  submit,
+  TestReplica,
+} from '../../../../src/builders.ts';
+
+const IDENTITY: Identity = { principal: { id: 'local', token: null, kind: 'local' }, scopes: ['admin'] };
+
+/** There is room. */
+const ROOM = { expectRoom: () => undefined };
+const NO_INQUIRY = { attemptWait: async () => null };
+
+function setUp() {
+  const proposed: (readonly Command[])[] = [];
+  const replica = {
+    state: new ClusterState(),
+    propose: async (_by: unknown, commands: readonly Command[]) => {
+      proposed.push(commands);
+      return commands.map(() => ({ ok: true as const }));
+    },
+  } as unknown as Replica;
+  const jobs = new JobService({
+    replica,
+    jobs: {} as JobStore,
+    watch: new JobWatch(),
+    room: ROOM,
+    loadOf: () => 0,
+    inquiry: NO_INQUIRY,
+  });
+  const submit = (count: number, stdin: string) =>
+    jobs.submit(
+      IDENTITY,
+      Array.from({ length: count }, () => ({ spec: { command: ['cat'], stdin }, idempotency: null })),
+    );
+  return { proposed, submit };
+}
+
+describe('JobService', () => {
+  it('proposes small jobs that come together in one breath', async () => {
+    const { proposed, submit } = setUp();
+    await submit(512, 'x');
+    expect(proposed.map((commands) => commands.length)).toEqual([512]);
+  });
+
+  it('proposes large ones in parts, and answers each in its place', async () => {
+    const { proposed, submit } = setUp();
+    const results = await submit(9, 'x'.repeat(200 * 1024));
+    expect(proposed.map((commands) => commands.length)).toEqual([5, 4]);
+    const ids = proposed.flat().map((command) => (command.kind === 'submit' ? command.id : null));
+    expect(results).toEqual(ids.map((id) => ({ ok: true, id, existed: false })));
+  });
+});
+
+/** Over a state machine of its own: what is final is on its disk. */
+function setUpState() {
+  const replica = TestReplica.withRunner();
+  let barriers = 0;
+  const looked: JobId[] = [];
+  const proposed: (readonly Command[])[] = [];
+  /** Called before each proposal is applied. */
+  const before: (() => void)[] = [];
+  const jobs = new JobService({
+    replica: {
+      state: replica.state,
+      barrier: async () => void (barriers += 1),
+      propose: async (by: Principal, commands: readonly Command[]) => {
+        await Promise.resolve();
+        before.shift()?.();
+        proposed.push(commands);
+        return by.kind === 'token' ? replica.propose(by, commands) : replica.local(...commands);
+      },
+    } as unknown as Replica,
+    jobs: {
+      find: async (id: JobId) => {
+        looked.push(id);
+        return (replica.disk.get(`job ${id}`)?.value ?? null) as Job | null;
+      },
+      get: async (id: JobId) => replica.disk.get(`job ${id}`)?.value as Job,
+    } as unknown as JobStore,
+    watch: new JobWatch(),
+    room: ROOM,
+    loadOf: () => 0,
+    inquiry: NO_INQUIRY,
+  });
+  const item = (n: number, ...on: readonly number[]) => ({
+    id: jobId(n),
+    spec: { command: ['true'], dependsOn: on.map((job) => ({ job: jobId(job) })) },
+    idempotency: null,
+  });
+  const end = (n: number) => void replica.system(assign(n, 1), ended(n, 1));
+  return { replica, jobs, item, end, before, proposed, looked, barriers: () => barriers };
+}
+
+describe('a job that depends on others', () => {
+  it('is taken without a look at those that are not final or come with it', async () => {
+    const { jobs, item, replica, barriers, looked } = setUpState();
+    await jobs.submit(IDENTITY, [item(1)]);
+    const first = jobs.submit(IDENTITY, [item(2, 1), item(3, 2)]);
+    const second = jobs.submit(IDENTITY, [item(4, 3, 1)]);
+    expect([...(await first), ...(await second)].every(({ ok }) => ok)).toBe(true);
+    expect([barriers(), looked]).toEqual([0, []]);
+    expect(replica.job(4)).toMatchObject({ state: 'waiting', missing: [jobId(3), jobId(1)] });
+  });
+
+  it('goes by the end of one that was final before', async () => {
+    const { jobs, item, end, replica, barriers, proposed } = setUpState();
+    await jobs.submit(IDENTITY, [item(1)]);
+    end(1);
+    expect(await jobs.submit(IDENTITY, [item(2, 1)])).toEqual([{ ok: true, id: jobId(2), existed: false }]);
+    expect([barriers(), proposed.length]).toEqual([1, 2]);
+    expect(replica.job(2).state).toBe('assigned');
+  });
+
+  it('is proposed again, with those behind it, when one ends in the moment of its submission', async () => {
+    const { jobs, item, end, before, proposed } = setUpState();
+    await jobs.submit(IDENTITY, [item(1)]);
+    before.push(() => end(1));
+    const results = await jobs.submit(IDENTITY, [item(2, 1), item(3), item(4, 2), item(5, 9)]);
+    expect(results).toMatchObject([
+      { ok: true, id: jobId(2) },
+      { ok: true, id: jobId(3) },
+      { ok: true, id: jobId(4) },
+      { ok: false, code: 'unknownDependency' },
+    ]);
+    expect(proposed.slice(1).map((commands) => commands.length)).toEqual([4, 2]);
+  });
+
+  it('is accepted though the jobs that it depends on end one after another while it is submitted', async () => {
+    const { jobs, item, end, before, proposed } = setUpState();
+    await jobs.submit(IDENTITY, [item(1), item(2), item(3)]);
+    before.push(
+      () => end(1),
+      () => end(2),
+      () => end(3),
+    );
+    const results = await jobs.submit(IDENTITY, [item(4, 1), item(5, 1, 2, 3)]);
+    expect(results).toMatchObject([{ ok: true }, { ok: true }]);
+    expect(proposed.slice(1).map((commands) => commands.length)).toEqual([2, 2, 1, 1]);
+  });
+
+  it('is not proposed again when there is none of that id', async () => {
+    const { jobs, item, proposed } = setUpState();
+    const results = await jobs.submit(IDENTITY, [item(1, 9), item(2, 1)]);
+    expect(results.map((result) => result.ok || result.code)).toEqual(['unknownDependency', 'unknownDependency']);
+    expect(proposed).toHaveLength(1);
+  });
+
+  it('learns nothing of the ends of others when a job asks for its child', async () => {
+    const { jobs, item, end, replica } = setUpState();
+    await jobs.submit(IDENTITY, [item(1), item(2)]);
+    end(1);
+    replica.local(submit(3, { spec: { parent: jobId(2) } }), cancel(3));
+    const asJob: Identity = {
+      principal: { id: 'job', token: null, kind: 'job', job: { id: jobId(2), attempt: 1 } },
+      scopes: [],
+    };
+    const results = await jobs.submit(asJob, [item(4, 1), item(5, 3)]);
+    expect(results).toMatchObject([{ ok: false, code: 'unknownDependency' }, { ok: true }]);
+  });
+});
+
+describe('the retry of a job that depends on others', () => {
+  it('is proposed again when they end one after another in the same moment', async () => {
+    const { jobs, item, end, before, replica } = setUpState();
+    replica.system({ kind: 'raiseLevel', level: 2 });
+    await jobs.submit(IDENTITY, [item(1), item(2), item(3, 1, 2)]);
+    replica.local(cancel(3));
+    before.push(
+      () => end(1),
+      () => end(2),
+    );
+    expect(await jobs.retry(IDENTITY, jobId(3))).toMatchObject({ state: 'queued' });
+  });
+});
+
+describe('a batch that is sent again under its key', () => {
+  const itemOf = (base: JobId, line: number, name: string) => ({
+    id: lineId(base, line),
+    spec: { command: ['true'], name },
+    idempotency: null,
+    batch: { key: 'k', line, base },
+  });
+
+  it('is counted from where it was counted the first time', async () => {
+    const { jobs } = setUpState();
+    const base = await jobs.batchBase(IDENTITY, 'k');
+    await jobs.submit(IDENTITY, [itemOf(base, 1, 'a')]);
+    expect(await jobs.batchBase(IDENTITY, 'k')).toBe(base);
+    expect(await jobs.batchBase(IDENTITY, 'other')).not.toBe(base);
+  });
+
+  it('is answered with its jobs, although their queue has set how they are isolated', async () => {
+    const { jobs, replica } = setUpState();
+    replica.system({ kind: 'raiseLevel', level: 2 });
+    replica.local(setQueue('default', { isolation: ['sandbox'] }));
+    const item = itemOf(jobId(0), 1, 'a');
+    await jobs.submit(IDENTITY, [item]);
+    expect(replica.job(1).spec.isolation).toBe('sandbox');
+    expect(await jobs.submit(IDENTITY, [item])).toMatchObject([{ ok: true, id: jobId(1), existed: true }]);
+    const other = { ...item, spec: { ...item.spec, isolation: 'process' as const } };
+    expect(await jobs.submit(IDENTITY, [other])).toMatchObject([{ ok: false, code: 'idempotencyConflict' }]);
+  });
+
+  it.each([undefined, ['os == linux'], ['pool == gpu']])(
+    'is answered with its jobs, although the token limits them to its pools, with the constraints %j',
+    async (constraints) => {
+      const { jobs, replica } = setUpState();
+      const grants: readonly Grant[] = [{ projects: ['a'], scopes: ['jobs:write'], pools: ['gpu'] }];
+      replica.system({ kind: 'raiseLevel', level: 2 });
+      replica.local({ ...createToken('t', []), grants } as Command);
+      const item = itemOf(jobId(0), 1, 'a');
+      const given = { ...item, spec: { ...item.spec, project: 'a', ...(constraints && { constraints }) } };
+      const identity: Identity = { principal: bearer('t'), scopes: [], grants };
+      await jobs.submit(identity, [given]);
+      expect(replica.job(1).spec.constraints).toContain('pool == gpu');
+      expect(await jobs.submit(identity, [given])).toMatchObject([{ ok: true, existed: true }]);
+      const other = { ...given, spec: { ...given.spec, constraints: ['os == other'] } };
+      expect(await jobs.submit(identity, [other])).toMatchObject([{ ok: false, code: 'idempotencyConflict' }]);
+    },
+  );
+
+  it('is answered with its jobs, but for lines that are others now and jobs that are gone', async () => {
+    const { jobs, replica } = setUpState();
+    const base = jobId(0);
+    await jobs.submit(IDENTITY, [itemOf(base, 1, 'a'), itemOf(base, 2, 'b'), itemOf(base, 3, 'c')]);
+    replica.local(cancel(3));
+    replica.disk.delete(`job ${jobId(3)}`);
+    const again = await jobs.submit(IDENTITY, [
+      itemOf(base, 1, 'a'),
+      itemOf(base, 2, 'x'),
+      itemOf(base, 3, 'c'),
+      itemOf(base, 4, 'd'),
+    ]);
+    expect(again).toMatchObject([
+      { ok: true, id: jobId(1), existed: true },
+      { ok: false, code: 'idempotencyConflict', field: 'Idempotency-Key' },
+      { ok: false, code: 'gone', field: 'Idempotency-Key' },
+      { ok: true, id: jobId(4), existed: false },
+    ]);
+  });
+});
+
+describe('a job that somebody follows', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  function setUpFollowed() {
+    const replica = TestReplica.withRunner();
+    const watch = new JobWatch();
+    const store = { get: async () => replica.job(1) } as unknown as JobStore;
+    const parts = { replica: {} as Replica, jobs: store, watch, room: ROOM, loadOf: () => 0, inquiry: NO_INQUIRY };
+    const jobs = new JobService(parts);
+    const happen = (...commands: readonly Command[]): void => {
+      replica.system(...commands);
+      watch.changed(replica.last.events);
+    };
+    replica.local(submit(1));
+    const left = new AbortController();
+    return { happen, left, next: (from: JobState | null) => jobs.changed(jobId(1), from, 1000, left.signal) };
+  }
+
+  it('is told once it is final, without what it passed in a moment', async () => {
+    const { happen, next } = setUpFollowed();
+    const told = next(null);
+    await vi.advanceTimersByTimeAsync(900);
+    happen(assign(1, 1));
+    happen(started(1, 1));
+    await vi.advanceTimersByTimeAsync(50);
+    happen(ended(1, 1, ending({ silent: true })));
+    expect(await told).toMatchObject({ state: 'succeeded', isSilent: true });
+    expect(await next(null)).toMatchObject({ state: 'succeeded' });
+  });
+
+  it('is told as it is when it was not final for some time, and again when that has changed for as long', async () => {
+    const { happen, next } = setUpFollowed();
+    const first = next(null);
+    await vi.advanceTimersByTimeAsync(1000);
+    expect((await first).state).toBe('queued');
+    let state: JobState | null = null;
+    const second = next('queued').then((job) => (state = job.state));
+    await vi.advanceTimersByTimeAsync(60_000);
+    happen(assign(1, 1));
+    await vi.advanceTimersByTimeAsync(999);
+    expect(state).toBeNull();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(await second).toBe('assigned');
+  });
+
+  it('is told no more when who follows has left', async () => {
+    const { left, next } = setUpFollowed();
+    const told = expect(next('queued')).rejects.toThrow('aborted');
+    left.abort();
+    await told;
+    await expect(next('queued')).rejects.toThrow('aborted');
+  });
+});
+
+it('explains what an assigned job waits for, as the member that runs it says', async () => {
+  const replica = TestReplica.withRunner();
+  replica.local(submit(1));
+  replica.system(assign(1, 1));
+  const store = { get: async () => replica.job(1) } as unknown as JobStore;
+  const reason = 'its inputs: 2 members cannot be reached';
+  const jobs = new JobService({
+    replica: { state: replica.state } as Replica,
+    jobs: store,
+    watch: new JobWatch(),
+    room: ROOM,
+    loadOf: () => 0,
+    inquiry: { attemptWait: async (_runner, { job }) => (job === jobId(1) ? reason : null) },
+  });
+  expect(await jobs.explain(jobId(1), 'stale')).toMatchObject({ state: 'assigned', waitsFor: reason });
+});

@@ -1,0 +1,150 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { JobFilter } from '../../../../../src/api/endpoints/jobs.ts';
+import type { Replica } from '../../../../../node/server/replica/replica.ts';
+import { JobStore } from '../../../../../node/server/service/jobs/job-store.ts';
+import type { JobsAmong, StateStore } from '../../../../../node/server/storage/ports.ts';
+import type { Job } from '../../../../../src/jobs/job.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
+import { copiedLogKey, logKey } from '../../../../../src/state/jobs/log-key.ts';
+import { cancel, groupId, I1, jobId, R1, started, submit, TestReplica } from '../../../../src/builders.ts';
+
+/** Newest first, as the state's database tells them. */
+function storeOf(newestFirst: readonly Job[]): JobStore {
+  const store = {
+    async *jobs(before: string | null) {
+      yield* newestFirst.filter(({ id }) => before === null || id < before);
+    },
+  } as unknown as StateStore;
+  return jobStore(store);
+}
+
+function jobStore(store: StateStore): JobStore {
+  const applier = { read: <Answer>(query: (asked: StateStore) => Promise<Answer>) => query(store) };
+  return new JobStore({ applier, state: { jobs: new Map() } } as unknown as Replica);
+}
+
+function jobWith(n: number, stdin: string): Job {
+  return { id: jobId(n), state: 'queued', spec: { command: ['cat'], stdin }, past: [] } as unknown as Job;
+}
+
+async function pagesOf(store: JobStore, limit: number): Promise<number[]> {
+  const sizes: number[] = [];
+  for (let cursor: string | null = null; ;) {
+    const page = await store.list({ filter: {}, limit, cursor });
+    sizes.push(page.jobs.length);
+    if (page.nextCursor === null) return sizes;
+    cursor = page.nextCursor;
+  }
+}
+
+const ALL = { filter: {}, limit: 100, cursor: null };
+
+describe('JobStore', () => {
+  it('finds the log of an attempt as its machine had it, and only without one what was copied', async () => {
+    const whole = { blob: 'sha256:aa', at: 0, times: 0, stdout: 9, stderr: 0 };
+    const copy = { ...whole, stdout: 5 };
+    const kept = new Map([[copiedLogKey(jobId(1), 1), copy]]);
+    const store = jobStore({
+      get: async (_table: string, key: string) => kept.get(key) ?? null,
+    } as unknown as StateStore);
+    expect(await store.findLog(jobId(1), 1)).toEqual(copy);
+    expect(await store.findWholeLog(jobId(1), 1)).toBeNull();
+    kept.set(logKey(jobId(1), 1), whole);
+    expect(await store.findLog(jobId(1), 1)).toEqual(whole);
+  });
+
+  it('tells in a list what a job still waits for, which is not written at each step', async () => {
+    const replica = TestReplica.withRunner();
+    const dependsOn = [1, 2, 3, 4].map((n) => ({ job: jobId(n), on: 'finished' as const }));
+    replica.local(submit(1), submit(2), submit(3), submit(4), submit(5, { spec: { dependsOn } }));
+    const written = replica.disk.get(`job ${jobId(5)}`)?.value as Job;
+    replica.local(cancel(1));
+    const store = {
+      async *jobs() {
+        yield written;
+      },
+    } as unknown as StateStore;
+    const applier = { read: <Answer>(query: (asked: StateStore) => Promise<Answer>) => query(store) };
+    const list = await new JobStore({ applier, state: replica.state } as unknown as Replica).list(ALL);
+    expect(list.jobs).toMatchObject([{ state: 'waiting', missing: [jobId(2), jobId(3), jobId(4)] }]);
+  });
+
+  it('ends a page where its jobs are large, and goes on behind them', async () => {
+    const stdin = 'x'.repeat(LIMITS.specBytes);
+    const jobs = Array.from({ length: 20 }, (_, position) => jobWith(20 - position, stdin));
+    expect(await pagesOf(storeOf(jobs), 1000)).toEqual([16, 4]);
+  });
+
+  it.each([
+    [{}, 'jobs'],
+    [{ group: groupId(1), state: 'failed', project: 'p' }, `group ${groupId(1)}`],
+    [{ parent: jobId(1), queue: 'q' }, `parent ${jobId(1)}`],
+    [{ state: 'failed', project: 'p' }, 'finalState failed'],
+    [{ state: 'queued', project: 'p' }, 'liveJobIds'],
+    [{ project: 'p', queue: 'q' }, 'project p'],
+    [{ project: 'default', queue: 'q', name: 'n' }, 'queue q'],
+    [{ project: 'default', queue: 'default' }, 'jobs'],
+    [{ name: 'n', label: { a: 'b' } }, 'jobs'],
+    [{ state: 'failed', label: { invocation: 'b' } }, 'invocation b'],
+  ] as const)('asks for as few as it can where the filter is %o', async (filter, asked) => {
+    const seen: string[] = [];
+    const told = async function* (what: string) {
+      seen.push(what);
+      yield* [];
+    };
+    const store = {
+      jobs: () => told('jobs'),
+      liveJobIds: () => told('liveJobIds'),
+      jobsAmong: ({ by, value }: JobsAmong) => told(`${by} ${value}`),
+    } as unknown as StateStore;
+    expect(await jobStore(store).list({ filter, limit: 10, cursor: null })).toEqual({ jobs: [], nextCursor: null });
+    expect(seen).toEqual([asked]);
+  });
+
+  it('finds those that run in the heap, newest first, and filters them as the others', async () => {
+    const replica = TestReplica.withRunner();
+    const placement = { runner: R1, incarnation: I1 };
+    const resources = { cpu: 0.1 };
+    for (const n of [3, 1, 5, 2, 4]) {
+      replica.local(submit(n, { placement, spec: { resources, project: n === 4 ? 'other' : 'p' } }));
+    }
+    replica.system(started(1, 1), started(3, 1), started(4, 1), started(5, 1));
+    const store = new JobStore({ state: replica.state } as unknown as Replica);
+    const listed = async (filter: JobFilter, cursor: string | null, limit = 10) =>
+      (await store.list({ filter, limit, cursor })).jobs.map(({ id }) => id);
+    expect(await listed({ state: 'running' }, null)).toEqual([5, 4, 3, 1].map(jobId));
+    expect(await listed({ state: 'assigned' }, null)).toEqual([jobId(2)]);
+    expect(await listed({ state: 'running', project: 'p' }, null, 2)).toEqual([5, 3].map(jobId));
+    expect(await listed({ state: 'running', project: 'p' }, jobId(3))).toEqual([jobId(1)]);
+  });
+
+  it('finds those that wait in memory, in the order of the database', async () => {
+    const replica = TestReplica.withRunner();
+    replica.local(...[1, 2, 3, 4].map((n) => submit(n, { spec: { resources: { gpu: 1 } } })));
+    replica.local(cancel(3));
+    const store = {
+      async *liveJobIds() {
+        yield [4, 3, 2, 1].map(jobId);
+      },
+    } as unknown as StateStore;
+    const applier = { read: <Answer>(query: (asked: StateStore) => Promise<Answer>) => query(store) };
+    const jobs = new JobStore({ applier, state: replica.state } as unknown as Replica);
+    const page = await jobs.list({ ...ALL, filter: { state: 'queued' } });
+    expect(page.jobs).toEqual([4, 2, 1].map((n) => replica.job(n)));
+  });
+
+  it('reads only the jobs of one page of those that run', async () => {
+    const jobs = new Map(Array.from({ length: 100 }, (_, n) => [jobId(n), { ...jobWith(n, ''), state: 'running' }]));
+    const read = vi.spyOn(jobs, 'get');
+    const state = { allocations: new Map([['r', { jobs: new Set(jobs.keys()) }]]), jobs };
+    const store = new JobStore({ state } as unknown as Replica);
+    const page = await store.list({ filter: { state: 'running' }, limit: 3, cursor: jobId(50) });
+    expect(page.jobs.map(({ id }) => id)).toEqual([49, 48, 47].map(jobId));
+    expect(read).toHaveBeenCalledTimes(3);
+  });
+
+  it('ends a page of small jobs at its limit', async () => {
+    const jobs = Array.from({ length: 20 }, (_, position) => jobWith(20 - position, ''));
+    expect(await pagesOf(storeOf(jobs), 8)).toEqual([8, 8, 4]);
+  });
+});

@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest';
+import { layOut } from '../../../../node/test-runs/workers/pools.ts';
+import type { RunnerView } from '../../../../src/api/views/views.ts';
+
+const runner = (cpu: number, labels: object, state = 'ready') =>
+  ({
+    state,
+    labels: { os: 'linux', arch: 'amd64', ...labels },
+    total: { cpu, memory: 4e9, custom: {} },
+  }) as unknown as RunnerView;
+const RUNNERS = [
+  runner(2, { arch: 'arm64' }),
+  runner(4, { db: '15' }),
+  runner(3, { db: '16' }),
+  runner(64, { db: '17' }, 'lost'),
+];
+
+it.each([
+  [[], {}, [['', 7]]],
+  [[], { cpu: 2 }, [['', 3]]],
+  [[], { memory: '3G' }, [['', 2]]],
+  [[], { constraint: ['arch == arm64'] }, [['', 2]]],
+  [
+    ['arch'],
+    {},
+    [
+      ['arm64', 2],
+      ['amd64', 7],
+    ],
+  ],
+  [
+    ['db'],
+    { workers: 1 },
+    [
+      ['15', 1],
+      ['16', 1],
+    ],
+  ],
+])('pools by %j with %j have these workers: %j', (poolBy, options, expected) => {
+  expect(layOut(RUNNERS, { poolBy, options }).sets.map(({ pool, workers }) => [pool, workers])).toEqual(expected);
+});
+
+it('keeps the workers of a pool on its runners and on one platform', () => {
+  expect(layOut(RUNNERS, { poolBy: ['db'], options: {} }).sets[1]!.constraints).toEqual([
+    'os == linux',
+    'arch == amd64',
+    'db == 16',
+  ]);
+});
+
+it('refuses a number of workers for pools of devices', () => {
+  expect(() => layOut(RUNNERS, { poolBy: ['abi'], options: { device: 'android', workers: 1 } })).toThrow('--workers');
+});
+
+it('refuses pools by a label that no runner has', () => {
+  expect(() => layOut(RUNNERS, { poolBy: ['gpu'], options: {} })).toThrow('the labels gpu');
+});

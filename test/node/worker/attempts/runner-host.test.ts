@@ -1,0 +1,356 @@
+import { pino } from 'pino';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { RunnerHost, type RunnerHostDependencies } from '../../../../node/worker/attempts/runner-host.ts';
+import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
+import type { Replica } from '../../../../node/server/replica/replica.ts';
+import type { RunnerEvent, RunnerSupervisor } from '../../../../node/runner/protocol/ports.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { Incarnation, JobId, NodeId } from '../../../../src/base/ids.ts';
+import type { Isolation } from '../../../../src/jobs/isolation.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
+import {
+  amounts,
+  assign,
+  assignSuccessor,
+  jobId,
+  register,
+  setQueue,
+  submit,
+  TestReplica,
+} from '../../../src/builders.ts';
+
+const SELF = 'self' as NodeId;
+const LEASE_MS = 1000;
+const OTHER = 'other' as NodeId;
+
+const open: RunnerHost[] = [];
+afterEach(async () => {
+  for (const host of open.splice(0)) await host.stop('keep');
+});
+
+const NO_IMAGES: RunnerHostDependencies['images'] = {
+  prepare: async () => ({ kind: 'stopped' }),
+  stop: () => undefined,
+  ended: () => undefined,
+};
+
+const NO_FILES: RunnerHostDependencies['files'] = {
+  prepare: async () => ({ kind: 'stopped' }),
+  stop: () => undefined,
+  discard: async () => undefined,
+  canStore: async () => true,
+  withOutputs: async (_attempt, { spec }, end) =>
+    spec.outputs === undefined ? end : { ...end, outputs: { rootDigest: 'sha256:0', entries: 1, bytes: 1 } },
+};
+
+const LEFT: Extract<RunnerEvent, { kind: 'ended' }> = {
+  kind: 'ended',
+  job: 'j' as JobId,
+  attempt: 1,
+  startedAt: 1,
+  endedAt: 2,
+  end: { outcome: 'succeeded', exitCode: 0, signal: null, reason: null, usage: null },
+  incarnation: 'i0' as Incarnation,
+};
+
+function setUp(
+  voters: readonly NodeId[],
+  left: readonly (typeof LEFT)[] = [],
+  {
+    registrationMs = 0,
+    state = new ClusterState(),
+    barrier = async (): Promise<void> => undefined,
+    files = NO_FILES,
+    isolations = ['process', 'sandbox'] as readonly Isolation[],
+    jobUser = null as string | null,
+    level = 2,
+    held = left.map(({ job, attempt }) => ({ job, attempt })),
+  } = {},
+) {
+  const proposed: Command[] = [];
+  let listener: (event: RunnerEvent) => void = () => undefined;
+  const granted: (number | null)[] = [];
+  const asked: string[] = [];
+  const runner = { level };
+  const supervisor = {
+    get level() {
+      return runner.level;
+    },
+    connect: async () => {
+      setTimeout(() => left.forEach((event) => listener(event)), 20);
+      return { incarnation: 'i1' as Incarnation, pid: 1, held, isolations: ['process'], missing: {} };
+    },
+    start: ({ job }: { readonly job: JobId }) => void asked.push(`start ${job}`),
+    stop: ({ job }: { readonly job: JobId }, why: string) => void asked.push(`${why} ${job}`),
+    forget: () => undefined,
+    renew: (ms: number | null) => void granted.push(ms),
+    onEvent: (to: typeof listener) => (listener = to),
+    close: async () => undefined,
+  } as unknown as RunnerSupervisor;
+  const configuration = { voters, outgoing: [], learners: [], learnersNext: [] };
+  const replica = {
+    leader: null,
+    state,
+    consensus: { configuration },
+    barrier,
+    propose: async (_by: unknown, commands: readonly Command[]) => {
+      proposed.push(...commands);
+      if (registrationMs > 0) await new Promise((resolve) => setTimeout(resolve, registrationMs));
+      return commands.map(() => ({ ok: true }));
+    },
+  } as unknown as Replica;
+  const logger = pino({ level: 'silent' });
+  const host = new RunnerHost(
+    {
+      self: SELF,
+      replica,
+      supervisor,
+      network: {} as PeerNetwork,
+      files,
+      images: NO_IMAGES,
+      commandLine: { prepare: async () => null },
+      sealer: { open: () => '' },
+      logs: { ended: () => undefined },
+      logger,
+      renewHere: () => 'renewed',
+    },
+    {
+      total: { cpuMilli: 1000, memoryBytes: 0, gpu: 0, diskBytes: 0, custom: {} },
+      labels: {},
+      isolations,
+      jobUser,
+      devices: [],
+      leaseMs: LEASE_MS,
+      jobEnv: () => ({}),
+    },
+  );
+  open.push(host);
+  return { host, granted, asked, proposed, runner, emit: (event: RunnerEvent) => listener(event) };
+}
+
+describe('RunnerHost', () => {
+  it('grants a lease without limit while this node is the whole cluster', async () => {
+    const { host, granted } = setUp([SELF]);
+    await host.start();
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(new Set(granted)).toEqual(new Set([null]));
+  });
+
+  it('limits the lease when this node was removed and another is the whole cluster', async () => {
+    const { host, granted } = setUp([OTHER]);
+    await host.start();
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(granted).not.toContain(null);
+  });
+
+  it('begins the first lease with the sending of the registration, before any renewal', async () => {
+    const { host, granted } = setUp([SELF, OTHER], [], { registrationMs: 50 });
+    await host.start();
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(granted).toHaveLength(1);
+    expect(granted[0]).toBeGreaterThanOrEqual(0);
+    expect(granted[0]).toBeLessThan(LEASE_MS - 40);
+  });
+
+  it('grants no lease when the registration took longer than one', async () => {
+    const { host, granted } = setUp([SELF, OTHER], [], { registrationMs: LEASE_MS + 50 });
+    await host.start();
+    await expect.poll(() => host.isRegistered, { timeout: 10_000 }).toBe(true);
+    expect(granted).toEqual([0]);
+  });
+
+  it('registers again when its machine turns out to offer more, also while the first registration is under way', async () => {
+    const { host, proposed, emit } = setUp([SELF], [], { registrationMs: 20 });
+    await host.start();
+    emit({ kind: 'offers', isolations: ['process', 'sandbox', 'image'], missing: {} });
+    const labels = () => proposed.map((command) => (command.kind === 'registerRunner' ? command.labels : null));
+    const before = { 'isolation.process': 'yes' };
+    await expect.poll(labels).toEqual([before, { ...before, 'isolation.sandbox': 'yes' }]);
+    emit({ kind: 'offers', isolations: ['process', 'sandbox', 'image'], missing: {} });
+    expect(labels()).toHaveLength(2);
+  });
+
+  it('registers only once its machine can run jobs that leave their isolation open', async () => {
+    const { host, proposed, emit } = setUp([SELF], [], { isolations: ['sandbox', 'process'] });
+    await host.start();
+    expect(host.obstacle).toMatchObject({ kind: 'trying' });
+    emit({ kind: 'offers', isolations: ['process'], missing: { sandbox: 'install bubblewrap' } });
+    expect(host.obstacle).toMatchObject({ kind: 'missing' });
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(proposed).toEqual([]);
+    emit({ kind: 'offers', isolations: ['process', 'sandbox'], missing: {} });
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(proposed).toMatchObject([{ labels: { 'isolation.process': 'yes', 'isolation.sandbox': 'yes' } }]);
+  });
+
+  it('registers a runner that holds attempts, and refuses others while its machine cannot isolate them', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i1' as Incarnation;
+    cluster.system({ kind: 'raiseLevel', level: 2 }, register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    const options = { isolations: ['sandbox'] as const, state: cluster.state };
+    const { host, proposed, asked, emit } = setUp([SELF], [LEFT], options);
+    await host.start();
+    await expect.poll(() => host.isRegistered).toBe(true);
+    emit({ kind: 'offers', isolations: ['process'], missing: { sandbox: 'install bubblewrap' } });
+    cluster.local(submit(1, { placement: { runner: SELF, incarnation } }));
+    host.changed(cluster.last.events);
+    const refused = { kind: 'ended', job: jobId(1), startedAt: null, end: { outcome: 'lost', causedBy: 'machine' } };
+    await expect.poll(() => proposed.at(-1)).toMatchObject(refused);
+    expect(asked).not.toContain(`start ${jobId(1)}`);
+  });
+
+  it('gets no jobs while a runner process that cannot isolate them runs earlier ones, which go on', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i1' as Incarnation;
+    const placement = { runner: SELF, incarnation };
+    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 2000 })));
+    cluster.local(submit(1, { placement }), submit(2, { placement }));
+    const running = { kind: 'started', job: jobId(1), attempt: 1, at: 1 } as const;
+    cluster.system({ ...running, incarnation });
+    const options = { state: cluster.state, jobUser: 'ci', level: 1, held: [running] };
+    const { host, proposed, asked, emit, runner } = setUp([SELF], [], options);
+    const apply = () => {
+      for (const command of proposed.splice(0)) cluster.system(command);
+      const { total } = cluster.state.runners.get(SELF) ?? expect.fail('the runner is gone');
+      return [total.cpuMilli, cluster.job(1).state, cluster.job(2).state];
+    };
+    await host.start();
+    emit(running);
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect([apply(), asked]).toEqual([[0, 'running', 'assigned'], []]);
+    runner.level = 2;
+    emit({ kind: 'offers', isolations: ['process'], missing: {} });
+    await expect.poll(apply).toEqual([1000, 'running', 'assigned']);
+    expect(asked).toEqual([`start ${jobId(2)}`]);
+  });
+
+  it('reports the ends of an earlier runner process before it registers the new one', async () => {
+    const { host, proposed } = setUp([OTHER], [LEFT]);
+    await host.start();
+    await expect.poll(() => proposed.map(({ kind }) => kind)).toEqual(['ended', 'registerRunner']);
+  });
+
+  it('keeps the outputs of an attempt whose job it does not know yet after a restart', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i1' as Incarnation;
+    const end = { ...LEFT, job: jobId(1), incarnation };
+    let refusals = 1;
+    const barrier = async (): Promise<void> => {
+      await new Promise((resolve) => setTimeout(resolve, 50));
+      refusals -= 1;
+      if (refusals >= 0) throw new Fault('noLeader', 'nobody leads yet');
+      cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+      cluster.local(submit(1, { spec: { outputs: ['dist'] }, placement: { runner: SELF, incarnation } }));
+    };
+    const { host, proposed } = setUp([OTHER], [end], { state: cluster.state, barrier });
+    await host.start();
+    await expect.poll(() => proposed.map(({ kind }) => kind)).toEqual(['ended', 'registerRunner']);
+    expect(proposed[0]).toHaveProperty('end.outputs.entries', 1);
+  });
+
+  it('registers a new runner process while outputs of the previous one are being stored, and names their job', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i0' as Incarnation;
+    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    cluster.local(submit(1, { spec: { outputs: ['dist'] }, placement: { runner: SELF, incarnation } }));
+    const kept = Promise.withResolvers<void>();
+    const files: typeof NO_FILES = {
+      ...NO_FILES,
+      withOutputs: async (_attempt, _job, end) => {
+        await kept.promise;
+        return end;
+      },
+    };
+    const end = { ...LEFT, job: jobId(1), incarnation };
+    const { host, proposed, asked } = setUp([OTHER], [end], { state: cluster.state, files });
+    await host.start();
+    await expect.poll(() => host.isRegistered, { timeout: 10_000 }).toBe(true);
+    expect(proposed).toMatchObject([{ kind: 'registerRunner', incarnation: 'i1', ended: [jobId(1)] }]);
+    kept.resolve();
+    await expect.poll(() => proposed.map(({ kind }) => kind)).toEqual(['registerRunner', 'ended']);
+    for (const command of proposed) cluster.system(command);
+    expect([cluster.job(1).state, asked]).toEqual(['succeeded', []]);
+  });
+
+  it('does not store outputs again when the runner repeats the end of an attempt that is over', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i1' as Incarnation;
+    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    cluster.local(submit(1, { spec: { outputs: ['dist'] }, placement: { runner: SELF, incarnation } }));
+    cluster.system({ kind: 'raiseLevel', level: 2 });
+    let stored = 0;
+    const files: typeof NO_FILES = {
+      ...NO_FILES,
+      withOutputs: async (_attempt, _job, end) => ((stored += 1), { ...end, outcome: 'lost', causedBy: 'machine' }),
+    };
+    const { host, proposed, emit } = setUp([SELF], [], { state: cluster.state, files });
+    await host.start();
+    await expect.poll(() => host.isRegistered).toBe(true);
+    for (let times = 0; times < 2; times += 1) {
+      emit({ ...LEFT, job: jobId(1), incarnation });
+      await expect.poll(() => proposed.filter(({ kind }) => kind === 'ended')).toHaveLength(1);
+      for (const command of proposed.splice(0)) cluster.system(command);
+    }
+    expect([stored, cluster.job(1).state, cluster.job(1).past.length]).toEqual([1, 'queued', 1]);
+  });
+
+  it('registers its runner again once a machine that could not start jobs starts a program', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const cluster = TestReplica.founded();
+    cluster.system(register(SELF, 'i1' as Incarnation, amounts({ cpuMilli: 1000 })));
+    const { host, asked, proposed, emit } = setUp([SELF], [], { state: cluster.state });
+    await host.start();
+    await vi.advanceTimersByTimeAsync(0);
+    const record = cluster.state.runners.get(SELF) ?? expect.fail('the runner is gone');
+    const runner = { ...record, paused: { since: 0, reason: 'no processes' } };
+    cluster.state.runners.set(SELF, runner);
+    host.changed([{ kind: 'runner', id: SELF, runner }]);
+    await vi.advanceTimersByTimeAsync(1_000);
+    const [job] = asked.map((text) => text.replace('start ', '') as JobId);
+    expect(proposed).toHaveLength(1);
+    emit({ ...LEFT, job: job ?? expect.fail('nothing was started'), incarnation: 'i1' as Incarnation });
+    await vi.advanceTimersByTimeAsync(0);
+    expect(proposed.map(({ kind }) => kind)).toEqual(['registerRunner', 'registerRunner']);
+  });
+
+  it('stops a preempted attempt, also when it finds it preempted after a restart', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i1' as Incarnation;
+    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    cluster.local(
+      setQueue('batch', { preemption: 'requeue' }),
+      submit(1, { spec: { queue: 'batch', priority: 1 }, placement: { runner: SELF, incarnation } }),
+      submit(2),
+    );
+    const { host, asked } = setUp([SELF], [], { state: cluster.state });
+    await host.start();
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(asked).toEqual([`start ${jobId(1)}`]);
+    const placement = { runner: SELF, incarnation };
+    const victims = [{ job: jobId(1), attempt: 1 }];
+    cluster.system({ kind: 'preempt', job: jobId(2), attempt: 1, placement, victims });
+    host.changed(cluster.last.events);
+    expect(asked.slice(1)).toEqual([`cancelled ${jobId(1)}`]);
+    host.reconcile([]);
+    expect(asked.slice(2)).toEqual([`cancelled ${jobId(1)}`]);
+  });
+
+  it('hands back successors from before the registration, because an earlier process may have done so', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i1' as Incarnation;
+    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    cluster.local(submit(1), submit(2));
+    const end = { ...LEFT, job: jobId(1), incarnation };
+    const { host, asked, proposed } = setUp([SELF], [end], { state: cluster.state, registrationMs: 50 });
+    await host.start();
+    for (const command of [assign(1, 1, SELF, incarnation), assignSuccessor(2, 1, 1, SELF, incarnation)]) {
+      cluster.system(command);
+      host.changed(cluster.last.events);
+    }
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(asked).toEqual([]);
+    expect(proposed.map(({ kind }) => kind)).toEqual(['ended', 'registerRunner', 'handBack']);
+  });
+});

@@ -1,0 +1,264 @@
+import { chmod, lstat, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pino } from 'pino';
+import { describe, expect, it } from 'vitest';
+import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
+import type { TreeBlobs } from '../../../../node/blobs/port/trees-port.ts';
+import { readDirectory } from '../../../../node/blobs/trees/read-directory.ts';
+import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
+import type { BlobName } from '../../../../src/content/cas/digest.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
+import type { JobCache } from '../../../../src/jobs/caches.ts';
+import { planOf } from '../../../../src/jobs/plan.ts';
+import { CACHE_SPACE } from '../../../../src/content/names/content-name.ts';
+import { changeNames, jobId } from '../../../src/builders.ts';
+import { FakeBlobs } from '../../server/http/fake-blobs.ts';
+import { FakeCore } from '../../server/http/fake-core.ts';
+import { tempFolder } from '../../server/storage/temp-folder.ts';
+
+const never = new AbortController().signal;
+
+function jobWith(caches: readonly JobCache[], project = 'web') {
+  const spec = checkJobSpec({ command: ['true'], project, caches });
+  return { id: jobId(1), spec, plan: planOf(spec) };
+}
+
+async function openCaches() {
+  const folder = await tempFolder();
+  const fake = new FakeBlobs();
+  fake.add(Buffer.alloc(0));
+  const put = async (_name: BlobName, bytes: Uint8Array) => void fake.add(Buffer.from(bytes));
+  const blobs: TreeBlobs = {
+    open: (name) => fake.open(name),
+    readFolder: (name) => readDirectory(fake, name),
+    put,
+    putFolder: put,
+    putFile: async (name, path) => put(name, await readFile(path)),
+    checkDisk: async () => undefined,
+  };
+  const options = { filesFolder: join(folder, 'files'), filesBytes: 1000, outputBytes: 1_000_000 };
+  const trees = await DiskJobTrees.open(blobs, options);
+  const core = new FakeCore();
+  core.replica.system({ kind: 'raiseLevel', level: 2 });
+  const lines: string[] = [];
+  const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
+  const caches = new JobCaches({ trees, blobs: fake, core, logger });
+  /** An empty work folder. */
+  const makeWork = async (name: string): Promise<string> => {
+    await mkdir(join(folder, name));
+    return join(folder, name);
+  };
+  const names = () => [...core.replica.state.names.values()];
+  return { blobs, caches, core, trees, fake, folder, names, makeWork, logged: () => lines.join('') };
+}
+
+describe('the caches of jobs', () => {
+  it('are found by the next job of the project, which may change them', async () => {
+    const { caches, core, names, makeWork, folder } = await openCaches();
+    const key = 'größe: 1:2 "x"';
+    const job = jobWith([{ key, path: './deep/[deps]/', ttl: '2d' }]);
+    const [first, second] = [await makeWork('first'), await makeWork('second')];
+    await caches.restore(job, first, never);
+    expect(await readdir(first)).toEqual([]);
+    const cached = join(first, 'deep/[deps]');
+    await mkdir(join(cached, 'bin'), { recursive: true });
+    await writeFile(join(cached, 'bin/run'), '#!/bin/sh');
+    await chmod(join(cached, 'bin/run'), 0o755);
+    await writeFile(join(first, 'other'), 'not cached');
+    expect(await caches.store(job, first, 'succeeded')).toBeNull();
+    const set = { space: CACHE_SPACE, project: 'web', name: key, content: 'tree', bytes: 9, ttlMs: 2 * 86_400_000 };
+    expect(names()).toMatchObject([set]);
+    expect(core.proposed).toMatchObject([{ owner: `job:${jobId(1)}` }]);
+
+    await caches.restore(job, second, never);
+    expect(await readdir(second)).toEqual(['deep']);
+    const file = join(second, 'deep/[deps]/bin/run');
+    expect((await lstat(file)).mode & 0o777).toBe(0o755);
+    await writeFile(file, 'changed');
+    expect(await readFile(join(cached, 'bin/run'), 'utf8')).toBe('#!/bin/sh');
+    expect((await readdir(folder)).toSorted()).toEqual(['files', 'first', 'second']);
+  });
+
+  it('are older than the inputs, so that no program takes a cached result for up to date', async () => {
+    const { caches, trees, makeWork, folder } = await openCaches();
+    const job = jobWith([{ key: 'k', path: 'build' }]);
+    const work = await makeWork('work');
+    await mkdir(join(work, 'build'));
+    for (const path of ['source', 'build/result']) await writeFile(join(work, path), 'text');
+    await caches.store(job, work, 'succeeded');
+    const kept = await trees.keep({ work, outputs: null, patterns: ['source'], keepUntil: 0, acknowledge: 'durable' });
+    const [, hash = ''] = kept?.rootDigest.split(':') ?? [];
+    const next = join(folder, 'next');
+    await trees.materialise([{ root: { function: 'sha256', hash }, at: '' }], next, never, 'writable');
+    await caches.restore(job, next, never);
+    const [source, result] = await Promise.all(['source', 'build/result'].map((path) => lstat(join(next, path))));
+    expect(result?.mtimeMs).toBeLessThan(source?.mtimeMs ?? 0);
+  });
+
+  it('store only the files that have changed, unless they could not be restored', async () => {
+    const { blobs, caches, makeWork } = await openCaches();
+    const job = jobWith([{ key: 'k', path: 'deps' }]);
+    const work = await makeWork('work');
+    await mkdir(join(work, 'deps'));
+    const [stored, { put }] = [[] as string[], blobs];
+    blobs.put = (digest, bytes, options) => {
+      stored.push(Buffer.from(bytes).toString());
+      return put(digest, bytes, options);
+    };
+    for (const name of ['a', 'b']) {
+      await writeFile(join(work, 'deps', name), name);
+      await caches.store(job, work, 'succeeded');
+    }
+    expect(stored).toEqual(['a', 'b']);
+    blobs.open = () => Promise.reject(new Fault('corrupt', 'lost'));
+    await caches.restore(job, await makeWork('next'), never);
+    await caches.store(job, work, 'succeeded');
+    expect(stored).toEqual(['a', 'b', 'a', 'b']);
+  });
+
+  it('come from a fallback, and belong to a project', async () => {
+    const { caches, makeWork } = await openCaches();
+    const first = await makeWork('first');
+    await mkdir(join(first, 'deps'));
+    await writeFile(join(first, 'deps/a'), 'a');
+    await caches.store(jobWith([{ key: 'deps-1', path: 'deps' }]), first, 'succeeded');
+    const wanted = [{ key: 'deps-2', path: 'deps', fallback: ['x', 'deps-'] }];
+    const [same, other] = [await makeWork('same'), await makeWork('other')];
+    await caches.restore(jobWith(wanted), same, never);
+    await caches.restore(jobWith(wanted, 'another'), other, never);
+    expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
+  });
+
+  it.each([
+    ['succeeded', ['default', 'finished', 'succeeded']],
+    ['failed', ['failed', 'finished']],
+    ['cancelled', []],
+    ['timedOut', []],
+    ['lost', []],
+  ] as const)('are stored after the outcome %s only if they ask for it', async (outcome, stored) => {
+    const { caches, names, makeWork } = await openCaches();
+    const work = await makeWork('work');
+    const named = (['succeeded', 'failed', 'finished'] as const).map((on) => ({ key: on, path: on, on }));
+    const all = [{ key: 'default', path: 'default' }, ...named];
+    for (const { path } of all) {
+      await mkdir(join(work, path));
+      await writeFile(join(work, path, 'a'), 'a');
+    }
+    expect(await caches.store(jobWith(all), work, outcome)).toBeNull();
+    expect(
+      names()
+        .map(({ name }) => name)
+        .toSorted(),
+    ).toEqual(stored);
+  });
+
+  it('are only read or only stored if the job says so', async () => {
+    const { caches, names, makeWork } = await openCaches();
+    const work = await makeWork('work');
+    await mkdir(join(work, 'deps'));
+    await writeFile(join(work, 'deps/a'), 'a');
+    await caches.store(jobWith([{ key: 'k', path: 'deps', mode: 'read' }]), work, 'succeeded');
+    expect(names()).toEqual([]);
+    const writing = jobWith([{ key: 'k', path: 'deps', mode: 'write' }]);
+    await caches.store(writing, work, 'succeeded');
+    expect(names()).toHaveLength(1);
+    const next = await makeWork('next');
+    await caches.restore(writing, next, never);
+    expect(await readdir(next)).toEqual([]);
+  });
+
+  it('are written to the state only when they have changed', async () => {
+    const { caches, core, makeWork } = await openCaches();
+    const job = jobWith([{ key: 'k', path: 'deps' }]);
+    const work = await makeWork('work');
+    await mkdir(join(work, 'deps'));
+    const changes = () => core.proposed.filter(({ kind }) => kind === 'changeNames').length;
+    await writeFile(join(work, 'deps/a'), 'a');
+    for (let run = 0; run < 2; run += 1) await caches.store(job, work, 'succeeded');
+    expect(changes()).toBe(1);
+    await writeFile(join(work, 'deps/a'), 'b');
+    await caches.store(job, work, 'succeeded');
+    expect(changes()).toBe(2);
+  });
+});
+
+describe('a job runs without a cache', () => {
+  it.each(['empty', 'missing', 'a file', 'a link'])('that is %s when it is to be stored, and says so', async (what) => {
+    const { caches, names, makeWork, logged } = await openCaches();
+    const work = await makeWork('work');
+    await mkdir(join(work, 'real'));
+    await writeFile(join(work, 'real/a'), 'a');
+    if (what === 'empty') await mkdir(join(work, 'deps'));
+    if (what === 'a file') await writeFile(join(work, 'deps'), '');
+    if (what === 'a link') await symlink('real', join(work, 'deps'));
+    const problem = await caches.store(jobWith([{ key: 'k', path: 'deps' }]), work, 'succeeded');
+    expect(problem).toBe('the cache k was not stored: deps is no folder with files');
+    expect(names()).toEqual([]);
+    expect(logged()).toContain('could not be stored');
+  });
+
+  it('whose name the cluster does not accept, and stores the others', async () => {
+    const { caches, core, names, makeWork } = await openCaches();
+    const work = await makeWork('work');
+    for (const path of ['a', 'b']) {
+      await mkdir(join(work, path));
+      await writeFile(join(work, path, 'file'), path);
+    }
+    const { propose } = core;
+    core.propose = async (...request) => {
+      core.propose = propose;
+      throw new Fault('noLeader', `no leader for ${request.length} arguments`);
+    };
+    const problem = await caches.store(jobWith(['a', 'b'].map((path) => ({ key: path, path }))), work, 'succeeded');
+    expect(problem).toMatch(/^the cache a was not stored: no leader/);
+    expect(names().map(({ name }) => name)).toEqual(['b']);
+  });
+
+  it.each([
+    ['that has lost a file', 'lost'],
+    ['that is no folder', 'blob'],
+    ['whose path is among the inputs', 'taken'],
+    ['whose path leads through a link of the inputs', 'linked'],
+  ])('%s, and leaves nothing of it', async (_what, kind) => {
+    const { caches, core, fake, folder, makeWork, logged } = await openCaches();
+    const job = jobWith([{ key: 'k', path: 'deep/deps' }]);
+    const [first, next] = [await makeWork('first'), await makeWork('next')];
+    await mkdir(join(first, 'deep/deps'), { recursive: true });
+    await writeFile(join(first, 'deep/deps/a'), 'cached');
+    await caches.store(job, first, 'succeeded');
+    await rm(first, { recursive: true });
+    const outside = await makeWork('outside');
+    if (kind === 'lost') fake.stored.delete(new FakeBlobs().add(Buffer.from('cached')));
+    if (kind === 'blob') core.replica.local(changeNames([CACHE_SPACE, 'web', 'k']));
+    if (kind === 'linked') await symlink(outside, join(next, 'deep'));
+    if (kind === 'taken') {
+      await mkdir(join(next, 'deep/deps'), { recursive: true });
+      await writeFile(join(next, 'deep/deps/a'), 'input');
+    }
+    await caches.restore(job, next, never);
+    expect(logged()).toContain('a job starts without a cache');
+    expect(await readdir(outside)).toEqual([]);
+    expect((await readdir(folder)).toSorted()).toEqual(['files', 'next', 'outside']);
+    if (kind === 'taken') expect(await readFile(join(next, 'deep/deps/a'), 'utf8')).toBe('input');
+  });
+});
+
+describe('the spec of a job', () => {
+  it.each([
+    [{ key: 'k', path: '.' }, 'caches[0].path'],
+    [{ key: 'k', path: '/root/.npm' }, 'caches[0].path'],
+    [{ key: 'k', path: '../x' }, 'caches[0].path'],
+    [{ key: '', path: 'x' }, 'caches[0].key'],
+    [{ key: 'k', path: 'x', ttl: 'soon' }, 'caches[0].ttl'],
+    [{ key: 'k', path: 'x', mode: 'never' }, 'caches[0].mode'],
+  ])('cannot have the cache %j', (cache, field) => {
+    const spec = { command: ['true'], caches: [cache] };
+    expect(() => checkJobSpec(spec)).toThrow(expect.objectContaining({ details: { field } }));
+  });
+
+  it('cannot have two caches at one path', () => {
+    const caches = ['a', './a/'].map((path) => ({ key: path, path }));
+    expect(() => checkJobSpec({ command: ['true'], caches })).toThrow('names a path twice');
+  });
+});

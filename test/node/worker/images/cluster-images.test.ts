@@ -1,0 +1,65 @@
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { type LayoutBlobs, type RunnableImage, writeImageLayout } from '../../../../node/worker/images/image-layout.ts';
+import { formatName } from '../../../../src/content/cas/digest.ts';
+import { parseManifest } from '../../../../src/content/images/manifest.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { digestOf } from '../../../support/digest-of.ts';
+import { tempFolder } from '../../server/storage/temp-folder.ts';
+import { clusterWith } from './cluster-with-image.ts';
+
+describe('images of the registry of the cluster', () => {
+  it('are refused if their config is as large as a layer, of which nothing stays in memory', async () => {
+    const config = { mediaType: null, digest: `sha512:${hash('sha512', '{}')}`, size: 2 };
+    const manifest = parseManifest(Buffer.from(JSON.stringify({ config, layers: [] }))) as RunnableImage;
+    let state = 'unread';
+    const open: LayoutBlobs['open'] = async (_, range) => ({
+      size: 1e10,
+      stream: (async function* () {
+        yield Buffer.from('{}');
+        state = `read up to ${range?.end}`;
+      })(),
+    });
+    const image = { name: digestOf(Buffer.from('')), bytes: Buffer.from('{}'), manifest, storedAs: 'app:1' };
+    const writing = writeImageLayout({ open } as LayoutBlobs, image, 'unused', new AbortController().signal);
+    await expect(writing).rejects.toMatchObject({ code: 'invalidRequest' });
+    expect(state).toBe(`read up to ${LIMITS.manifestBytes}`);
+  });
+
+  it('are not replaced by others with the same name, which only a digest identifies', () => {
+    const images = clusterWith('team/app:1', Buffer.from('{}'), new Map());
+    expect(images.find('team/app:1')).toMatchObject({ manifest: { hash: digestOf(Buffer.from('{}')).hash } });
+    expect(images.find('team/other:1')).toBeNull();
+    expect(() => images.find('team/app:2')).toThrow(expect.objectContaining({ code: 'notFound' }));
+    expect(images.find(`team/app@${formatName(digestOf(Buffer.from('other')))}`)).toBeNull();
+  });
+
+  it('have all layers that the cluster has, whatever function their digests are by', async () => {
+    const blobs = new Map<string, Buffer>();
+    const add = (text: string, by: 'sha256' | 'sha512') => {
+      const digest = `${by}:${hash(by, text)}`;
+      blobs.set(digest, Buffer.from(text));
+      return { mediaType: 'application/vnd.oci.image.layer.v1.tar', digest, size: text.length };
+    };
+    const urls = ['https://layers.example/1'];
+    const elsewhere = { ...add('elsewhere', 'sha256'), urls };
+    blobs.delete(elsewhere.digest);
+    const layers = [add('a', 'sha256'), add('b', 'sha512'), { ...add('c', 'sha256'), urls }, elsewhere];
+    const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, config: add('{}', 'sha512'), layers }));
+    const images = clusterWith('team/app:1', manifest, blobs);
+    const where = { temporary: await tempFolder(), signal: new AbortController().signal };
+    await images.withLayout(images.find('team/app:1')!, where, async (folder) => {
+      const json = (path: string) => JSON.parse(readFileSync(join(folder, path), 'utf8'));
+      const [docker] = json('manifest.json');
+      const contents = docker.Layers.map((path: string) => readFileSync(join(folder, path), 'utf8'));
+      expect(contents).toEqual(['a', 'b', 'c']);
+      // Podman does not accept a config with another digest.
+      const [{ digest }] = json('index.json').manifests;
+      const written = json(`blobs/${digest.replace(':', '/')}`);
+      expect(written).toMatchObject({ config: { digest: `sha256:${hash('sha256', '{}')}` }, layers });
+      expect(json(docker.Config)).toEqual({});
+    });
+  });
+});

@@ -1,0 +1,47 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ClusterImages } from '../../../../node/worker/images/cluster-images.ts';
+import { formatName } from '../../../../src/content/cas/digest.ts';
+import { NO_MIRROR } from '../../layers/registry/serve-registry.ts';
+import { decodeDirectory } from '../../../../src/content/cas/directory.ts';
+import { NameTable } from '../../../../src/state/tables/name-table.ts';
+import { digestOf } from '../../../support/digest-of.ts';
+
+/** The images of a cluster that has one. @param blobs by digest, with its config and layers */
+export function clusterWith(image: string, manifest: Buffer, blobs: Map<string, Buffer>): ClusterImages {
+  const [project = '', name = ''] = image.split('/');
+  const digest = formatName(digestOf(manifest));
+  const names = new NameTable();
+  names.set(`image ${project} ${name}`, { space: 'image', project, name, digest, parts: [] } as never);
+  const stored = new Map([...blobs, [digest, manifest]]);
+  const read = (key: string) => blobs.get(key) ?? stored.get(key) ?? Buffer.alloc(0);
+  return new ClusterImages({
+    state: () => ({ names }),
+    mirror: NO_MIRROR,
+    blobs: {
+      async open(wanted) {
+        const bytes = read(formatName(wanted));
+        return {
+          size: bytes.length,
+          stream: (async function* () {
+            yield bytes;
+          })(),
+        };
+      },
+      async missing(names) {
+        return names.filter((name) => !stored.has(formatName(name)));
+      },
+      async put(wanted, source) {
+        stored.set(formatName(wanted), Buffer.concat(await Array.fromAsync(source)));
+        return { size: 0, existed: false, copies: 1 };
+      },
+      async materialise(parts, folder) {
+        for (const { root, at } of parts) {
+          mkdirSync(join(folder, at), { recursive: true });
+          const { files } = decodeDirectory(read(formatName(root)), root.function);
+          for (const file of files) writeFileSync(join(folder, at, file.name), read(formatName(file.digest)));
+        }
+      },
+    },
+  });
+}

@@ -1,0 +1,68 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { findCommand } from '../../../../node/runner/system/find-command.ts';
+import { DEFAULT_PATH } from '../../../../node/runner/launch/job-environment.ts';
+import { callsOf } from '../../../../node/worker/images/image-calls.ts';
+import { openDocker } from '../../../../node/worker/images/image-docker.ts';
+import { startImageRegistry } from '../../../support/images/image-registry.ts';
+
+const missing = whyNoDaemon();
+
+/** Null if a docker daemon can be started here. */
+function whyNoDaemon(): string | null {
+  if (process.getuid?.() !== 0) return 'it needs root';
+  const absent = ['docker', 'dockerd'].filter(
+    (name) => findCommand(name, { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found',
+  );
+  return absent.length === 0 ? null : `${absent.join(', ')} not installed`;
+}
+
+/** Starts a daemon of its own, without any network, that keeps images as folders. */
+async function startDaemon() {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-docker-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const host = `unix://${folder}/socket`;
+  const places = ['--data-root', `${folder}/data`, '--exec-root', `${folder}/run`, '--pidfile', `${folder}/pid`];
+  const network = ['--bridge=none', '--iptables=false', '--ip6tables=false'];
+  const daemon = spawn('dockerd', [...places, ...network, '--host', host, '--storage-driver=vfs'], { stdio: 'ignore' });
+  const ended = once(daemon, 'exit');
+  onTestFinished(async () => {
+    daemon.kill();
+    await ended;
+  });
+  const env = { ...process.env, DOCKER_HOST: host, DOCKER_CONFIG: join(folder, 'config') };
+  const options = { executable: 'docker', env, folder: join(folder, 'images'), temporary: join(folder, 'tmp') };
+  mkdirSync(options.temporary);
+  const docker = callsOf(options, []);
+  const answers = () =>
+    docker(['version']).then(
+      () => true,
+      () => false,
+    );
+  await expect.poll(answers, { timeout: 20_000 }).toBe(true);
+  return { engine: await openDocker(options), docker, folder };
+}
+
+describe.skipIf(missing !== null)(`docker${missing === null ? '' : ` (skipped: ${missing})`}`, () => {
+  it('pulls images for jobs, and removes only what it has pulled', async () => {
+    const { engine, docker, folder } = await startDaemon();
+    mkdirSync(join(folder, 'layer'));
+    writeFileSync(join(folder, 'layer/file'), 'text');
+    const { image: name } = await startImageRegistry([join(folder, 'layer')], { credentials: 'me:secret' });
+    const { signal } = new AbortController();
+    await expect(engine.pull(name, { credentials: null, signal })).rejects.toMatchObject({ code: 'invalidRequest' });
+    await engine.pull(name, { credentials: 'me:secret', signal });
+    const { id = '', layers = [] } = (await engine.inspect(name)) ?? {};
+    expect(layers.map((path) => readdirSync(path))).toEqual([expect.arrayContaining(['file'])]);
+    const version = await engine.version();
+    expect([version, await engine.version()]).toEqual([expect.any(String), version]);
+    await docker(['tag', name, 'mine']);
+    expect(await engine.version()).not.toBe(version);
+    await engine.remove(id, [name]);
+    expect([await engine.inspect(name), (await engine.inspect('mine'))?.id]).toEqual([null, id]);
+  });
+});

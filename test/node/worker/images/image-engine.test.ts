@@ -1,0 +1,194 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fullName, type ImageEngine } from '../../../../node/worker/images/image-engine.ts';
+import { type Call, callsOf } from '../../../../node/worker/images/image-calls.ts';
+import { UnpackedImages } from '../../../../node/worker/images/unpacked-images.ts';
+import { openImageEngine } from '../../../../node/worker/images/open-image-engine.ts';
+import { imageOf, startImageRegistry } from '../../../support/images/image-registry.ts';
+import { clusterWith } from './cluster-with-image.ts';
+import { whyNoContainers } from '../../runner/isolation/host-image.ts';
+
+const missing = whyNoContainers();
+const pull = { credentials: null, signal: new AbortController().signal };
+
+interface SetUp {
+  readonly engine: ImageEngine;
+  /** Its folder. */
+  readonly images: string;
+  /** Makes a folder with a file of this name, for a layer. */
+  readonly layer: (name: string, bytes?: number) => string;
+  /** Runs podman with the usual storage of the machine. */
+  readonly podman: (...args: string[]) => void;
+  readonly stored: () => { layers: readonly string[]; temporary: readonly string[] };
+}
+
+/**
+ * The engine accepts registries without encryption, and has an empty storage in the place of the usual one.
+ * @param layers `forFuse`: the usual storage was made with fuse-overlayfs
+ */
+async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem'): Promise<SetUp> {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-engine-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  if (layers === 'forFuse') {
+    mkdirSync(join(folder, 'usual/overlay'), { recursive: true });
+    writeFileSync(join(folder, 'usual/overlay/.has-mount-program'), 'true');
+  }
+  const [registries, storage] = [join(folder, 'registries.conf'), join(folder, 'storage.conf')];
+  writeFileSync(registries, '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n');
+  writeFileSync(
+    storage,
+    `[storage]\ndriver = "overlay"\ngraphroot = "${folder}/usual"\nrunroot = "${folder}/run"\n[storage.options.overlay]\nskip_mount_home = "true"\n`,
+  );
+  const env = { ...process.env, CONTAINERS_REGISTRIES_CONF: registries, CONTAINERS_STORAGE_CONF: storage };
+  const images = join(folder, 'images');
+  const engine = await openImageEngine(images, env);
+  return {
+    engine,
+    images,
+    layer(name, bytes = 10) {
+      mkdirSync(join(folder, name));
+      writeFileSync(join(folder, name, name), name.repeat(bytes));
+      return join(folder, name);
+    },
+    podman: (...args) => void execFileSync('podman', args, { env, stdio: 'ignore' }),
+    stored: () => ({
+      layers: readdirSync(join(images, 'storage/overlay')).filter((name) => /^[0-9a-f]{64}$/.test(name)),
+      temporary: readdirSync(join(images, 'tmp')),
+    }),
+  };
+}
+
+/** Podman with the storage of the engine. */
+function callOf(images: string): Call {
+  const storage = ['--root', join(images, 'storage'), '--runroot', join(images, 'run'), '--storage-driver', 'overlay'];
+  const options = ['--storage-opt', 'overlay.skip_mount_home=true'];
+  return callsOf({ executable: 'podman', env: process.env }, [...storage, ...options]);
+}
+
+it.each([
+  ['debian', 'docker.io/library/debian'],
+  ['team/app:1', 'docker.io/team/app:1'],
+  ['example.com/app', 'example.com/app'],
+  ['localhost:5000/app', 'localhost:5000/app'],
+])('completes the name %s as docker does', (name, full) => {
+  expect(fullName(name)).toBe(full);
+});
+
+describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: ${missing})`}`, () => {
+  it('pulls and removes images', async () => {
+    const { engine, layer, stored } = await setUp();
+    const registry = await startImageRegistry([layer('a'), layer('b')], { credentials: 'me:secret' });
+    await expect(engine.pull(registry.image, pull)).rejects.toThrow('authentication required');
+    await engine.pull(registry.image, { ...pull, credentials: 'me:secret' });
+    const image = await engine.inspect(registry.image);
+    expect(image?.layers.map((path) => readdirSync(path))).toEqual([['b'], ['a']]);
+    const version = await engine.version();
+    await engine.remove(image?.id ?? '', []);
+    expect(await engine.inspect(registry.image)).toBeNull();
+    expect(await engine.version()).not.toBe(version);
+    expect(stored()).toEqual({ layers: [], temporary: [] });
+  });
+
+  it('leaves nothing of an image that cannot be pulled completely', async () => {
+    const { engine, layer, stored } = await setUp();
+    const damage = (bytes: Buffer) => (bytes.includes('bbb') ? Buffer.from(bytes).fill(1, 600, 700) : bytes);
+    const registry = await startImageRegistry([layer('a'), layer('b')], { layer: damage });
+    await expect(engine.pull(registry.image, pull)).rejects.toThrow('Digest did not match');
+    expect(stored()).toEqual({ layers: [], temporary: [] });
+  });
+
+  it('leaves nothing of an image for which the disk has no space', async () => {
+    const { engine, images, layer, stored } = await setUp();
+    const registry = await startImageRegistry([layer('a'), layer('b', 4e6)]);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'small', images]);
+    try {
+      mkdirSync(join(images, 'tmp'));
+      await expect(engine.pull(registry.image, pull)).rejects.toThrow('no space left on device');
+      expect(stored()).toEqual({ layers: [], temporary: [] });
+    } finally {
+      execFileSync('umount', ['--lazy', images]);
+    }
+  });
+
+  it('loads images of the registry of the cluster', async () => {
+    const { engine, images, layer, stored } = await setUp();
+    const blobs = new Map<string, Buffer>();
+    const manifest = imageOf([layer('a'), layer('b'), layer('c')], blobs);
+    const cluster = clusterWith('team/app:1', manifest, blobs);
+    const image = cluster.find('team/app:1');
+    if (image === null) throw new Error('the cluster has it');
+    const where = { temporary: join(images, 'tmp'), signal: pull.signal };
+    const load = () => cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
+    await load();
+    const found = await engine.inspect(image.storedAs);
+    expect(found?.layers.map((path) => readdirSync(path))).toEqual([['c'], ['b'], ['a']]);
+    await engine.remove(found?.id ?? '', []);
+    expect(stored()).toEqual({ layers: [], temporary: [] });
+    // As if the node had ended before the image got its name.
+    await cluster.withLayout(image, where, async (folder) => {
+      renameSync(folder, join(folder, '../quorate-loading'));
+      await callOf(images)(['pull', '--quiet', 'oci:quorate-loading'], { cwd: dirname(folder) });
+    });
+    expect(stored().layers).toHaveLength(3);
+    const [last = ''] = [...blobs.keys()].slice(-1);
+    blobs.set(last, Buffer.from('{}'));
+    await expect(load()).rejects.toThrow();
+    expect(stored()).toEqual({ layers: [], temporary: [] });
+  });
+
+  it('unpacks images whose layers cannot be mounted, completely or not at all', async () => {
+    const { engine, images, layer } = await setUp();
+    const registry = await startImageRegistry([layer('a'), layer('b')]);
+    await engine.pull(registry.image, pull);
+    const { id = '' } = (await engine.inspect(registry.image)) ?? {};
+    const unpacked = new UnpackedImages({ call: callOf(images) }, { folder: images, temporary: join(images, 'tmp') });
+    const paths = await Promise.all([unpacked.folderOf(id), unpacked.folderOf(id)]);
+    expect(new Set(paths).size).toBe(1);
+    expect(readdirSync(paths[0])).toEqual(expect.arrayContaining(['a', 'b']));
+    await expect(unpacked.folderOf('nothing')).rejects.toThrow();
+    await unpacked.remove(id);
+    expect([readdirSync(join(images, 'unpacked')), readdirSync(join(images, 'tmp'))]).toEqual([[], []]);
+  });
+
+  it('uses images that were built on the machine, and never removes them', async () => {
+    const { engine, layer, podman } = await setUp();
+    const config = [
+      'USER app',
+      'ENTRYPOINT ["run"]',
+      'CMD ["it"]',
+      'ENV A=1',
+      'WORKDIR /srv',
+      'EXPOSE 80',
+      'EXPOSE 53/udp',
+    ];
+    const system = layer('a');
+    execFileSync('tar', ['-cf', `${system}.tar`, '-C', system, '.']);
+    podman('import', ...config.flatMap((line) => ['--change', line]), `${system}.tar`, 'localhost/built');
+    const image = await engine.inspect('localhost/built');
+    expect(image).toMatchObject({
+      user: 'app',
+      entrypoint: ['run'],
+      command: ['it'],
+      env: ['A=1'],
+      workdir: '/srv',
+      ports: [80],
+    });
+    podman('tag', 'localhost/built', 'registry.example.com/somebody/tool:1');
+    expect(await engine.inspect('registry.example.com/somebody/tool:1')).toMatchObject({ id: image?.id });
+    // A short name means an image of Docker Hub.
+    expect(await engine.inspect('tool:1')).toBeNull();
+    await expect(engine.remove(image?.id ?? '', [])).rejects.toThrow('read-only');
+    await expect(engine.pull('localhost/other', pull)).rejects.toThrow('there is no image localhost/other');
+  });
+
+  it('does not use images whose layers the system cannot merge', async () => {
+    const { engine, layer, podman } = await setUp('forFuse');
+    const system = layer('a');
+    execFileSync('tar', ['-cf', `${system}.tar`, '-C', system, '.']);
+    podman('import', `${system}.tar`, 'localhost/built');
+    expect(await engine.inspect('localhost/built')).toBeNull();
+  });
+});

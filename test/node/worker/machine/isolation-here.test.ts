@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest';
+import {
+  findObstacle,
+  isolationHere,
+  isolationLabels,
+  isolationsHere,
+} from '../../../../node/worker/machine/isolation-here.ts';
+import { planOf } from '../../../../src/jobs/plan.ts';
+import { couldHold } from '../../../../src/matching/feasibility.ts';
+import { whyInfeasible } from '../../../../src/matching/infeasible.ts';
+
+const total = { cpuMilli: 4000, memoryBytes: 2 ** 40, gpu: 0, diskBytes: 2 ** 40, custom: {} };
+const command = ['true'];
+
+it('offers what the machine supports and the configuration allows', () => {
+  expect(isolationsHere(['sandbox', 'image', 'process'], ['process', 'sandbox'])).toEqual(['sandbox', 'process']);
+});
+
+it('runs jobs that leave it open in the first way that needs no image, and others only as the configuration allows', () => {
+  const allowed = ['image', 'sandbox', 'process'] as const;
+  expect(isolationHere({ command }, allowed)).toBe('sandbox');
+  expect(isolationHere({ command, isolation: 'process' }, allowed)).toBe('process');
+  expect(isolationHere({ command, isolation: 'process' }, ['sandbox'])).toMatchObject({ kind: 'missing' });
+});
+
+it('finds out whether a machine can run jobs that leave it open', () => {
+  const sandboxes = { isolations: ['sandbox', 'process'], jobUser: null } as const;
+  const runner = { level: 2, isolations: ['process'], missing: {} } as const;
+  expect(findObstacle(sandboxes, runner)).toMatchObject({ kind: 'trying' });
+  expect(findObstacle(sandboxes, { ...runner, missing: { sandbox: 'install bubblewrap' } })).toMatchObject({
+    kind: 'missing',
+    reason: expect.stringContaining('install bubblewrap'),
+  });
+  expect(findObstacle(sandboxes, { ...runner, isolations: ['process', 'sandbox'] })).toBe(null);
+  const earlier = { ...runner, level: 1 };
+  const processes = { isolations: ['process', 'sandbox'], jobUser: null } as const;
+  expect([findObstacle(processes, runner), findObstacle(processes, earlier)]).toEqual([null, null]);
+  expect(findObstacle(sandboxes, earlier)).toMatchObject({ kind: 'outdated' });
+  expect(findObstacle({ ...processes, jobUser: 'ci' }, earlier)).toMatchObject({ kind: 'outdated' });
+});
+
+it('selects runners by their labels, and names what none of them offers', () => {
+  const runner = { total, labels: isolationLabels(['process', 'sandbox']) };
+  expect(couldHold(runner, planOf({ command }))).toBe(true);
+  expect(couldHold(runner, planOf({ command, isolation: 'sandbox' }))).toBe(true);
+  expect(couldHold(runner, planOf({ command, image: 'debian:12' }))).toBe(false);
+  expect(whyInfeasible([runner], planOf({ command, image: 'debian:12' }))).toEqual({
+    message: 'none of the 1 runners offers the isolation "image"',
+    field: 'image',
+  });
+});

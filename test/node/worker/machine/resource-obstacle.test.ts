@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { resourceObstacle } from '../../../../node/worker/machine/resource-obstacle.ts';
+import { ZERO } from '../../../../src/resources/resources.ts';
+
+const declared = {
+  total: { ...ZERO, custom: { phone: 1000, license: 1000 } },
+  devices: [{ kind: 'phone', labels: {}, env: { SERIAL: 'a' } }],
+};
+
+it.each([
+  ['phone', 2, undefined],
+  ['phone', 1, 'outdated'],
+  ['license', 1, undefined],
+  ['tablet', 2, 'missing'],
+])('a %s at a runner process of level %i has the obstacle %s', (name, level, kind) => {
+  const spec = { command: ['true'], resources: { custom: { [name]: 1 } } };
+  expect(resourceObstacle(spec, declared, level)?.kind).toBe(kind);
+});

@@ -1,0 +1,26 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { decodeBase64, randomKey } from '../../../../src/client/http/portable.ts';
+
+describe('base64', () => {
+  const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
+  const text = Buffer.from(bytes).toString('base64');
+
+  it('is read with what the platform has built in', () => {
+    expect(decodeBase64(text)).toEqual(bytes);
+  });
+
+  it('is read where nothing is built in', () => {
+    const builtIn = Object.getOwnPropertyDescriptor(Uint8Array, 'fromBase64') ?? {};
+    onTestFinished(() => void Object.defineProperty(Uint8Array, 'fromBase64', builtIn));
+    Object.defineProperty(Uint8Array, 'fromBase64', { value: undefined, configurable: true });
+    expect(decodeBase64(text)).toEqual(bytes);
+  });
+});
+
+describe('a key', () => {
+  it('is another each time, and one that a header may carry', () => {
+    const keys = Array.from({ length: 100 }, randomKey);
+    expect(new Set(keys).size).toBe(100);
+    for (const key of keys) expect(key).toMatch(/^[0-9a-f]{32}$/);
+  });
+});

@@ -1,0 +1,245 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { type Scope, SCOPES } from '../../../../src/access/auth.ts';
+import { allowsIn, type Grant, type JobLimits, PROJECT_SCOPES } from '../../../../src/access/grants.ts';
+import type { TokenId } from '../../../../src/base/ids.ts';
+import { planOf } from '../../../../src/jobs/plan.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { couldHold } from '../../../../src/matching/feasibility.ts';
+import { decodeRecord, encodeRecord } from '../../../../src/state/codec.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { identify } from '../../../../src/state/access/permissions.ts';
+import type { StateRecord } from '../../../../src/state/tables/tables.ts';
+import { randomRuns } from '../../random-runs.ts';
+import { amounts, bearer, createToken, submit, TestReplica } from '../../builders.ts';
+
+interface Rights {
+  readonly scopes: readonly Scope[];
+  readonly grants: readonly Grant[];
+}
+
+const PROJECTS = ['a', 'a/x', 'b'];
+const POOLS = ['gpu', 'cpu', 'none'];
+/** Jobs that different limits concern. */
+const SPECS: readonly Partial<JobSpec>[] = [
+  { isolation: 'sandbox' },
+  { isolation: 'process' },
+  { image: 'debian' },
+  { image: 'quay.io/x/y' },
+  { queue: 'ci' },
+  { queue: 'ci/x' },
+  { priority: 60 },
+  { priority: 90 },
+  { secrets: ['CI_KEY'] },
+  { secrets: ['KEY'] },
+];
+
+const some = (...names: string[]) => fc.subarray(names, { minLength: 1 });
+const limits = {
+  queues: some('default', 'ci', 'ci/*'),
+  priority: fc.constantFrom(50, 60, 90),
+  isolation: fc.subarray(['process', 'sandbox', 'image'] as const, { minLength: 1 }),
+  images: some('docker.io/library/*', 'docker.io/library/debian', 'quay.io/*'),
+  secrets: some('*', 'CI_*', 'CI_KEY'),
+  pools: some('gpu', 'cpu'),
+} satisfies { readonly [Name in keyof Required<JobLimits>]: fc.Arbitrary<unknown> };
+const projects = some('a', 'a/*', 'b');
+const projectScopes = fc.subarray([...PROJECT_SCOPES]);
+const scopes = fc.subarray(SCOPES.filter((scope) => scope !== 'admin'));
+
+/** A grant with one limit or none, so that the limits do not hide each other. */
+const grant: fc.Arbitrary<Grant> = fc
+  .record({
+    projects,
+    scopes: fc.oneof(fc.constant(PROJECT_SCOPES), projectScopes),
+    limit: fc.oneof(
+      ...Object.keys(limits).map((name) => fc.record({ [name]: limits[name as keyof JobLimits] })),
+      fc.constant({}),
+    ),
+  })
+  .map(({ limit, ...given }) => ({ ...given, ...limit }));
+const rights: fc.Arbitrary<Rights> = fc.record({ scopes, grants: fc.array(grant, { maxLength: 2 }) });
+
+/** Other rights, or the same ones with another limit in place of theirs. */
+const changes = fc.record({ by: grant, part: fc.constantFrom('limits', 'projects', 'scopes', 'all') });
+type Change = typeof changes extends fc.Arbitrary<infer Value> ? Value : never;
+
+function changeRights(held: Rights, { by, part }: Change): Rights {
+  const change = (one: Grant): Grant => {
+    if (part === 'limits') return { ...by, projects: one.projects, scopes: one.scopes };
+    if (part === 'projects') return { ...one, projects: by.projects };
+    return part === 'scopes' ? { ...one, scopes: by.scopes } : by;
+  };
+  return { scopes: held.scopes, grants: held.grants.map(change) };
+}
+
+/** All that a token may do, found by trying it. */
+function abilitiesOf({ scopes, grants }: Rights): ReadonlySet<string> {
+  const replica = new TestReplica();
+  const secrets = PROJECTS.flatMap((project) =>
+    ['CI_KEY', 'KEY'].map((name): Command => ({ kind: 'setSecret', project, name, sealed: 'x' })),
+  );
+  replica.system(
+    { kind: 'createCluster', clusterId: 'cluster', auth: 'required' },
+    { kind: 'raiseLevel', level: 2 },
+    createToken('admin', ['admin']),
+    { ...createToken('t', scopes), grants } as Command,
+  );
+  replica.propose(bearer('admin'), secrets);
+  const jobs = PROJECTS.flatMap((project) => SPECS.map((spec) => ({ project, ...spec })));
+  const results = replica.propose(
+    bearer('t'),
+    jobs.map((spec, n) => submit(n, { spec })),
+  );
+  const runs = jobs.flatMap((spec, n) => {
+    if (results[n]?.ok !== true) return [];
+    const plan = planOf(replica.job(n).spec);
+    const able = POOLS.filter((pool) => couldHold({ total: amounts(), labels: { pool, ...ISOLATED } }, plan));
+    return able.map((pool) => `${JSON.stringify(spec)} in the pool ${pool}`);
+  });
+  const inProjects = PROJECTS.flatMap((project) =>
+    SCOPES.filter((scope) => allowsIn({ scopes, grants }, scope, project)).map((scope) => `${scope} in ${project}`),
+  );
+  return new Set([...scopes, ...inProjects, ...runs]);
+}
+
+/**
+ * Also what a token may do with a part of its grants, which it can give to another: if several allow a job, the job gets
+ * the limits of one of them.
+ */
+function allAbilitiesOf({ scopes, grants }: Rights): ReadonlySet<string> {
+  const parts = [grants, ...(grants.length > 1 ? grants.map((one) => [one]) : [])];
+  return new Set(parts.flatMap((part) => [...abilitiesOf({ scopes, grants: part })]));
+}
+
+const ISOLATED = { 'isolation.process': 'yes', 'isolation.sandbox': 'yes', 'isolation.image': 'yes' };
+
+function created(id: string, { scopes, grants }: Rights, expiresAt: number | null = null): Command {
+  return { ...createToken(id, scopes, expiresAt), grants } as Command;
+}
+
+function withTokens(tokens: Readonly<Record<string, Rights>>): TestReplica {
+  const replica = new TestReplica();
+  replica.system(
+    { kind: 'createCluster', clusterId: 'cluster', auth: 'required' },
+    { kind: 'raiseLevel', level: 2 },
+    ...Object.entries(tokens).map(([id, given]) => created(id, given)),
+  );
+  return replica;
+}
+
+describe('delegation', () => {
+  it('only narrows what a token and its jobs may do', () => {
+    fc.assert(
+      fc.property(rights, changes, (some, change) => {
+        const holder = { ...some, scopes: [...some.scopes, 'tokens:write' as const] };
+        const given = changeRights(some, change);
+        const [result] = withTokens({ holder }).propose(bearer('holder'), [created('made', given)]);
+        if (result?.ok === true) expect(abilitiesOf(given).difference(allAbilitiesOf(holder))).toEqual(new Set());
+      }),
+      { numRuns: randomRuns(400) },
+    );
+  });
+});
+
+/** A token as whoever created it knows it. */
+interface Known extends Rights {
+  readonly id: string;
+  readonly expiresAt: number | null;
+  createdWith: string | null;
+  isRevoked: boolean;
+}
+
+const step = fc.oneof(
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      kind: fc.constant('create'),
+      by: fc.nat(9),
+      change: fc.option(changes),
+      rights,
+      ttl: fc.constantFrom(null, 1000),
+    }),
+  },
+  {
+    weight: 2,
+    arbitrary: fc.record({ kind: fc.constant('revoke'), by: fc.nat(9), which: fc.nat(9), created: fc.boolean() }),
+  },
+  fc.record({ kind: fc.constant('createAgain'), by: fc.nat(9), which: fc.nat(9) }),
+  fc.constant({ kind: 'restart' }),
+  fc.constant({ kind: 'wait' }),
+);
+type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** The state machine, and what its tokens should be allowed to do. */
+class Tokens {
+  readonly #replica = withTokens({ admin: { scopes: ['admin'], grants: [] } });
+  readonly #known: Known[] = [
+    { id: 'admin', scopes: ['admin'], grants: [], expiresAt: null, createdWith: null, isRevoked: false },
+  ];
+
+  take(next: Step): void {
+    const pick = (n: number): Known => this.#known[n % this.#known.length]!;
+    const ask = (by: Known, command: Command) => this.#replica.propose(bearer(by.id), [command])[0]?.ok === true;
+    if ('change' in next) {
+      const by = pick(next.by);
+      // Most tokens may create others, some of which are like them.
+      const fresh = { ...next.rights, scopes: [...next.rights.scopes, 'tokens:write' as const] };
+      const given = next.change === null ? fresh : changeRights(by, next.change);
+      const id = `t${this.#known.length}`;
+      const expiresAt = next.ttl === null ? null : this.#replica.at + next.ttl;
+      if (ask(by, created(id, given, expiresAt)))
+        this.#known.push({ id, ...given, expiresAt, createdWith: by.id, isRevoked: false });
+    } else if ('created' in next) {
+      const [by, token] = [pick(next.by), pick(next.which)];
+      const all = next.created ? ({ created: 'revoke' } as const) : {};
+      if (ask(by, { kind: 'revokeToken', id: token.id as TokenId, ...all }))
+        this.#revoke(token, next.created ? by : null);
+    } else if ('which' in next) {
+      // The id is taken while the token exists; afterwards nobody creates another one with it.
+      const token = pick(next.which);
+      if (!token.isRevoked) ask(pick(next.by), created(token.id, { scopes: SCOPES, grants: [] }));
+    } else if (next.kind === 'restart') {
+      this.#replica.reload(
+        (record) =>
+          ({
+            ...record,
+            value: decodeRecord(record.table, encodeRecord(record.table, record.value as never)),
+          }) as StateRecord,
+      );
+    } else this.#replica.pass(700);
+  }
+
+  /** @param kept null: only this token is revoked */
+  #revoke(token: Known, kept: Known | null): void {
+    token.isRevoked = true;
+    for (const one of this.#known.filter(
+      ({ id, createdWith, isRevoked }) => createdWith === token.id && !isRevoked && id !== token.id,
+    )) {
+      if (kept === null || one === kept) one.createdWith = token.createdWith;
+      else this.#revoke(one, kept);
+    }
+  }
+
+  expectRightsAsGiven(): void {
+    const { state, at } = this.#replica;
+    for (const { id, scopes, grants, expiresAt, isRevoked } of this.#known) {
+      const asker = identify(state, bearer(id), at);
+      if (isRevoked || (expiresAt !== null && expiresAt <= at)) expect(asker).toHaveProperty('code');
+      else expect(asker).toMatchObject({ scopes, grants });
+    }
+  }
+}
+
+it('no sequence of new and revoked tokens, restarts and time gives a token more rights than it was given', () => {
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
+      const tokens = new Tokens();
+      for (const next of steps) {
+        tokens.take(next);
+        tokens.expectRightsAsGiven();
+      }
+    }),
+    { numRuns: randomRuns(200) },
+  );
+});

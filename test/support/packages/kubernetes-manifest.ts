@@ -1,0 +1,60 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseAllDocuments } from 'yaml';
+
+const ROOT = join(import.meta.dirname, '../../..');
+
+/** The fields of the manifest that tests use; the whole is checked against the schema of Kubernetes. */
+export interface StatefulSet {
+  readonly spec: {
+    readonly replicas?: number;
+    readonly podManagementPolicy: 'OrderedReady' | 'Parallel';
+    readonly template: { readonly spec: { readonly containers: readonly [Container] } };
+  };
+}
+
+export interface Container {
+  readonly command: readonly string[];
+  readonly args: readonly string[];
+  readonly env: readonly Variable[];
+  readonly resources: { readonly limits: { readonly cpu: string; readonly memory: string } };
+}
+
+interface Variable {
+  readonly name: string;
+  readonly value?: string;
+  readonly valueFrom?: {
+    readonly fieldRef?: { readonly fieldPath: string };
+    readonly secretKeyRef?: { readonly name: string; readonly key: string };
+  };
+}
+
+export function readManifest(): readonly { readonly kind: string }[] {
+  const text = readFileSync(join(ROOT, 'deploy/kubernetes/statefulset.yaml'), 'utf8');
+  return parseAllDocuments(text).map((document) => document.toJS({}) as { readonly kind: string });
+}
+
+export function readStatefulSet(): StatefulSet {
+  return readManifest().find(({ kind }) => kind === 'StatefulSet') as unknown as StatefulSet;
+}
+
+/** The variables of the image, replaced and completed by those of the container as the kubelet does it. */
+export function environmentOf(
+  container: Container,
+  fields: Readonly<Record<string, string>>,
+  secrets: Readonly<Record<string, string>>,
+): Readonly<Record<string, string>> {
+  const env: Record<string, string> = { ...environmentOfImage() };
+  for (const { name, value, valueFrom } of container.env) {
+    const { fieldRef, secretKeyRef } = valueFrom ?? {};
+    const given = fieldRef ? fields[fieldRef.fieldPath] : secretKeyRef ? secrets[secretKeyRef.name] : value;
+    if (given !== undefined) env[name] = given.replace(/\$\((\w+)\)/g, (whole, other: string) => env[other] ?? whole);
+  }
+  return env;
+}
+
+function environmentOfImage(): Readonly<Record<string, string>> {
+  const text = readFileSync(join(ROOT, 'Dockerfile'), 'utf8');
+  const words = /^ENV (.*)$/m.exec(text)?.[1]?.split(' ') ?? [];
+  return Object.fromEntries(words.map((word) => word.split('=')));
+}

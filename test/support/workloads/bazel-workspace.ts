@@ -1,0 +1,124 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { cp, mkdir, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { CommandResult } from '../command-line/command-line.ts';
+import type { NodeProcess } from '../nodes/node-process.ts';
+import { makeTempFolder, type TempFolder } from '../temp-folder.ts';
+
+const REPOSITORIES = join(import.meta.dirname, '../bazel');
+/** Its server keeps to this, and ends soon when nobody ends it. */
+const STARTUP = ['--nohome_rc', '--max_idle_secs=15', '--host_jvm_args=-Xmx1g'];
+const BUILD = [
+  '--symlink_prefix=built-',
+  '--incompatible_strict_action_env',
+  '--color=no',
+  '--curses=no',
+  '--show_progress_rate_limit=60',
+];
+const REMOTE = ['--spawn_strategy=remote', '--genrule_strategy=remote', '--noremote_local_fallback'];
+
+/** Null: it is there. */
+export function whyNoBazel(): string | null {
+  try {
+    execFileSync('bazel', ['--version'], { stdio: 'ignore' });
+    return null;
+  } catch {
+    return 'there is no bazel on this machine: apt-get install --no-install-recommends bazel-bootstrap bazel-rules-java';
+  }
+}
+
+export interface BazelRun {
+  readonly done: Promise<CommandResult>;
+  /** As ctrl-C does. */
+  interrupt(): void;
+}
+
+/** A folder that an unchanged Bazel builds, with one server of its own and nothing of the user's. */
+export class BazelWorkspace {
+  readonly folder: string;
+  #startup: readonly string[] = STARTUP;
+  readonly #temp: TempFolder;
+
+  /** @param files a folder whose files it starts with */
+  static async create(files: string | null = null): Promise<BazelWorkspace> {
+    const workspace = new BazelWorkspace(await makeTempFolder('bazel'));
+    const { folder } = workspace;
+    await cp(REPOSITORIES, join(folder, 'repositories'), { recursive: true });
+    await cp(join(REPOSITORIES, 'WORKSPACE'), join(folder, 'WORKSPACE'));
+    await writeFile(join(folder, '.bazelignore'), 'repositories\n');
+    if (files !== null) await cp(files, folder, { recursive: true });
+    return workspace;
+  }
+
+  private constructor(temp: TempFolder) {
+    this.#temp = temp;
+    this.folder = join(temp.path, 'workspace');
+  }
+
+  async write(path: string, text: string): Promise<void> {
+    await mkdir(dirname(join(this.folder, path)), { recursive: true });
+    await writeFile(join(this.folder, path), text);
+  }
+
+  /** A name that Bazel finds these addresses under, and no other name. Before its first command. */
+  async resolve(name: string, addresses: readonly string[]): Promise<void> {
+    const hosts = join(this.#temp.path, 'hosts');
+    await writeFile(hosts, addresses.map((address) => `${address} ${name}\n`).join(''));
+    this.#startup = [...STARTUP, `--host_jvm_args=-Djdk.net.hosts.file=${hosts}`];
+  }
+
+  /** Where `bazel build` leaves what it made. */
+  built(path: string): string {
+    return join(this.folder, 'built-bin', path);
+  }
+
+  start(command: 'build' | 'test' | 'clean' | 'info' | 'shutdown', args: readonly string[] = []): BazelRun {
+    const root = `--output_user_root=${join(this.#temp.path, 'output')}`;
+    const flags = command === 'build' || command === 'test' ? BUILD : [];
+    const child = spawn('bazel', [root, ...this.#startup, command, ...flags, ...args], {
+      cwd: this.folder,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    const output = { stdout: '', stderr: '' };
+    for (const name of ['stdout', 'stderr'] as const) {
+      child[name].setEncoding('utf8').on('data', (text: string) => (output[name] += text));
+    }
+    const { promise, resolve, reject } = Promise.withResolvers<CommandResult>();
+    child.once('error', reject);
+    child.once('close', (code) => resolve({ code, ...output }));
+    return { done: promise, interrupt: () => child.kill('SIGINT') };
+  }
+
+  /** To its end; a code other than 0 is a result, not an error. */
+  async run(command: 'build' | 'test' | 'clean', args: readonly string[] = []): Promise<CommandResult> {
+    return await this.start(command, args).done;
+  }
+
+  /** The process that plans and runs actions, or has them run. */
+  async serverPid(): Promise<number> {
+    return Number((await this.start('info', ['server_pid']).done).stdout);
+  }
+
+  async close(): Promise<void> {
+    await this.start('shutdown').done;
+    await this.#temp.remove();
+  }
+}
+
+/** What makes Bazel have its actions run by the cluster of that node. */
+export async function remoteFlags(node: NodeProcess, token: string): Promise<readonly string[]> {
+  return remoteFlagsAt((await node.requireFile()).grpc ?? '', token);
+}
+
+/** @param address `HOST:PORT` */
+export function remoteFlagsAt(address: string, token: string): readonly string[] {
+  const header = `--remote_header=Authorization=Bearer ${token}`;
+  return [`--remote_executor=grpc://${address}`, header, '--jobs=16', ...REMOTE];
+}
+
+/** How many actions of a build ended in which way, as its last lines tell: `remote`, `remote cache hit`, `internal` … */
+export function processesOf({ stderr }: CommandResult): Readonly<Record<string, number>> {
+  const [, told = ''] = /INFO: \d+ process(?:es)?: (.*)\.$/m.exec(stderr) ?? [];
+  const parts = told.split(', ').map((part) => /^(\d+) (.+)$/.exec(part));
+  return Object.fromEntries(parts.flatMap((part) => (part === null ? [] : [[part[2], Number(part[1])]])));
+}
