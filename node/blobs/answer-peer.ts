@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../src/async/sleep.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { Fault, unreachable } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
@@ -178,7 +178,7 @@ export class PeerAnswers {
       state = 'durable';
     });
     while (isUnderWay(state)) {
-      await Promise.race([done, sleep(this.#limits.progressMs, undefined, { ref: false })]);
+      await Promise.race([done, sleep(this.#limits.progressMs, { ref: false })]);
       if (isUnderWay(state)) yield encodeProgress('underWay');
     }
   }

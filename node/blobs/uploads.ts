@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { withTimeout } from '../../src/async/with-timeout.ts';
 import type { BlobName } from '../../src/content/cas/digest.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { consume, readFile, tooLarge, wrongHash } from './bytes/blob-bytes.ts';
@@ -9,7 +10,6 @@ import type { LocalStore, PutOptions } from './local/local-store.ts';
 import type { PutResult } from './port/port.ts';
 import type { Reservation } from './bytes/space.ts';
 import { SyncedFile } from './bytes/synced-file.ts';
-import { waitAtMost } from '../platform/async/wait-at-most.ts';
 
 export interface UploadsDependencies {
   readonly local: Pick<LocalStore, 'disk' | 'layout' | 'space' | 'addVerified'>;
@@ -175,7 +175,7 @@ export class Uploads {
   /** When a client continues on another connection, the node may not know yet that the first one is gone. */
   async #waitForAnother(id: string): Promise<void> {
     const { inUse } = this.#find(id);
-    if (inUse !== null) await waitAtMost(inUse, this.#limits.uploadWaitMs);
+    if (inUse !== null) await withTimeout(inUse, this.#limits.uploadWaitMs);
   }
 
   #find(id: string): Upload {

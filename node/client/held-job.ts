@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { JobSpec } from '../../src/api/fields/job-spec.ts';
 import { isFinalView, type JobView } from '../../src/api/views/views.ts';
+import { sleep } from '../../src/async/sleep.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 
 /** A job that only holds a place on a machine for the commands of a client, and ends when that client is gone. */
@@ -44,6 +44,6 @@ export async function untilRunning(
     const job = await client.jobs.get(id, { signal });
     if (job.attempts.length > 0) onPlaced();
     if (job.state === 'running' || isFinalView(job)) return job;
-    await sleep(pauseMs, undefined, { signal });
+    await sleep(pauseMs, { signal });
   }
 }

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { patiently } from '../client/patiently.ts';
+import { retryRequest } from '../client/retry-request.ts';
 import { makeWhole } from '../client/write-whole.ts';
 import { slugOf } from './expressions/variables.ts';
 import { outputFolder } from './run/job-outputs.ts';
@@ -21,7 +21,7 @@ export async function saveArtifacts(client: QuorateClient, state: PipelineState,
     ] as const) {
       const target = join(folder, name + ending);
       await rm(target, { recursive: true, force: true });
-      await patiently(async () => {
+      await retryRequest(async () => {
         const stored = await outputFolder(client, job.view, kind);
         if (stored !== null) await makeWhole(target, (empty) => stored.writeTo(empty));
       });

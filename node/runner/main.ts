@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { realpathSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { pino } from 'pino';
 import type { Logger } from 'pino';
+import { sleep } from '../../src/async/sleep.ts';
 import { assert, Fault } from '../../src/base/errors.ts';
 import type { Incarnation } from '../../src/base/ids.ts';
 import { openJobGroups } from './cgroups/open-job-groups.ts';

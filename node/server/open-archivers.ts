@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { JobId } from '../../src/base/ids.ts';
 import { systemDisk } from '../blobs/bytes/disk.ts';
-import { Semaphore } from '../platform/async/semaphore.ts';
+import { Semaphore } from '../../src/async/semaphore.ts';
 import type { HostedLogs } from './hosted/hosted-logs.ts';
 import { LogMirror } from './logs/log-mirror.ts';
 import { LogArchiver } from './logs/log-archiver.ts';

@@ -1,5 +1,5 @@
 import { addAbortListener, setMaxListeners } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../src/async/sleep.ts';
 import type { Batch, Scheduler, Worker } from '../../src/testing/scheduler.ts';
 import type { CaseResult, Test } from '../../src/testing/test.ts';
 import type { Steps } from './steps.ts';
@@ -71,7 +71,7 @@ export class Dispatcher {
     const { signal } = this.#end;
     try {
       for (let tries = 0; tries < TRIES; tries += 1) {
-        await sleep(Math.max(tries - 1, 0) * PAUSE_MS, undefined, { signal });
+        await sleep(Math.max(tries - 1, 0) * PAUSE_MS, { signal });
         if ((await this.#runWorker(slot, id, () => (tries = 0))) !== 'replace') break;
       }
     } catch (error) {

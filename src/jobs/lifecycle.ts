@@ -24,7 +24,7 @@ import {
   type ScheduleOrigin,
 } from './job.ts';
 import type { Dependency, JobPlan } from './plan.ts';
-import { allowsRetryOf, backoffMs, type RetryRules } from './retry.ts';
+import { allowsRetryOf, retryDelayMs, type RetryRules } from './retry.ts';
 import type { JobSpec } from './spec.ts';
 
 /**
@@ -330,7 +330,7 @@ function settle(
     case 'timedOut':
     case 'lost':
       if (!allowsRetryOf(ended.plan.retry, ended.past, rules)) return finish(ended, outcome, reason, now);
-      return requeue(ended, waitMs ?? backoffMs(ended.plan.retry, ended.past, ended.id, rules), now);
+      return requeue(ended, waitMs ?? retryDelayMs(ended.plan.retry, ended.past, ended.id, rules), now);
     default:
       return unreachable(outcome);
   }

@@ -2,7 +2,7 @@ import type { Moment } from '../base/time.ts';
 import { CLAIM_MS, claimReviewAt } from './claim.ts';
 import type { UnfinishedJob, WaitingJob } from './job.ts';
 import { extendClaim } from './lifecycle.ts';
-import { backoffMs } from './retry.ts';
+import { retryDelayMs } from './retry.ts';
 
 /**
  * While the time of the log was ahead, jobs got deadlines that lie too far in the future. Such a deadline is counted
@@ -27,5 +27,5 @@ export function restartWait(job: UnfinishedJob, now: Moment): UnfinishedJob | nu
 function waitMsOf({ plan, past, id, until }: Extract<WaitingJob, { why: 'notBefore' | 'backoff' }>): number {
   const last = past.at(-1);
   // The pace at which the jobs of lost runners are queued again is not known any more. Their end has the time of the log.
-  return last?.lostWith === undefined ? backoffMs(plan.retry, past, id) : Math.max(0, until - last.endedAt);
+  return last?.lostWith === undefined ? retryDelayMs(plan.retry, past, id) : Math.max(0, until - last.endedAt);
 }

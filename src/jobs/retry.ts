@@ -1,3 +1,4 @@
+import { backoffMs } from '../base/backoff.ts';
 import { unreachable } from '../base/errors.ts';
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
@@ -52,7 +53,7 @@ export function allowsRetryOf(retry: RetryPlan, past: readonly EndedAttempt[], r
  * while its runner was not. It is reduced by up to half, so that jobs that failed together are not retried together. The
  * random part is derived from the job and its attempt, so that every replica computes the same.
  */
-export function backoffMs(
+export function retryDelayMs(
   retry: RetryPlan,
   past: readonly EndedAttempt[],
   job: JobId,
@@ -110,7 +111,7 @@ function wasLeft({ lostWith, causedBy }: EndedAttempt): boolean {
 
 /** @param lost the number of lost attempts so far */
 function lostPauseMs(lost: number): number {
-  return lost < 2 ? 0 : Math.min(LOST_PAUSE_MS * 2 ** (lost - 2), LOST_PAUSE_MS_MAX);
+  return lost < 2 ? 0 : backoffMs(lost - 2, { minMs: LOST_PAUSE_MS, maxMs: LOST_PAUSE_MS_MAX });
 }
 
 /** About how long all pauses take together after this many lost attempts. */

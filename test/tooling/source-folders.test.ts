@@ -6,6 +6,8 @@ const SOURCES = join(import.meta.dirname, '../../src');
 
 /** Each folder of `src` imports only folders that stand before it, so that a part can be read without what uses it. */
 const ORDER = [
+  'base',
+  'async',
   'testing',
   'cas',
   'resources',

@@ -3,7 +3,7 @@ import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm, rmdir, 
 import { type Room, roomNow, roomOf } from '../../platform/fs/disk-room.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { syncFolder } from '../../platform/fs/durable-file.ts';
-import type { Semaphore } from '../../platform/async/semaphore.ts';
+import type { Semaphore } from '../../../src/async/semaphore.ts';
 
 /** The file operations of the blob store. All of them throw Fault `diskFull`, `diskFailed`. */
 export interface Disk {

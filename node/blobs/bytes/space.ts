@@ -1,7 +1,7 @@
 import { Fault } from '../../../src/base/errors.ts';
 import type { Disk } from './disk.ts';
 import type { BlobLimits } from './limits.ts';
-import { Semaphore } from '../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 
 export interface SpaceDependencies {
   readonly disk: Disk;

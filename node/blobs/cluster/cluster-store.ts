@@ -6,7 +6,7 @@ import type { Holders } from '../peers/holders.ts';
 import type { Acknowledge, LocalStore, OpenBlob, PutOptions, Stored } from '../local/local-store.ts';
 import type { Peers } from '../peers/peers.ts';
 import { RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
-import { Semaphore } from '../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 
 export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
   readonly self: NodeId;

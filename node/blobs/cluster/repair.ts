@@ -1,5 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
@@ -10,7 +11,7 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { RateLimiter } from './rate-limiter.ts';
 import type { Peers } from '../peers/peers.ts';
-import { Semaphore } from '../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 
 export interface RepairDependencies {
   readonly self: NodeId;
@@ -58,7 +59,7 @@ export class Repair {
   constructor(dependencies: RepairDependencies, options: RepairOptions) {
     this.#parts = dependencies;
     this.#options = options;
-    this.#rate = new RateLimiter(options.limits.repairBytesPerSecond, dependencies.clock, (ms) => sleep(ms));
+    this.#rate = new RateLimiter(options.limits.repairBytesPerSecond, dependencies.clock, sleep);
     this.#atOnce = new Semaphore(options.limits.repairsAtOnce);
   }
 
@@ -160,9 +161,7 @@ export class Repair {
   async #rest(ms: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
-    const timer = setTimeout(resolve, ms);
-    if (!this.#isWoken) await promise;
-    clearTimeout(timer);
+    if (!this.#isWoken) await withTimeout(promise, ms);
     this.#isWoken = false;
   }
 

@@ -5,7 +5,7 @@ import { type BlobLayout, blobLayout } from './blob-layout.ts';
 import { type Disk, systemDisk } from '../bytes/disk.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../bytes/limits.ts';
 import { LocalStore } from './local-store.ts';
-import { Semaphore } from '../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 
 export interface OpenStoreOptions {
   readonly capacityBytes: number;

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
@@ -90,7 +90,7 @@ export class Scrubber {
   }
 
   async #pause(ms: number): Promise<void> {
-    await sleep(ms, undefined, { signal: this.#stop.signal }).catch(() => {});
+    await sleepOrAbort(ms, { signal: this.#stop.signal });
   }
 }
 

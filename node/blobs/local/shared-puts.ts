@@ -1,5 +1,5 @@
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import { waitAtMost } from '../../platform/async/wait-at-most.ts';
 
 /** Concurrent puts of the same blob: later ones wait a while for the first, instead of all writing the same file. */
 export class SharedPuts {
@@ -13,7 +13,7 @@ export class SharedPuts {
   async waitForAnother(name: BlobName): Promise<void> {
     const other = this.#running.get(formatName(name));
     if (other === undefined) return;
-    await waitAtMost(other, this.#waitMs);
+    await withTimeout(other, this.#waitMs);
   }
 
   async run<Result>(name: BlobName, put: () => Promise<Result>): Promise<Result> {

@@ -1,8 +1,8 @@
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Assigners } from './assigners.ts';
 import { pieceBytesOf } from './partial-blob.ts';
-import { within } from './within.ts';
 
 export interface OtherReadersDependencies {
   readonly assigners: Pick<Assigners, 'ask'>;
@@ -41,7 +41,7 @@ export class OtherReaders {
       if (reader.hasOthers || (await this.#hasOthers(name, size))) reader.hasOthers = true;
     };
     const timer = setInterval(() => void report(), this.#limits.readerReportMs).unref();
-    await within(this.#limits.readerAskMs, report());
+    await withTimeout(report(), this.#limits.readerAskMs);
     return {
       get hasOthers() {
         return reader.hasOthers;

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
@@ -7,7 +8,6 @@ import type { Peers } from '../peers/peers.ts';
 import type { Assigners } from './assigners.ts';
 import type { Transfer } from './distribution.ts';
 import type { PartialBlob } from './partial-blob.ts';
-import { within } from './within.ts';
 
 export interface PieceReceiverDependencies {
   readonly peers: Pick<Peers, 'readPiece'>;
@@ -79,7 +79,7 @@ export class PieceReceiver {
           const receiving = this.#receive(transfer, signal).finally(() => running.delete(receiving));
           running.add(receiving);
         }
-        await within(this.#underWay.size < piecesReceived ? pieceRetryMs : pieceReportMs, ended);
+        await withTimeout(ended, this.#underWay.size < piecesReceived ? pieceRetryMs : pieceReportMs);
       }
     } finally {
       stop.abort(new Fault('stopping', 'the blob is no longer fetched'));

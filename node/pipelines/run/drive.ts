@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { isFinalView } from '../../../src/api/views/views.ts';
-import { patiently } from '../../client/patiently.ts';
+import { retryRequest } from '../../client/retry-request.ts';
 import { GroupChanges } from './group-changes.ts';
 import { holdsResourceGroup } from './job-spec.ts';
 import type { JobStarter } from './job-starter.ts';
@@ -32,11 +32,11 @@ export async function drive(
     if (due.length > 0) continue;
     const jobs = allJobs(state);
     if (!jobs.some(({ status }) => status === 'running')) {
-      if (!jobs.some(isPlayable)) await patiently(() => run.end('close'));
+      if (!jobs.some(isPlayable)) await retryRequest(() => run.end('close'));
       return state;
     }
     const changed = await changes.next();
-    await (changed === 'all' ? patiently(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id)));
+    await (changed === 'all' ? retryRequest(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id)));
   }
 }
 
@@ -58,5 +58,7 @@ function obsoleteJobs(state: PipelineState): readonly string[] {
 }
 
 function forEach<Item>(items: readonly Item[], step: (item: Item) => Promise<void>): Promise<void> {
-  return Readable.from(items).forEach((item: Item) => patiently(() => step(item)), { concurrency: REQUESTS_AT_ONCE });
+  return Readable.from(items).forEach((item: Item) => retryRequest(() => step(item)), {
+    concurrency: REQUESTS_AT_ONCE,
+  });
 }

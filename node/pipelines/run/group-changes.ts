@@ -1,6 +1,6 @@
 import type { GroupView } from '../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { isTemporary, patiently } from '../../client/patiently.ts';
+import { isTemporary, retryRequest } from '../../client/retry-request.ts';
 
 /** Collects which jobs of a group have changed after the given view of it, without the children of these jobs. */
 export class GroupChanges implements Disposable {
@@ -41,7 +41,7 @@ export class GroupChanges implements Disposable {
         await this.#read(client, group, signal);
       } catch (error) {
         if (!isTemporary(error)) throw error;
-        await patiently(() => client.groups.get(group, { signal }), signal);
+        await retryRequest(() => client.groups.get(group, { signal }), signal);
       }
     }
   }

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
 import type { JobProcesses, JobProcessesFactory } from '../launch/job-processes.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';

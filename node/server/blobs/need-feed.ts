@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
 import type { ContentName } from '../../../src/content/names/content-name.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
@@ -57,7 +58,7 @@ export class NeedFeed {
         return;
       } catch (error) {
         logger.debug({ err: error }, 'could not determine which blobs are needed; trying again');
-        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+        await sleep(RETRY_MS);
       }
     }
   }

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { isDenial } from '../../../src/access/audit/denial.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../src/base/ids.ts';
 import { levelOf, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
@@ -137,7 +138,7 @@ async function changeRole(replica: Replica, node: NodeId, role: 'learner' | 'non
     } catch (error) {
       const passing = error instanceof Fault || (error instanceof Rejection && error.code === 'changeInProgress');
       if (!passing || tries === CHANGE_TRIES) throw error;
-      await new Promise((resolve) => setTimeout(resolve, CHANGE_PAUSE_MS));
+      await sleep(CHANGE_PAUSE_MS);
     }
   }
 }

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 
@@ -24,7 +25,7 @@ export async function leaveCluster(
 ): Promise<never> {
   logger.error({ folder: folder.path }, 'this node was removed from the cluster: stopping it and its jobs');
   await folder.writeSecret(NOTE, '{}\n');
-  await new Promise((resolve) => setTimeout(resolve, LINGER_MS));
+  await sleep(LINGER_MS);
   await stop();
   throw memberRemoved(folder.path);
 }

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -205,7 +205,7 @@ export class HostedLogs {
       return sizes.stdout < stdout || sizes.stderr < stderr;
     };
     while (query.follow && isBehind() && this.#open.has(attemptName(key)) && !signal.aborted) {
-      await sleep(LOOK_MS, undefined, { signal }).catch(() => undefined);
+      await sleepOrAbort(LOOK_MS, { signal });
     }
     if (isBehind()) return;
     yield* this.#reader.read(key, query, signal);

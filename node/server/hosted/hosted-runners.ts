@@ -1,14 +1,14 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, LiveJob, Outputs, Placement } from '../../../src/jobs/job.ts';
 import type { HostedRunner } from '../../../src/matching/hosted-runner.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
-import { Semaphore } from '../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { type Revealed, revealSecrets } from '../secrets/reveal-secrets.ts';
 import { decidesAboutQueuedJobs } from '../leader/decides-about-queued-jobs.ts';
 import type { Leases } from '../leader/leases.ts';
@@ -128,7 +128,7 @@ export class HostedRunners {
         const job = await this.#turns.run(() => this.#assign(at, signal));
         const leftMs = until - performance.now();
         if (job !== null || signal.aborted || leftMs <= 0) return job;
-        await within(change, leftMs, signal);
+        await withTimeout(change, leftMs, signal);
       }
     } finally {
       this.#asking -= 1;
@@ -251,12 +251,4 @@ function withCuts(end: AttemptEnd, cuts: Cuts): AttemptEnd {
   if (cuts.size === 0) return end;
   const reasons = [...cuts].map(([stream, why]) => `${stream} cut ${why}`);
   return { ...end, cut: [...cuts.keys()], reason: [end.reason, ...reasons].filter((one) => one !== null).join('; ') };
-}
-
-/** Waits for the change, but no longer than this. */
-async function within(change: Promise<void>, ms: number, signal: AbortSignal): Promise<void> {
-  const over = new AbortController();
-  const timeout = sleep(ms, undefined, { signal: AbortSignal.any([signal, over.signal]) });
-  await Promise.race([change, timeout.catch(() => undefined)]);
-  over.abort();
 }

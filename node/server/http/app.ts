@@ -9,7 +9,7 @@ import { ENDPOINTS } from '../../../src/api/endpoints/table.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Address } from '../../platform/net/address.ts';
-import { Followers } from '../../platform/async/followers.ts';
+import { Followers } from '../../platform/followers.ts';
 import type { Core } from '../service/core.ts';
 import type { ServedBlobs } from './routes/blobs.ts';
 import { shareWithOrigin } from './cors.ts';

@@ -2,7 +2,7 @@ import type { Registry } from 'prom-client';
 import type { Endpoint } from '../../../src/api/endpoints/endpoint.ts';
 import { ENDPOINTS } from '../../../src/api/endpoints/table.ts';
 import { assert } from '../../../src/base/errors.ts';
-import type { Followers } from '../../platform/async/followers.ts';
+import type { Followers } from '../../platform/followers.ts';
 import type { Core } from '../service/core.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { batchRoutes } from './batch/batch.ts';

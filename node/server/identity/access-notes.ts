@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { type Access, ACCESSES_MAX } from '../../../src/state/commands/note-access.ts';
 import { AUDIT_LEVEL } from '../../../src/state/tables/audit-trail.ts';
@@ -100,9 +100,7 @@ export class AccessNotes {
   /** Writes what has waited, if the cluster accepts it soon. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    const late = new AbortController();
-    await Promise.race([this.flush(), sleep(STOP_MS, undefined, { signal: late.signal }).catch(() => undefined)]);
-    late.abort();
+    await withTimeout(this.flush(), STOP_MS);
     const left = this.#waiting.values().reduce((sum, { count }) => sum + count, 0);
     if (left > 0) this.#logger.warn({ refusals: left }, MISSING);
   }

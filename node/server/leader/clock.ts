@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import { nextDue } from '../../../src/state/tables/queries.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -65,7 +66,7 @@ export class Clock {
       await this.#parts.replica.propose(SYSTEM, [{ kind: 'clock' }]);
     } catch (error) {
       this.#parts.logger.warn({ err: error }, 'the clock command could not be committed; trying again');
-      await new Promise((resolve) => setTimeout(resolve, LEADER_TIMES.retryPauseMs));
+      await sleep(LEADER_TIMES.retryPauseMs);
     }
     if (this.#isOn()) this.#state = 'waiting';
     this.review();

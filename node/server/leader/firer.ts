@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { schedulesDue } from '../../../src/state/tables/queries.ts';
 import type { CronLines } from '../cron/cron-line.ts';
@@ -77,7 +78,7 @@ export class Firer {
       if (watch === this.#watch) this.#parts.logger.warn({ err: error }, 'due schedules were not fired; trying again');
       return 'failed' as const;
     });
-    if (outcome !== 'done') await new Promise((resolve) => setTimeout(resolve, PAUSES_MS[outcome]));
+    if (outcome !== 'done') await sleep(PAUSES_MS[outcome]);
     watch.state = 'waiting';
     if (watch === this.#watch) this.review();
   }

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { LoadOf } from '../../../src/scheduling/measured-load.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
@@ -85,7 +86,7 @@ export class Placer {
     } catch (error) {
       this.#logger.warn({ err: error }, 'placements could not be committed; trying again');
       this.#changed = true;
-      await new Promise((resolve) => setTimeout(resolve, LEADER_TIMES.retryPauseMs));
+      await sleep(LEADER_TIMES.retryPauseMs);
     }
   }
 }

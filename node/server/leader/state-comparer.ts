@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { StateDifference } from '../p2p/member-messages.ts';

@@ -1,10 +1,10 @@
 import { mkdir, readdir } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LOGS_PER_PACK } from '../../../src/state/commands/archive-logs.ts';
-import { Backoff } from '../../platform/async/backoff.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import type { Replica } from '../replica/replica.ts';
 import {
   attemptName,
@@ -171,7 +171,7 @@ export class LogArchiver {
   }
 
   async #pause(ms: number): Promise<void> {
-    await sleep(ms, undefined, { signal: this.#stopped.signal, ref: false }).catch(() => undefined);
+    await sleepOrAbort(ms, { signal: this.#stopped.signal, ref: false });
   }
 }
 

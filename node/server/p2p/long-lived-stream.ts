@@ -1,4 +1,4 @@
-import { Backoff } from '../../platform/async/backoff.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import { asError, type FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 

@@ -1,8 +1,9 @@
 import type { Connection, PeerId } from '@libp2p/interface';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { withPeer } from '../../platform/libp2p/addresses.ts';
-import { Backoff } from '../../platform/async/backoff.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
@@ -55,7 +56,7 @@ export class Redial {
   }
 
   async #dialUntilStopped(signal: AbortSignal, delayMs: number): Promise<void> {
-    await pause(delayMs, signal);
+    await sleepOrAbort(delayMs, { signal });
     while (!signal.aborted) {
       try {
         const connection = await this.#dial(signal);
@@ -85,7 +86,7 @@ export class Redial {
     if (failures === this.#limits.dialsBeforeLookup) logger.warn(fields, 'could not connect to a member; trying again');
     else logger.debug(fields, 'could not dial a member');
     if (failures >= this.#limits.dialsBeforeLookup) await finder.find(peer, signal);
-    await pause(delayMs, signal);
+    await sleepOrAbort(delayMs, { signal });
   }
 
   /**
@@ -113,17 +114,4 @@ function readAddress(text: string, peer: PeerId): Multiaddr | null {
   } catch {
     return null;
   }
-}
-
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
-  await new Promise<void>((resolve) => {
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener('abort', done, { once: true });
-  });
 }

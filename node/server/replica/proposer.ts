@@ -1,5 +1,6 @@
 import type { Refusal } from '../../../raft/effects.ts';
 import type { Principal } from '../../../src/access/auth.ts';
+import { backoffMs } from '../../../src/base/backoff.ts';
 import { assert, Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { ProposalResults } from '../../../src/state/apply.ts';
@@ -245,7 +246,8 @@ export class Proposer {
     for (const item of batch) {
       const pending = this.#pendingOf(item);
       if (pending === undefined) continue;
-      pending.repeatAt = now + Math.min(this.#times.reproposeMs * 2 ** pending.sends, this.#times.reproposeMaxMs);
+      pending.repeatAt =
+        now + backoffMs(pending.sends, { minMs: this.#times.reproposeMs, maxMs: this.#times.reproposeMaxMs });
       pending.sends += 1;
     }
     return batch;

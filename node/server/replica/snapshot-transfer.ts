@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import type { Index, SnapshotMeta, Term } from '../../../raft/types.ts';
+import { backoffMs } from '../../../src/base/backoff.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { encodeOpen } from '../p2p/open-messages.ts';
@@ -77,7 +78,7 @@ export class SnapshotTransfer {
     const failures = this.#failures.get(to) ?? 0;
     this.#failures.set(to, failures + 1);
     const { snapshotRetryMs, snapshotRetryMaxMs } = this.#times;
-    const ms = Math.min(snapshotRetryMs * 2 ** failures, snapshotRetryMaxMs);
+    const ms = backoffMs(failures, { minMs: snapshotRetryMs, maxMs: snapshotRetryMaxMs });
     await new Promise<void>((resolve) => this.#parts.runtime.after(ms, resolve));
   }
 

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
 import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
 
 const MIB = 1024 * 1024;

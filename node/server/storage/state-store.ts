@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Index } from '../../../raft/types.ts';
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import { assert, AssertionError, Fault } from '../../../src/base/errors.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
 import type { StateRecord, StateTable } from '../../../src/state/tables/tables.ts';
@@ -268,9 +268,7 @@ function createStateStore(
     async digest(from, signal) {
       const snapshot = await freeze();
       try {
-        return await digestRows(readCompared(database, from, snapshot), () =>
-          sleep(DIGEST_PAUSE_MS, undefined, { signal }),
-        );
+        return await digestRows(readCompared(database, from, snapshot), () => sleep(DIGEST_PAUSE_MS, { signal }));
       } finally {
         await snapshot.close();
       }

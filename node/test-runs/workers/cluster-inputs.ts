@@ -12,7 +12,7 @@ import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { logLines } from '../../client/log-lines.ts';
-import { patiently } from '../../client/patiently.ts';
+import { retryRequest } from '../../client/retry-request.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
@@ -52,7 +52,7 @@ export class ClusterInputs {
       [...files, ...ignored.flat()].map((entry) => [entry.path, { ...entry, path: join(PROJECT, entry.path) }]),
     );
     const tree = await treeOf(Readable.from([{ kind: 'directory', path: PROJECT }, ...all.values()]));
-    await patiently(() => sendMissing(client, tree, { signal }), signal);
+    await retryRequest(() => sendMissing(client, tree, { signal }), signal);
     return new ClusterInputs(client, request, files, formatName(tree.root));
   }
 
@@ -67,7 +67,7 @@ export class ClusterInputs {
       outputs: framework.buildsOutsideProject ? OUTSIDE_PROJECT : KEPT,
       caches: [{ key: `test-${framework.name}-${place}`, path: CACHE }],
     });
-    return framework.buildsOutsideProject ? patiently(() => overlay(this.#client, prepared, built), signal) : built;
+    return framework.buildsOutsideProject ? retryRequest(() => overlay(this.#client, prepared, built), signal) : built;
   }
 
   /** Only the files that the command has added are cached, so that they can be combined with newer sources. */
@@ -81,10 +81,10 @@ export class ClusterInputs {
     const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}` };
     const cached = options.prepareAgain
       ? null
-      : await patiently(() => client.names.find(name).catch(nullIfMissing), signal);
-    if (cached !== null) return patiently(() => overlay(client, cached.digest, this.#sources), signal);
+      : await retryRequest(() => client.names.find(name).catch(nullIfMissing), signal);
+    if (cached !== null) return retryRequest(() => overlay(client, cached.digest, this.#sources), signal);
     const whole = await this.#run('preparing', { script }, this.#sources, { ...template, outputs: KEPT });
-    return patiently(async () => {
+    return retryRequest(async () => {
       const digest = await addedTo(client, this.#sources, whole);
       await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
       return overlay(client, digest, this.#sources);
@@ -103,9 +103,9 @@ export class ClusterInputs {
       inputs: { rootDigest, writable: true },
     };
     const idempotencyKey = randomUUID();
-    const { id } = await patiently(() => jobs.submit(spec, { idempotencyKey, signal }), signal);
+    const { id } = await retryRequest(() => jobs.submit(spec, { idempotencyKey, signal }), signal);
     notice(`${what}; to watch: quorate logs -f ${id}`);
-    const job = await patiently(() => jobs.wait(id, { signal }), signal);
+    const job = await retryRequest(() => jobs.wait(id, { signal }), signal);
     const result = job.attempts.at(-1)?.outputs?.rootDigest;
     if (job.state === 'succeeded' && result !== undefined) return result;
     if (job.state !== 'failed') throw new WorkerLost(`the job for ${what} ended as ${describeEnd(job)}`);

@@ -5,7 +5,7 @@ import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
 import type { CommandContext } from '../../cli/terminal/command-context.ts';
 import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
-import { isTemporary } from '../../client/patiently.ts';
+import { isTemporary } from '../../client/retry-request.ts';
 import { specFromFlags } from '../../cli/flags/spec-from-flags.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
 import { explainWaits } from './explain-waits.ts';

@@ -6,7 +6,7 @@ import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { endOf } from '../../../src/state/commands/ended.ts';
 import type { Command } from '../../../src/state/proposal.ts';
-import { Backoff } from '../../platform/async/backoff.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import type { Replica } from '../../server/replica/replica.ts';
 import type { RunnerEvent } from '../../runner/protocol/ports.ts';
 

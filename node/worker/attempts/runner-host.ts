@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
 import { unreachable } from '../../../src/base/errors.ts';
@@ -223,7 +224,7 @@ export class RunnerHost {
         this.reconcile(held);
         return;
       }
-      await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
+      await sleep(RETRY_PAUSE_MS);
     }
   }
 
@@ -262,7 +263,7 @@ export class RunnerHost {
     // A registration that is under way may have read the earlier value.
     const isCurrent = () => !this.#stopped && session === this.#session && offer() === now;
     while (isCurrent() && (session.registered !== 'yes' || !(await this.#tryToRegister(session.incarnation)))) {
-      await new Promise((resolve) => setTimeout(resolve, OFFER_PAUSE_MS));
+      await sleep(OFFER_PAUSE_MS);
     }
   }
 
@@ -272,7 +273,7 @@ export class RunnerHost {
         return await this.#dependencies.replica.barrier();
       } catch (error) {
         this.#dependencies.logger.info({ err: error }, 'the state has not caught up yet');
-        await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
+        await sleep(RETRY_PAUSE_MS);
       }
     }
   }
@@ -285,7 +286,7 @@ export class RunnerHost {
     const until = performance.now() + REPORTS_TIMEOUT_MS;
     while (this.#unreported.size > 0 || this.#reports.waitingEnds > 0) {
       if (this.#stopped || performance.now() > until) return;
-      await new Promise((resolve) => setTimeout(resolve, REPORTS_POLL_MS));
+      await sleep(REPORTS_POLL_MS);
     }
   }
 
@@ -413,7 +414,7 @@ export class RunnerHost {
         await this.#connect();
       } catch (error) {
         this.#dependencies.logger.error({ err: error }, 'the runner process cannot be started');
-        await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
+        await sleep(RETRY_PAUSE_MS);
       }
     }
   }

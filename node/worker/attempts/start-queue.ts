@@ -4,7 +4,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
-import { Backoff } from '../../platform/async/backoff.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import type { Replica } from '../../server/replica/replica.ts';
 
 /**

@@ -1,6 +1,8 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
+import { backoffMs } from '../../../src/base/backoff.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
@@ -93,7 +95,7 @@ export class JobFiles {
         !(await this.#materialise(parts, folder, { job, sharing, tries, giveUpAt, signal }));
         tries += 1
       ) {
-        await pause(Math.min(RETRY_MS * 2 ** Math.max(tries - TRIES, 0), LONGEST_PAUSE_MS), signal);
+        await sleep(backoffMs(Math.max(tries - TRIES, 0), { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS }), { signal });
       }
       await this.#dependencies.caches.restore(job, folder, signal);
       signal.throwIfAborted();
@@ -169,7 +171,7 @@ export class JobFiles {
         // The disk is checked first, because each try reads all outputs.
         do {
           if (performance.now() >= giveUpAt) throw err;
-          await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+          await sleep(RETRY_MS);
         } while (!(await this.canStore()));
       }
     }
@@ -240,16 +242,6 @@ interface Try {
   /** On the clock of `performance.now()`: until then it waits for unreachable members. */
   readonly giveUpAt: number;
   readonly signal: AbortSignal;
-}
-
-/** @throws the reason of the signal, at once when it is aborted */
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const timer = setTimeout(resolve, ms);
-  signal.addEventListener('abort', () => resolve(), { once: true });
-  await promise;
-  clearTimeout(timer);
-  signal.throwIfAborted();
 }
 
 /** The outputs are named with the digest function of the inputs, because the client looks them up by it. */

@@ -14,7 +14,7 @@ import {
 import { isDigest, nameOfImage, prefixesOf } from '../../../src/content/images/repository.ts';
 import { IMAGE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
-import { Semaphore } from '../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { MirroredImages } from '../../server/blobs/mirrored-images.ts';
 import { readImageMetadata } from './read-image-metadata.ts';
 import { fullName } from './image-engine.ts';

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import { v7 as uuidv7 } from 'uuid';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
-import { Backoff } from '../../platform/async/backoff.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import type { RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import type { Replica } from '../../server/replica/replica.ts';
 

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { sleep } from '../../../src/async/sleep.ts';
 import { Fault, unreachable } from '../../../src/base/errors.ts';
 import type { RunnerLayout } from '../../platform/attempts/attempt-layout.ts';
 import { isAlive } from '../../runner/processes/process-identity.ts';

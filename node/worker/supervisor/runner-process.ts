@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, renameSync, statSync } from 'node:fs';
 import { getCompileCacheDir } from 'node:module';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { sleep } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { RunnerLayout } from '../../platform/attempts/attempt-layout.ts';
 import { isAlive } from '../../runner/processes/process-identity.ts';

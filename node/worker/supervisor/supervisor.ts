@@ -2,9 +2,9 @@ import { mkdirSync, realpathSync } from 'node:fs';
 import { connect } from 'node:net';
 import { resolve } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
+import { sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
@@ -280,7 +280,7 @@ class Supervisor implements RunnerSupervisor {
           this.#replacing = null;
           this.#reportGone();
         }
-        await sleep(waitMs, undefined, { ref: false });
+        await sleep(waitMs, { ref: false });
       }
     }
   }

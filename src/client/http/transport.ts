@@ -1,4 +1,6 @@
 import type { Problem } from '../../api/views/views.ts';
+import { sleep } from '../../async/sleep.ts';
+import { backoffMs, withJitter } from '../../base/backoff.ts';
 import { unreachable } from '../../base/errors.ts';
 import { ApiError, type FailedAddress, OutcomeUnknownError, ProtocolError, UnreachableError } from './client-error.ts';
 import { failureOf, type NetworkFailure } from './network-failure.ts';
@@ -207,15 +209,6 @@ function failedAddress(url: string, { reason, next }: NetworkFailure): FailedAdd
 
 /** The pause grows with each round and has jitter, so that not all clients return to a restarted node at once. */
 export async function pause(round: number, signal: AbortSignal | undefined): Promise<void> {
-  const longest = Math.min(LAST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(round - 1, 10));
-  await new Promise<void>((resolve) => {
-    const wake = () => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', wake);
-      resolve();
-    };
-    const timer = setTimeout(wake, longest * (0.5 + Math.random() / 2));
-    signal?.addEventListener('abort', wake);
-  });
-  signal?.throwIfAborted();
+  const ms = backoffMs(round - 1, { minMs: FIRST_PAUSE_MS, maxMs: LAST_PAUSE_MS });
+  await sleep(withJitter(ms, Math.random), { signal });
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { EndedAttempt } from '../../../src/jobs/job.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
-import { allowsRetryOf, backoffMs, countRunnersLost, type RetryRules } from '../../../src/jobs/retry.ts';
+import { allowsRetryOf, retryDelayMs, countRunnersLost, type RetryRules } from '../../../src/jobs/retry.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ending, I1, jobId, R1, START } from '../builders.ts';
 
@@ -69,18 +69,18 @@ describe('a retry', () => {
     ];
     for (const { attempts, whole } of wholes) {
       for (let n = 0; n < 100; n += 1) {
-        expect(backoffMs(retry, attempts, jobId(n))).toBeGreaterThanOrEqual(whole / 2);
-        expect(backoffMs(retry, attempts, jobId(n))).toBeLessThanOrEqual(whole);
+        expect(retryDelayMs(retry, attempts, jobId(n))).toBeGreaterThanOrEqual(whole / 2);
+        expect(retryDelayMs(retry, attempts, jobId(n))).toBeLessThanOrEqual(whole);
       }
     }
     const steep = retryOf({ max: 100, backoff: { factor: 100 } });
-    expect(backoffMs(steep, past(...Array.from({ length: 100 }, () => 1)), jobId(1))).toBeLessThanOrEqual(60_000);
+    expect(retryDelayMs(steep, past(...Array.from({ length: 100 }, () => 1)), jobId(1))).toBeLessThanOrEqual(60_000);
   });
 
   it('follows a lost attempt at once, and further ones after growing pauses unless they were lost with their runner', () => {
     const pause = (times: number, more: Partial<EndedAttempt> = {}, rules: RetryRules = 'current') => {
       const lost = past(1, ...Array.from({ length: times }, () => 'lost' as const));
-      return backoffMs(
+      return retryDelayMs(
         retryOf(undefined),
         lost.map((attempt) => ({ ...attempt, ...more })),
         jobId(1),
@@ -102,7 +102,7 @@ describe('a retry', () => {
   it('spreads out jobs that failed together, differently at each attempt', () => {
     const retry = retryOf({ max: 9, backoff: { initial: '16s', factor: 1, max: '16s' } });
     const seconds = (attempts: EndedAttempt[]) =>
-      Array.from({ length: 800 }, (_, n) => Math.floor(backoffMs(retry, attempts, jobId(n)) / 1000));
+      Array.from({ length: 800 }, (_, n) => Math.floor(retryDelayMs(retry, attempts, jobId(n)) / 1000));
     for (const attempts of [past(1), past(1, 1)]) {
       const counts = Map.groupBy(seconds(attempts), (second) => second);
       for (let second = 8; second < 16; second += 1) {

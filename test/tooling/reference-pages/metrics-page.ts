@@ -32,7 +32,7 @@ export function metricsPage(): string {
   });
   return `# Metrics
 
-\`GET /metrics\` of a node returns its metrics in the text format of Prometheus. It needs a token with the scope \`metrics:read\`. What to alert on: [running a cluster](running-a-cluster.md#monitoring).
+\`GET /metrics\` of a node returns its metrics in the text format of Prometheus. It needs a token with the scope \`metrics:read\`. What to alert on: [running a cluster](../operations/running-a-cluster.md#monitoring).
 
 ${markdownTable(['metric', 'type', 'labels', 'description'], rows)}
 

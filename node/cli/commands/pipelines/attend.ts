@@ -2,7 +2,7 @@ import type { CommandContext } from '../../terminal/command-context.ts';
 import { EXIT } from '../../../client/exit-codes.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { ConnectionOptions, QuietOption } from '../../flags/options.ts';
-import { patiently } from '../../../client/patiently.ts';
+import { retryRequest } from '../../../client/retry-request.ts';
 import { plain } from '../../../client/plain-text.ts';
 import { LiveOutput } from './live-output.ts';
 import { printResult } from './print-result.ts';
@@ -30,7 +30,7 @@ export function attend(
   const say = async (text: string): Promise<void> =>
     options.json ? undefined : context.stderr.line(`quorate: ${text}`);
   const cancel = async (): Promise<void> => {
-    await Promise.all([patiently(() => run.end('cancel')), say('cancelling the pipeline; again to leave at once')]);
+    await Promise.all([retryRequest(() => run.end('cancel')), say('cancelling the pipeline; again to leave at once')]);
   };
   const work = async (signal: AbortSignal): Promise<number> => {
     const cancelling = Promise.withResolvers<never>();

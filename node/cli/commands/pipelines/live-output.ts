@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { Semaphore } from '../../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { describeExplanation } from '../jobs/explain.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { logLines } from '../../../client/log-lines.ts';

@@ -1,3 +1,4 @@
+import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { isClientError, ApiError } from '../../../../src/client/http/client-error.ts';
 import type { CommandContext, StopSignal } from '../../terminal/command-context.ts';
 import { connect } from '../../flags/connect.ts';
@@ -56,7 +57,7 @@ class TopView {
   async once(format: 'text' | 'json'): Promise<number> {
     const { stdout } = this.#context;
     await this.#source.take(this.#over.signal);
-    await pause(this.#intervalMs, this.#over.signal);
+    await sleepOrAbort(this.#intervalMs, { signal: this.#over.signal });
     const snapshot = await this.#source.take(this.#over.signal);
     const columns = stdout.columns ?? PLAIN_COLUMNS;
     if (format === 'json') await stdout.json(snapshot);
@@ -70,7 +71,7 @@ class TopView {
       const { stdout } = this.#context;
       while (!this.#over.signal.aborted && !stdout.closed) {
         await stdout.json(await this.#source.take(this.#over.signal));
-        await pause(this.#intervalMs, this.#over.signal);
+        await sleepOrAbort(this.#intervalMs, { signal: this.#over.signal });
       }
     });
   }
@@ -85,7 +86,7 @@ class TopView {
         await screen.open({ onKey: (key) => this.#pressed(key, redraw), onResize: redraw });
         while (!this.#over.signal.aborted) {
           await screen.draw(this.#lines());
-          await pause(this.#intervalMs, this.#over.signal);
+          await sleepOrAbort(this.#intervalMs, { signal: this.#over.signal });
           await this.#refresh();
         }
       } finally {
@@ -152,16 +153,4 @@ class TopView {
 
 function isTimeout(error: unknown): boolean {
   return error instanceof Error && error.name === 'TimeoutError';
-}
-
-/** Ends early, and without an error, when it is over. */
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const timer = setTimeout(resolve, ms);
-  const wake = (): void => resolve();
-  signal.addEventListener('abort', wake);
-  if (signal.aborted) wake();
-  await promise;
-  clearTimeout(timer);
-  signal.removeEventListener('abort', wake);
 }

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import { setTimeout as pause } from 'node:timers/promises';
 import { v7 as uuidv7 } from 'uuid';
 import { SYSTEM } from '../../../../src/access/auth.ts';
+import { sleep, sleepOrAbort } from '../../../../src/async/sleep.ts';
+import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import {
   type GitlabConnection,
@@ -113,7 +114,7 @@ export class GitlabRunner {
       } catch (err) {
         if (signal.aborted) return;
         this.#context.logger.warn({ err, name }, 'work for a GitLab server failed and is repeated');
-        await pause(this.#times.retryMs, undefined, { signal }).catch(() => undefined);
+        await sleepOrAbort(this.#times.retryMs, { signal });
       } finally {
         this.#running.delete(name);
       }
@@ -136,7 +137,7 @@ export class GitlabRunner {
       signal.throwIfAborted();
       const connection = replica.state.gitlab.connections.get(name);
       if (connection === undefined || connection.closing === true) {
-        return await pause(this.#times.intervalMs, undefined, { signal });
+        return await sleep(this.#times.intervalMs, { signal });
       }
       let pauseMs = this.#times.intervalMs;
       try {
@@ -152,9 +153,12 @@ export class GitlabRunner {
         if (!(error instanceof GitlabTrouble)) throw error;
         failures += 1;
         await this.#note(connection, error.message);
-        pauseMs = Math.max(error.pauseMs, Math.min(this.#times.intervalMs * 2 ** failures, this.#times.retryMaxMs));
+        pauseMs = Math.max(
+          error.pauseMs,
+          backoffMs(failures, { minMs: this.#times.intervalMs, maxMs: this.#times.retryMaxMs }),
+        );
       }
-      await pause(pauseMs, undefined, { signal });
+      await sleep(pauseMs, { signal });
     }
   }
 
@@ -251,7 +255,7 @@ export class GitlabRunner {
       } catch (error) {
         if (!(error instanceof Fault) || error.code === 'stopping' || performance.now() > deadline) throw error;
         this.#context.logger.warn({ err: error, id: command.id }, 'a job of a GitLab server is not stored yet');
-        await pause(this.#times.reviewMs, undefined, { ref: false });
+        await sleep(this.#times.reviewMs, { ref: false });
       }
     }
   }

@@ -1,4 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleep } from '../../../../src/async/sleep.ts';
+import { backoffMs } from '../../../../src/base/backoff.ts';
 import type { GitlabTimes } from './times.ts';
 import { type GitlabAnswer, type GitlabClient, GitlabTrouble } from './gitlab-client.ts';
 import { refused } from './job-result.ts';
@@ -145,11 +146,11 @@ export class JobCalls {
   }
 
   async pause(ms = this.#times.intervalMs): Promise<void> {
-    await pause(ms, undefined, { signal: this.#signal });
+    await sleep(ms, { signal: this.#signal });
   }
 
   #pauseAfter({ pauseMs }: GitlabTrouble, attempt: number): number {
-    return Math.max(pauseMs, Math.min(this.#times.retryMs * 2 ** (attempt - 1), this.#times.retryMaxMs));
+    return Math.max(pauseMs, backoffMs(attempt - 1, { minMs: this.#times.retryMs, maxMs: this.#times.retryMaxMs }));
   }
 
   async #heed({ status, headers }: GitlabAnswer): Promise<void> {

@@ -1,5 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
+import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 
 /** GitLab accepts at most a mebibyte in one request. */
 const PIECE_BYTES = 512 * 1024;
@@ -103,7 +103,7 @@ export async function* inBatches(
       const held: Uint8Array[] = [];
       let size = 0;
       const over = new AbortController();
-      const due = pause(pauseMs(), null, { signal: over.signal }).catch(() => null);
+      const due = sleepOrAbort(pauseMs(), { signal: over.signal }).then(() => null);
       try {
         while (size < maxBytes) {
           const got = await Promise.race([next, due]);

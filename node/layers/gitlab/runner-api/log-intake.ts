@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { JobAttempt } from '../../../../src/access/auth.ts';
-import { Semaphore } from '../../../platform/async/semaphore.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { BEGINNING, type LogReading } from './translation/log-lines.ts';
 
 /** What this node has received of the log of one attempt. */

@@ -1,4 +1,5 @@
 import type { Problem } from '../../../../src/api/views/views.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { toUtf8 } from '../../../../src/base/decode-text.ts';
 import { assert, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
@@ -259,11 +260,7 @@ class Changed {
 
   /** Whether something changed in that time. */
   async within(ms: number): Promise<boolean> {
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<false>((resolve) => (timer = setTimeout(() => resolve(false), ms)));
-    const changed = await Promise.race([this.next().then(() => true), late]);
-    clearTimeout(timer);
-    return changed;
+    return (await withTimeout(this.next(), ms)) !== TIMED_OUT;
   }
 
   notify(): void {

@@ -1,7 +1,7 @@
 import { followAudit, listAudit } from '../../../../src/api/endpoints/audit.ts';
 import { type AuditPosition, parseAuditPosition } from '../../../../src/access/audit/position.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Followers } from '../../../platform/async/followers.ts';
+import type { Followers } from '../../../platform/followers.ts';
 import type { Core } from '../../service/core.ts';
 import type { AuditItem } from '../../service/access/audit-log.ts';
 import { encodeBatches, EVENT_STREAM } from './events.ts';

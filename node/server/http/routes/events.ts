@@ -6,7 +6,7 @@ import { type EventPosition, parsePosition } from '../../../../src/api/views/to-
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Followers } from '../../../platform/async/followers.ts';
+import type { Followers } from '../../../platform/followers.ts';
 import type { Core, EventQuery, Named } from '../../service/core.ts';
 import { problemEvent } from './log-events.ts';
 import { limitOf } from './limit-of.ts';

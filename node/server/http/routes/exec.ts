@@ -9,6 +9,7 @@ import {
   execStart,
   STREAM_BYTES,
 } from '../../../../src/api/exec-messages.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
@@ -75,13 +76,9 @@ export function execRoutes(core: Core): readonly Route[] {
 
 /** @throws Rejection `invalidRequest`; Fault `timedOut` */
 async function readStart(messages: AsyncGenerator<WebSocketMessage, void>) {
-  const late = Promise.withResolvers<never>();
-  const timer = setTimeout(
-    () => late.reject(new Fault('timedOut', 'the client did not name its command in time')),
-    START_MS,
-  );
-  const { value } = await Promise.race([messages.next(), late.promise]);
-  clearTimeout(timer);
+  const first = await withTimeout(messages.next(), START_MS);
+  if (first === TIMED_OUT) throw new Fault('timedOut', 'the client did not name its command in time');
+  const { value } = first;
   if (value?.kind !== 'text') throw new Rejection('invalidRequest', 'the first message must be the start, in JSON');
   return checkInput(execStart, parseJson(value.text));
 }

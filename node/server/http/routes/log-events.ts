@@ -1,4 +1,5 @@
 import type { LogEvent, LogPosition, Problem } from '../../../../src/api/views/views.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 
 /**
  * After this long without an event a comment is sent, which finds dead connections and keeps proxies from ending it.
@@ -129,8 +130,8 @@ async function* withHeartbeats<Item>(
   let finished = false;
   try {
     for (;;) {
-      const next = await orAfter(pending, everyMs);
-      if (next === 'late') {
+      const next = await withTimeout(pending, everyMs);
+      if (next === TIMED_OUT) {
         yield 'heartbeat';
         continue;
       }
@@ -147,15 +148,5 @@ async function* withHeartbeats<Item>(
       pending.catch(() => undefined);
       iterator.return?.().catch(() => undefined);
     }
-  }
-}
-
-async function orAfter<Value>(promise: Promise<Value>, ms: number): Promise<Value | 'late'> {
-  const { promise: late, resolve } = Promise.withResolvers<'late'>();
-  const timer = setTimeout(resolve, ms, 'late');
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    clearTimeout(timer);
   }
 }

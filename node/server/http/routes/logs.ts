@@ -1,7 +1,7 @@
 import { readLogs } from '../../../../src/api/endpoints/logs.ts';
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Followers } from '../../../platform/async/followers.ts';
+import type { Followers } from '../../../platform/followers.ts';
 import type { Core, LogQuery } from '../../service/core.ts';
 import { eventStream, problemEvent } from './log-events.ts';
 import type { LogEncoding } from './log-events.ts';

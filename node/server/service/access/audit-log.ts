@@ -13,6 +13,7 @@ import {
 import { type AuditFilter, matchesAudit } from '../../../../src/access/audit/filter.ts';
 import { type AuditPosition, formatAuditPosition } from '../../../../src/access/audit/position.ts';
 import { AUDIT_LIMITS } from '../../../../src/access/audit/verify.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { auditKey } from '../../../../src/state/tables/audit-trail.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -115,7 +116,7 @@ export class AuditLog {
       }
       if (items.length > 0) yield items;
       if (ends !== this.#ends) await nextTurn();
-      else if ((await this.#wait(changed, signal)) === 'late' && !signal.aborted) {
+      else if ((await withTimeout(changed, this.#times.aliveMs, signal)) === TIMED_OUT && !signal.aborted) {
         yield [{ entry: null, id: formatAuditPosition(position) }];
       }
     }
@@ -164,20 +165,6 @@ export class AuditLog {
       for (const [i, record] of records.entries()) {
         if (record !== null) yield toEntry(record, { chain, number: numberAt(begin + i) });
       }
-    }
-  }
-
-  async #wait(changed: Promise<void>, signal: AbortSignal): Promise<'changed' | 'late'> {
-    const late = Promise.withResolvers<'late'>();
-    const timer = setTimeout(late.resolve, this.#times.aliveMs, 'late');
-    const end = (): void => late.resolve('late');
-    signal.addEventListener('abort', end, { once: true });
-    if (signal.aborted) end();
-    try {
-      return await Promise.race([changed.then(() => 'changed' as const), late.promise]);
-    } finally {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', end);
     }
   }
 }

@@ -1,5 +1,6 @@
 import type { Configuration, MembershipChange } from '../../../../raft/types.ts';
 import { allows, type Identity } from '../../../../src/access/auth.ts';
+import { sleep } from '../../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { DesiredRole } from '../../../../src/state/tables/records.ts';
@@ -203,7 +204,7 @@ async function waitFor(isSo: () => boolean, timeoutMs: number, pollMs: number, o
   const deadline = performance.now() + timeoutMs;
   while (!isSo()) {
     if (performance.now() > deadline) throw new Fault('timedOut', otherwise());
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(pollMs);
   }
 }
 

@@ -9,6 +9,7 @@ import {
   type KeptEvent,
   toEventView,
 } from '../../../../src/api/views/to-event-view.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import type { ChangeEvent } from '../../../../src/state/apply.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 
@@ -120,7 +121,12 @@ export class EventFeed {
       const items = this.#collect(reader, filter);
       if (items.length > 0) yield items;
       if (reader.number > begun || items.length > 0) await nextTurn();
-      else if ((await this.#wait(signal)) === 'late' && !signal.aborted) yield [this.#aliveFor(reader)];
+      else if (
+        (await withTimeout(this.#changed.promise, this.#times.aliveMs, signal)) === TIMED_OUT &&
+        !signal.aborted
+      ) {
+        yield [this.#aliveFor(reader)];
+      }
     }
   }
 
@@ -185,19 +191,6 @@ export class EventFeed {
       this.#changed.resolve();
       this.#changed = Promise.withResolvers();
     }, this.#times.gatherMs);
-  }
-
-  async #wait(signal: AbortSignal): Promise<'changed' | 'late'> {
-    const late = Promise.withResolvers<'late'>();
-    const timer = setTimeout(late.resolve, this.#times.aliveMs, 'late');
-    const end = (): void => late.resolve('late');
-    signal.addEventListener('abort', end, { once: true });
-    try {
-      return await Promise.race([this.#changed.promise.then(() => 'changed' as const), late.promise]);
-    } finally {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', end);
-    }
   }
 }
 

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import type { LogRecord } from '../../../../src/state/tables/records.ts';
@@ -66,7 +66,7 @@ export class LogSources {
       }
       const isAway = failure instanceof Fault && failure.code === 'peerUnreachable';
       if (!name.follow || !isAway || performance.now() > giveUpAt) throw unavailable(failure);
-      await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
+      await sleepOrAbort(RETRY_MS, { signal });
     }
   }
 

@@ -56,7 +56,7 @@ await removeFolder('${dirname(cache)}');`;
     for (const path of [work, ofDatabase]) chownSync(path, USER.subordinate, USER.subordinate);
     const module = `
 const { runnerLayout } = await import('${NODE}/platform/attempts/attempt-layout.ts');
-const { removeInterrupted } = await import('${NODE}/runner/recover.ts');
+const { removeInterrupted } = await import('${NODE}/runner/attempts/recover.ts');
 const { removeFolder: remove } = await import('${NODE}/worker/images/own-user-namespace.ts');
 await removeInterrupted({ logger: console, remove }, runnerLayout('${root}'));`;
     expect(await evaluateWithoutRoot(join(folder, 'place'), module)).toBe('');

@@ -1,5 +1,5 @@
 import type { LogStreamName } from '../../translation/log-stream.ts';
-import { Followers } from '../../../../platform/async/followers.ts';
+import { Followers } from '../../../../platform/followers.ts';
 import type { Call } from '../../../grpc/call.ts';
 import type { CoreCalls } from '../../../grpc/core-calls.ts';
 

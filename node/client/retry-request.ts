@@ -1,22 +1,18 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { retry } from '../../src/async/retry.ts';
 import { ApiError, OutcomeUnknownError, UnreachableError } from '../../src/client/http/client-error.ts';
 
 /** Longer than an election, and than the repair of the blobs of a lost node. */
-const PATIENCE_MS = 5 * 60_000;
-const PAUSE_MS = 500;
+const GIVE_UP_AFTER_MS = 5 * 60_000;
+const DELAY_MS = 500;
 
 /** Repeats a step of a long command while the cluster is unreachable or busy. The step must be safe to repeat. */
-export async function patiently<Result>(step: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+export function retryRequest<Result>(step: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
   let giveUpAt: number | undefined;
-  for (;;) {
-    try {
-      return await step();
-    } catch (error) {
-      giveUpAt ??= performance.now() + PATIENCE_MS;
-      if (!isTemporary(error) || performance.now() > giveUpAt) throw error;
-      await sleep(PAUSE_MS, undefined, { signal });
-    }
-  }
+  const delayMs = (error: unknown): number | null => {
+    giveUpAt ??= performance.now() + GIVE_UP_AFTER_MS;
+    return isTemporary(error) && performance.now() <= giveUpAt ? DELAY_MS : null;
+  };
+  return retry(step, { delayMs, signal });
 }
 
 export function isTemporary(error: unknown): boolean {

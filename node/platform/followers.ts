@@ -1,5 +1,5 @@
-import { Rejection } from '../../../src/base/errors.ts';
-import { LIMITS, type LimitName } from '../../../src/base/limits.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS, type LimitName } from '../../src/base/limits.ts';
 
 /** Counts the requests that follow something on this node and enforces their limit. */
 export class Followers {

@@ -1,0 +1,26 @@
+import { sleep } from './sleep.ts';
+
+export interface RetryOptions {
+  /**
+   * How long to wait after a failure, or null to give up. `backoffMs` computes growing delays.
+   * @param retries how many retries came before: 0 after the first failure
+   */
+  readonly delayMs: (error: unknown, retries: number) => number | null;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Repeats a step until it succeeds. The step must be safe to repeat.
+ * @throws the last error of the step if `delayMs` gives up; the reason of the signal if it aborts during a delay
+ */
+export async function retry<Result>(step: () => Promise<Result>, { delayMs, signal }: RetryOptions): Promise<Result> {
+  for (let retries = 0; ; retries += 1) {
+    try {
+      return await step();
+    } catch (error) {
+      const ms = delayMs(error, retries);
+      if (ms === null) throw error;
+      await sleep(ms, { signal });
+    }
+  }
+}

@@ -1,0 +1,26 @@
+export interface SleepOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** False: the timer does not keep a process of Node running. */
+  readonly ref?: boolean;
+}
+
+/** Waits for this time. @throws the reason of the signal, as soon as it aborts */
+export async function sleep(ms: number, options: SleepOptions = {}): Promise<void> {
+  await sleepOrAbort(ms, options);
+  options.signal?.throwIfAborted();
+}
+
+/** Waits for this time, or until the signal aborts. It never throws. */
+export function sleepOrAbort(ms: number, { signal, ref = true }: SleepOptions): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted === true) return resolve();
+    const wake = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', wake);
+      resolve();
+    };
+    const timer = setTimeout(wake, ms);
+    if (!ref) timer.unref();
+    signal?.addEventListener('abort', wake);
+  });
+}
