@@ -5,7 +5,7 @@ import { defineConfig } from 'vitest/config';
  * Loading the modules again for each file would take a third of the time of the unit tests. So no test may leave
  * anything behind, and support modules register clean-ups with `onTestFinished`, not with hooks at their top.
  */
-const shared = { isolate: false };
+const shared = { isolate: false, setupFiles: ['test/support/setup.ts'] };
 
 const unit = {
   ...shared,

@@ -81,7 +81,8 @@ async function searchFor(minutes: number): Promise<void> {
     process.send?.(await searchAlone(options));
     return;
   }
-  console.log(`fixed seeds 1 to ${all.length}, then ${from} and on, for ${minutes} min with ${workers} worker(s)`);
+  if (all.length > 0) console.log(`fixed seeds 1 to ${all.length}`);
+  if (minutes > 0) console.log(`seeds from ${from} for ${minutes} min with ${workers} worker(s)`);
   const began = performance.now();
   const args = ['--minutes', String(minutes), '--fixed', values.fixed, '--from', String(from)];
   const parts =

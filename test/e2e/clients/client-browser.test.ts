@@ -1,16 +1,13 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { chromiumArguments, SKIP_BROWSER_TESTS } from '../../support/chromium.ts';
 import { installClient } from '../../support/packages/client-package.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
-
-const FLAGS =
-  '--headless --disable-gpu --disable-background-networking --disable-component-update --disable-sync --no-first-run';
-const HAS_CHROMIUM = spawnSync('chromium', ['--version']).status === 0;
 
 /** Submits jobs as a page's own script does, and tells this test what came of it. */
 const PAGE = `<!doctype html><script type="module">
@@ -72,9 +69,8 @@ const cluster = useCluster({ size: 1, flags: ['--allow-origin', `http://127.0.0.
 async function open(host: string): Promise<unknown> {
   const report = pages.report();
   const profile = join(cluster().folder, `profile-${host}`);
-  const sandbox = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
   const url = `http://${host}:${pages.port}/`;
-  const browser = spawn('chromium', [...FLAGS.split(' '), ...sandbox, `--user-data-dir=${profile}`, url], {
+  const browser = spawn('chromium', chromiumArguments(profile, url), {
     detached: true,
     stdio: 'ignore',
   });
@@ -87,7 +83,7 @@ async function open(host: string): Promise<unknown> {
   }
 }
 
-describe.skipIf(!HAS_CHROMIUM)('the client in a page (skipped where no chromium is installed)', () => {
+describe.skipIf(SKIP_BROWSER_TESTS)('the client in a page', () => {
   beforeAll(async () => {
     const folder = join(cluster().folder, 'program');
     await installClient(folder);

@@ -6,20 +6,18 @@ import type { Lab } from '../../support/lab/lab.ts';
 import { cutOneWay, heal, partition } from '../../support/lab/links.ts';
 import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
+import { SEED } from '../../support/random-runs.ts';
 
 const TURNS = 7;
 const TURN_MS = 1_500;
 
-/** `FAULT_SEED` makes the same faults again; what becomes of them also depends on the machine. */
-const SEED = Number(process.env['FAULT_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
-
 describeFaults('three nodes under faults that overlap', () => {
   const faults = useFaultCluster({ size: 3 });
 
-  for (const seed of [1, SEED]) {
-    it(`hold what they acknowledged (FAULT_SEED=${seed})`, async () => {
+  for (const seed of [SEED, SEED + 1]) {
+    it(`hold what they acknowledged (seed ${seed})`, async () => {
       const { cluster, lab } = faults();
-      await faults().run(`mixed faults, FAULT_SEED=${seed}`, async () => {
+      await faults().run(`mixed faults, seed ${seed}`, async () => {
         const trouble = new Trouble(cluster, lab, seeded(seed));
         try {
           for (let turn = 0; turn < TURNS; turn += 1) {

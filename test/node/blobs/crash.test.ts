@@ -5,7 +5,7 @@ import { type Disk, type OpenFile, systemDisk } from '../../../node/blobs/bytes/
 import { FolderCheck } from '../../../node/blobs/local/folder-check.ts';
 import { BLOB_LIMITS } from '../../../node/blobs/bytes/limits.ts';
 import { openLocalStore } from '../../../node/blobs/local/open-local-store.ts';
-import { Semaphore } from '../../../node/platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { Uploads } from '../../../node/blobs/uploads.ts';
 import { tempFolder } from '../server/storage/temp-folder.ts';
 import { chunksOf, filesIn, nameOf, openStore, put, read, sample, uploadsTo } from './support.ts';

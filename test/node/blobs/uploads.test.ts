@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { type Disk, systemDisk } from '../../../node/blobs/bytes/disk.ts';
 import type { BlobLimits } from '../../../node/blobs/bytes/limits.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
-import { Semaphore } from '../../../node/platform/async/semaphore.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { Uploads } from '../../../node/blobs/uploads.ts';
 import { blobName } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';

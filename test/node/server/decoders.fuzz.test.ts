@@ -45,13 +45,11 @@ import {
   encodeProposal,
   encodeRecord,
 } from '../../../src/state/codec.ts';
+import { randomRuns } from '../../support/random-runs.ts';
 import { jobId, job } from './storage/state-builders.ts';
 import { configuration, data, meta } from './storage/log-builders.ts';
 
-/** Replays a run: QUORATE_FUZZ_SEED=N. */
-const SEED = Number(process.env['QUORATE_FUZZ_SEED'] ?? Date.now() % 2 ** 31);
-console.log(`the decoders are fuzzed with QUORATE_FUZZ_SEED=${SEED}`);
-const RUNS = 400;
+const RUNS = randomRuns(400);
 /** What a decoder may hold for input of a few hundred bytes: far below what a length field could ask for. */
 const EXTRA_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -264,7 +262,7 @@ describe.each(CODECS)('$name', (codec) => {
   test('of random bytes is a value or an error with a code', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), (bytes) => expectTamed(codec, bytes)),
-      { seed: SEED, numRuns: RUNS },
+      { numRuns: RUNS },
     );
   });
 
@@ -275,7 +273,7 @@ describe.each(CODECS)('$name', (codec) => {
         const changed = list.reduce(mutate, Buffer.from(sample));
         await expectTamed(codec, checksum === 'mended' && mend !== undefined ? mend(changed) : changed);
       }),
-      { seed: SEED, numRuns: RUNS },
+      { numRuns: RUNS },
     );
   });
 

@@ -11,7 +11,7 @@ import type { Random } from '../../../src/scheduling/rank.ts';
 import type { Use } from '../../../src/queue/use.ts';
 import { isLive, settingsOf } from '../../../src/state/tables/state.ts';
 import { amounts, ended, I1, jobId, R1, R2, register, setProject, setQueue, submit, TestReplica } from '../builders.ts';
-import { randomRuns } from '../random-runs.ts';
+import { randomRuns } from '../../support/random-runs.ts';
 import { simpleOrder } from './simple-order.ts';
 
 const random: Random = () => 0.5;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { randomRuns } from '../random-runs.ts';
+import { randomRuns } from '../../support/random-runs.ts';
 import { PROMISES, RUNS } from './promises.ts';
 
 /** A failure reports its seed and path: `fc.assert(holds, { seed, path })` repeats it. */

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FINAL_STATES, isUnmet } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
-import { randomRuns } from '../random-runs.ts';
+import { randomRuns } from '../../support/random-runs.ts';
 import { History, type Step, steps } from './histories/history.ts';
 
 /** @returns the transitions that jobs went through, how their attempts ended, what became of firings, and the like */

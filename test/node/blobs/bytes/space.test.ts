@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { Semaphore } from '../../../../node/platform/async/semaphore.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Space } from '../../../../node/blobs/bytes/space.ts';
 
 const GIB = 1024 ** 3;

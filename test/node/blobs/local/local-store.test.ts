@@ -4,7 +4,7 @@ import { Level } from 'level';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type OpenFile, systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { Semaphore } from '../../../../node/platform/async/semaphore.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { pathOf } from '../../../../node/blobs/trees/user-outputs.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';

@@ -6,7 +6,7 @@ import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import type { PiecesRequest } from '../../../../node/blobs/pieces/distributions.ts';
 import { PieceFetches, type PieceFetchesDependencies } from '../../../../node/blobs/pieces/piece-fetches.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
-import { Semaphore } from '../../../../node/platform/async/semaphore.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { memoryFolder } from '../../server/storage/temp-folder.ts';

@@ -30,10 +30,16 @@ test('an empty request contains no blobs', async () => {
 
 test('a blob that is truncated, empty or too long is refused', async () => {
   const whole = Buffer.concat(joinFrames(blobs));
-  await expect(put(whole.subarray(0, -1))).rejects.toMatchObject({ code: 'invalidRequest', message: /shorter/ });
-  await expect(put(Buffer.alloc(4))).rejects.toMatchObject({ code: 'invalidRequest', message: /empty/ });
+  await expect(put(whole.subarray(0, -1))).rejects.toMatchObject({
+    code: 'invalidRequest',
+    message: expect.stringMatching(/shorter/),
+  });
+  await expect(put(Buffer.alloc(4))).rejects.toMatchObject({
+    code: 'invalidRequest',
+    message: expect.stringMatching(/empty/),
+  });
   const long = Buffer.concat(joinFrames([Buffer.alloc(LIMITS.batchedBlobBytes + 1)]));
-  await expect(put(long)).rejects.toMatchObject({ code: 'invalidRequest', message: /allowed/ });
+  await expect(put(long)).rejects.toMatchObject({ code: 'invalidRequest', message: expect.stringMatching(/allowed/) });
 });
 
 test('more blobs than a request may have are refused', async () => {

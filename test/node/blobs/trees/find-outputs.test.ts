@@ -125,7 +125,9 @@ describe('the outputs of a job', () => {
     expect(await found('*')).toEqual(['out']);
     expect(await found('out/*', 'out/deep/*')).toEqual([]);
     for (const pattern of ['out/key', 'out/deep'])
-      await expect(found(pattern)).rejects.toMatchObject({ message: /leads out of the work folder/ });
+      await expect(found(pattern)).rejects.toMatchObject({
+        message: expect.stringMatching(/leads out of the work folder/),
+      });
   });
 
   it('are found through a symbolic link within the work folder', async () => {
@@ -145,7 +147,10 @@ describe('the outputs of a job', () => {
     await new Promise((resolve) => server.once('listening', resolve));
     expect(await found('*.txt')).toEqual(['a.txt']);
     const all = findOutputs({ work: work(), outputs: outputs(), patterns: ['*'] });
-    await expect(treeOf(all)).rejects.toMatchObject({ code: 'invalidTree', message: /socket is a socket/ });
+    await expect(treeOf(all)).rejects.toMatchObject({
+      code: 'invalidTree',
+      message: expect.stringMatching(/socket is a socket/),
+    });
   });
 
   it('are empty when the job has replaced a folder with a link or removed it', async () => {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { checkDisk } from '../../../../node/blobs/local/check-disk.ts';
 import { systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { Semaphore } from '../../../../node/platform/async/semaphore.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
 import type { KeepOptions } from '../../../../node/blobs/port/trees-port.ts';

@@ -105,7 +105,10 @@ describe('the files of jobs', () => {
     expect(await keep('*')).toMatchObject({ entries: 3 });
     await chown(path('work'), 1234, 1234);
     expect(await keep('module', 'made-with-sudo')).toMatchObject({ entries: 2 });
-    await expect(keep('*')).rejects.toMatchObject({ code: 'invalidTree', message: /^key is a hard link/ });
+    await expect(keep('*')).rejects.toMatchObject({
+      code: 'invalidTree',
+      message: expect.stringMatching(/^key is a hard link/),
+    });
     await chown(path('secret'), 1234, 1234);
     expect(await keep('*')).toMatchObject({ entries: 3 });
   });

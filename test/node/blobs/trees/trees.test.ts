@@ -93,7 +93,7 @@ describe('a folder that is converted to a tree and back', () => {
     await new Promise((resolve) => server.once('listening', resolve));
     await expect(treeOf(scanFolder(folder))).rejects.toMatchObject({
       code: 'invalidTree',
-      message: /socket is a socket/,
+      message: expect.stringMatching(/socket is a socket/),
     });
     const other = await tempFolder();
     execFileSync('mkfifo', [join(other, 'pipe')]);
@@ -117,7 +117,10 @@ describe('a folder that is converted to a tree and back', () => {
         if (entry.path === 'one') await writeFile(join(folder, 'one'), 'grown');
       }
     })();
-    await expect(treeOf(growing)).rejects.toMatchObject({ code: 'invalidTree', message: /changed while it was read/ });
+    await expect(treeOf(growing)).rejects.toMatchObject({
+      code: 'invalidTree',
+      message: expect.stringMatching(/changed while it was read/),
+    });
   });
 
   it('is not completed after an abort', async () => {

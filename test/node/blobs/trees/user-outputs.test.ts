@@ -44,7 +44,7 @@ test('a file is not read after a folder above it was replaced by a link', async 
   }
   await expect(treeOf(replaced(), { expectAt })).rejects.toMatchObject({
     code: 'invalidTree',
-    message: /was replaced/,
+    message: expect.stringMatching(/was replaced/),
   });
 });
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { createNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
-import { randomRuns } from '../../../src/random-runs.ts';
+import { randomRuns } from '../../../support/random-runs.ts';
 import { PeerProcess } from './peer-process.ts';
 import { bytes, connected, eventually, introduce, membersOf, pause, TestCluster, text } from './support.ts';
 

@@ -79,13 +79,19 @@ describe('a recovery', () => {
     const { path } = await survivorFolder();
     await rm(join(path, 'state'), { recursive: true });
     const before = await logOf(path);
-    await expect(openSurvivor(path)).rejects.toMatchObject({ code: 'corrupt', message: /another data folder/ });
+    await expect(openSurvivor(path)).rejects.toMatchObject({
+      code: 'corrupt',
+      message: expect.stringMatching(/another data folder/),
+    });
     expect(await logOf(path)).toEqual(before);
   });
 
   test.runIf(process.getuid?.() === 0)('is refused for the folder of another user', async () => {
     const { path } = await survivorFolder();
     await chown(join(path, 'format.json'), 12345, 12345);
-    await expect(openSurvivor(path)).rejects.toMatchObject({ code: 'forbidden', message: /user 12345/ });
+    await expect(openSurvivor(path)).rejects.toMatchObject({
+      code: 'forbidden',
+      message: expect.stringMatching(/user 12345/),
+    });
   });
 });

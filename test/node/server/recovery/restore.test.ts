@@ -55,7 +55,10 @@ describe('a restore', () => {
   test('is refused for a missing file and for a folder that is not empty', async () => {
     const { base, file, dataDir } = await setUp();
     await expect(restore(join(base, 'none'), dataDir)).rejects.toMatchObject({ code: 'notFound' });
-    await expect(restore(file, base)).rejects.toMatchObject({ code: 'conflict', message: /not empty/ });
+    await expect(restore(file, base)).rejects.toMatchObject({
+      code: 'conflict',
+      message: expect.stringMatching(/not empty/),
+    });
     expect((await readdir(base)).toSorted()).toEqual(['backup', 'source']);
   });
 

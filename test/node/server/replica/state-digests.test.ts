@@ -13,7 +13,7 @@ import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { encodeEntry } from '../../../../src/state/codec.ts';
 import type { Command, Proposal } from '../../../../src/state/proposal.ts';
 import { START } from '../../../src/builders.ts';
-import { randomRuns } from '../../../src/random-runs.ts';
+import { randomRuns } from '../../../support/random-runs.ts';
 import { History, type Step, steps } from '../../../src/state/histories/history.ts';
 import { collect } from '../storage/state-builders.ts';
 import { isAmong } from '../storage/state-model.ts';

@@ -38,7 +38,10 @@ test.runIf(process.platform === 'linux')('a folder that the system lets nobody m
 test('a path below a file is reported', async () => {
   const file = join(await tempFolder(), 'file');
   await writeFile(file, '');
-  await expect(openDataFolder(join(file, 'data'))).rejects.toMatchObject({ code: 'diskFailed', message: /ENOTDIR/ });
+  await expect(openDataFolder(join(file, 'data'))).rejects.toMatchObject({
+    code: 'diskFailed',
+    message: expect.stringMatching(/ENOTDIR/),
+  });
 });
 
 test('secrets and the node file can be read, also by other programs; null if missing', async () => {
@@ -96,7 +99,10 @@ describe('the folder of another', () => {
     const folder = await openDataFolder(path);
     await folder.bindCluster('one');
     await folder.bindCluster('one');
-    await expect(folder.bindCluster('two')).rejects.toMatchObject({ code: 'wrongCluster', message: /one.*two/ });
+    await expect(folder.bindCluster('two')).rejects.toMatchObject({
+      code: 'wrongCluster',
+      message: expect.stringMatching(/one.*two/),
+    });
     await folder.close();
     const again = await openDataFolder(path);
     expect(again.format).toEqual({ version: 1, clusterId: 'one', nodeId: null });

@@ -10,7 +10,7 @@ import { decodeRecord, encodeRecord } from '../../../../src/state/codec.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
-import { randomRuns } from '../../random-runs.ts';
+import { randomRuns } from '../../../support/random-runs.ts';
 import { amounts, bearer, createToken, submit, TestReplica } from '../../builders.ts';
 
 interface Rights {

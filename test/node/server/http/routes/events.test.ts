@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Followers } from '../../../../../node/platform/async/followers.ts';
+import { Followers } from '../../../../../node/platform/followers.ts';
 import type { FeedItem } from '../../../../../src/api/views/event-view.ts';
 import { EVENT_KINDS } from '../../../../../src/api/views/event-view.ts';
 import { jobPrincipal } from '../../../../../src/access/auth.ts';

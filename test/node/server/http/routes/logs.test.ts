@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Followers } from '../../../../../node/platform/async/followers.ts';
+import { Followers } from '../../../../../node/platform/followers.ts';
 import { eventStream } from '../../../../../node/server/http/routes/log-events.ts';
 import type { LogEvent } from '../../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';

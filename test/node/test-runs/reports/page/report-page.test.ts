@@ -1,14 +1,12 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { reportPage } from '../../../../../node/test-runs/reports/page/report-page.ts';
 import type { RunReport } from '../../../../../node/test-runs/results/run-report.ts';
+import { chromiumArguments, SKIP_BROWSER_TESTS } from '../../../../support/chromium.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { BATCH, caseOf, EACH_VERDICT, failure, PASS, runOf } from '../../results/report-builders.ts';
 
-const HAS_CHROMIUM = spawnSync('chromium', ['--version']).status === 0;
-const FLAGS =
-  '--headless --disable-gpu --disable-background-networking --disable-component-update --no-first-run --allow-file-access-from-files --dump-dom';
 const MARKUP = '</script><!--"><img src=x>';
 
 /** Uses the report in a frame, and replaces itself with what it saw. */
@@ -51,14 +49,14 @@ it('limits failures, attempts and bars, and says what it left out', () => {
   expect(page.match(/60 tests in 10ms/g)).toHaveLength(200);
 });
 
-it.skipIf(!HAS_CHROMIUM)('searches 5,000 tests in a browser (skipped where no chromium is installed)', async () => {
+it.skipIf(SKIP_BROWSER_TESTS)('searches 5,000 tests in a browser', async () => {
   const cases = Array.from({ length: 5000 }, (_, at) => caseOf(at === 0 ? MARKUP : `t${at}`, 'passed', PASS));
   const { path } = await projectFolder({
     'report.html': pageOf(runOf([...cases, ...EACH_VERDICT])),
     'visitor.html': VISITOR,
   });
-  const sandbox = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
-  const args = [...FLAGS.split(' '), ...sandbox, `--user-data-dir=${path}/profile`, `file://${path}/visitor.html`];
+  const page = chromiumArguments(`${path}/profile`, `file://${path}/visitor.html`);
+  const args = ['--allow-file-access-from-files', '--dump-dom', ...page];
   const { stdout } = await promisify(execFile)('chromium', args);
   expect(JSON.parse(decodeURIComponent(stdout.replaceAll(/<[^>]*>/g, '')))).toEqual([
     ['5006 of 5006', 100, 'cart#pays', false],
