@@ -16,9 +16,11 @@ export interface LineOptions {
  */
 export class LineSplitter {
   readonly #options: LineOptions;
-  readonly #decoder = new TextDecoder();
+  // Node's own removal of the mark also drops a U+FEFF that follows a first character that was cut.
+  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
   #unfinished = '';
-  #isAfterCarriageReturn = false;
+  /** Dropped if the next text begins with it: the byte-order mark, or the LF of a CRLF that was cut in two. */
+  #skipped: '\uFEFF' | '\n' | null = '\uFEFF';
 
   constructor(options: LineOptions) {
     this.#options = options;
@@ -28,7 +30,9 @@ export class LineSplitter {
   *push(chunk: Uint8Array): Generator<string, void> {
     const { endings, maxLength, onOverflow } = this.#options;
     const text = this.#decoder.decode(chunk, { stream: true });
-    const lines = endings === 'any' ? this.#withoutCutEnding(text).split(/\r\n?|\n/) : text.split('\n');
+    if (text === '') return;
+    const lines = text.slice(text[0] === this.#skipped ? 1 : 0).split(endings === 'any' ? /\r\n?|\n/ : '\n');
+    this.#skipped = endings === 'any' && text.endsWith('\r') ? '\n' : null;
     lines[0] = this.#unfinished + (lines[0] ?? '');
     this.#unfinished = lines.pop() ?? '';
     for (const line of lines) yield endings === 'crlf' && line.endsWith('\r') ? line.slice(0, -1) : line;
@@ -41,13 +45,6 @@ export class LineSplitter {
   *end(): Generator<string, void> {
     const last = this.#unfinished + this.#decoder.decode();
     if (last !== '') yield last;
-  }
-
-  /** A CRLF that is cut between two chunks is one ending, and its CR has already ended the line. */
-  #withoutCutEnding(text: string): string {
-    const isCut = this.#isAfterCarriageReturn && text.startsWith('\n');
-    if (text !== '') this.#isAfterCarriageReturn = text.endsWith('\r');
-    return isCut ? text.slice(1) : text;
   }
 }
 
