@@ -1,5 +1,6 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
+import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { type ByteRange, wrongHash } from '../bytes/blob-bytes.ts';
 import { blobHash } from '../bytes/blob-hash.ts';
 
@@ -20,15 +21,15 @@ export async function compareUpload(
   upload: AsyncIterable<Uint8Array>,
   stored: StoredBytes,
 ): Promise<AsyncIterable<Uint8Array> | null> {
-  const sent = upload[Symbol.asyncIterator]();
+  const sent = new ByteReader(upload);
   const known = new ByteReader(stored.read({ start: 0, end: stored.size }));
   const hash = await blobHash(name.function);
   let at = 0;
   try {
-    for (let next = await sent.next(); next.done !== true; next = await sent.next()) {
-      if (!(await known.matches(next.value))) return joined(stored, at, next.value, sent);
-      hash.update(next.value);
-      at += next.value.length;
+    for (let chunk = await sent.read(); chunk !== null; chunk = await sent.read()) {
+      if (!(await continuesWith(known, chunk))) return joined(stored, at, chunk, sent);
+      hash.update(chunk);
+      at += chunk.length;
     }
   } finally {
     await known.close();
@@ -42,50 +43,28 @@ async function* joined(
   stored: StoredBytes,
   equal: number,
   chunk: Uint8Array,
-  rest: AsyncIterator<Uint8Array>,
+  sent: ByteReader,
 ): AsyncGenerator<Uint8Array, void> {
   try {
     if (equal > 0) yield* stored.read({ start: 0, end: equal });
     yield chunk;
-    for (let next = await rest.next(); next.done !== true; next = await rest.next()) yield next.value;
+    yield* sent.rest();
   } finally {
-    await rest.return?.();
+    await sent.close();
   }
 }
 
-/** Compares a sequence of chunks with a stream that is divided differently. */
-class ByteReader {
-  readonly #chunks: AsyncIterator<Uint8Array>;
-  #left: Uint8Array = new Uint8Array(0);
-
-  constructor(source: AsyncIterable<Uint8Array>) {
-    this.#chunks = source[Symbol.asyncIterator]();
-  }
-
-  /** Whether the next bytes are these. */
-  async matches(bytes: Uint8Array): Promise<boolean> {
+/** Whether the next stored bytes are these; false if they end early or cannot be read. */
+async function continuesWith(stored: ByteReader, bytes: Buffer): Promise<boolean> {
+  try {
     for (let at = 0; at < bytes.length;) {
-      if (this.#left.length === 0 && !(await this.#readMore())) return false;
-      const length = Math.min(this.#left.length, bytes.length - at);
-      if (Buffer.compare(this.#left.subarray(0, length), bytes.subarray(at, at + length)) !== 0) return false;
-      this.#left = this.#left.subarray(length);
-      at += length;
+      const part = await stored.read(bytes.length - at);
+      if (part === null || !part.equals(bytes.subarray(at, at + part.length))) return false;
+      at += part.length;
     }
     return true;
-  }
-
-  async close(): Promise<void> {
-    await this.#chunks.return?.();
-  }
-
-  /** False at the end, and when the stored bytes cannot be read. */
-  async #readMore(): Promise<boolean> {
-    const next = await this.#chunks.next().catch((error: unknown) => {
-      if (error instanceof Fault) return null;
-      throw error;
-    });
-    if (next === null || next.done === true) return false;
-    this.#left = next.value;
-    return true;
+  } catch (error) {
+    if (error instanceof Fault) return false;
+    throw error;
   }
 }

@@ -1,11 +1,12 @@
+import { Fault } from '../../../src/base/errors.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { LogRecord } from '../../../src/state/tables/records.ts';
 import type { BlobStore } from '../../blobs/port/port.ts';
+import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { findTail } from '../../worker/logs/find-tail.ts';
 import { parseMarks, type OutputStream } from '../../platform/attempts/output-times.ts';
 import { partsInOrder } from '../../platform/attempts/parts-in-order.ts';
 import type { LogOffsets, LogPiece, LogQuery } from '../../runner/protocol/ports.ts';
-import { ByteFeed } from './byte-feed.ts';
 
 const PIECE_BYTES = 64 * 1024;
 
@@ -34,13 +35,16 @@ export class ArchivedLogs {
     if (extents.length === 0) return;
     const marks = parseMarks(Buffer.from(await this.#bytes(log, log.at, log.at + log.times)).toString('latin1'));
     const offsets = new Map(extents.map(({ stream, from: start }) => [stream, start]));
-    const feeds = new Map(extents.map(({ stream, from: start }) => [stream, this.#feed(log, stream, start, maxBytes)]));
+    const readers = new Map(
+      extents.map(({ stream, from: start }) => [stream, new ByteReader(this.#output(log, stream, start, maxBytes))]),
+    );
     let bytesLeft = maxBytes ?? Infinity;
     try {
       for (const { stream, end, at } of partsInOrder(extents, marks)) {
         const writtenAt = new Date(at).toISOString();
         for (let offset = offsets.get(stream) ?? end; offset < end;) {
-          const data = await feeds.get(stream)?.take(Math.min(end - offset, PIECE_BYTES));
+          const data = await readers.get(stream)?.read(Math.min(end - offset, PIECE_BYTES));
+          if (data === null) throw new Fault('corrupt', 'a blob is shorter than the logs that it contains');
           if (data === undefined || signal.aborted) return;
           yield { stream, at: writtenAt, data, offset };
           offset += data.length;
@@ -50,7 +54,7 @@ export class ArchivedLogs {
         }
       }
     } finally {
-      for (const feed of feeds.values()) await feed.close();
+      for (const reader of readers.values()) await reader.close();
     }
   }
 
@@ -64,13 +68,16 @@ export class ArchivedLogs {
   }
 
   /** Opens the blob of an output when it is needed, and reads at most as much as the response may hold. */
-  #feed(log: LogRecord, stream: OutputStream, from: number, maxBytes: number | null): ByteFeed {
+  async *#output(
+    log: LogRecord,
+    stream: OutputStream,
+    from: number,
+    maxBytes: number | null,
+  ): AsyncGenerator<Uint8Array, void> {
     const base = beginOf(log, stream);
     const end = Math.min(log[stream], from + (maxBytes ?? Infinity) + PIECE_BYTES);
-    return new ByteFeed(async () => {
-      const blob = await this.#blobs.open(parseName(log.blob), { start: base + from, end: base + end });
-      return blob.stream;
-    });
+    const blob = await this.#blobs.open(parseName(log.blob), { start: base + from, end: base + end });
+    yield* blob.stream;
   }
 
   async #bytes(log: LogRecord, start: number, end: number): Promise<Uint8Array> {
