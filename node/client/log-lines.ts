@@ -1,3 +1,5 @@
+import { LineSplitter } from '../../src/base/line-splitter.ts';
+
 /** Longer lines are divided, so that a job without line ends does not fill the memory. */
 const LINE_LENGTH = 64 * 1024;
 
@@ -5,12 +7,10 @@ const LINE_LENGTH = 64 * 1024;
 export async function* logLines(
   chunks: AsyncIterable<{ readonly data: Uint8Array }>,
 ): AsyncGenerator<readonly string[], void> {
-  const decoder = new TextDecoder();
-  let rest = '';
+  const splitter = new LineSplitter({ endings: 'crlf', maxLength: LINE_LENGTH });
   for await (const { data } of chunks) {
-    const lines = (rest + decoder.decode(data, { stream: true })).split(/\r?\n/);
-    rest = (lines.at(-1)?.length ?? 0) > LINE_LENGTH ? '' : (lines.pop() ?? '');
+    const lines = [...splitter.push(data)];
     if (lines.length > 0) yield lines;
   }
-  if (rest !== '') yield [rest];
+  for (const last of splitter.end()) yield [last];
 }

@@ -1,3 +1,4 @@
+import { splitLines } from '../../base/line-splitter.ts';
 import { ProtocolError } from '../http/client-error.ts';
 
 /** One server-sent event. */
@@ -39,39 +40,16 @@ export async function* readEvents(bytes: AsyncIterable<Uint8Array>): AsyncGenera
 }
 
 /**
- * Splits bytes into lines of text without their line ends. `sse` accepts CR, LF and CRLF and drops an unfinished last
- * line, `ndjson` accepts LF and keeps it.
+ * Splits bytes into lines of text without their line ends. `sse` accepts CR, LF and CRLF, `ndjson` only LF.
  * @throws ProtocolError when a line is longer than `maxCharacters`
  */
-export async function* readLines(
+export function readLines(
   bytes: AsyncIterable<Uint8Array>,
   maxCharacters: number,
   format: 'sse' | 'ndjson',
 ): AsyncGenerator<string, void> {
-  const decoder = new TextDecoder();
-  const lineEnd = format === 'sse' ? /\r\n|\r|\n/g : /\n/g;
-  let rest: string[] = [];
-  let restLength = 0;
-  let afterCarriageReturn = false;
-
-  for await (const chunk of bytes) {
-    let text = decoder.decode(chunk, { stream: true });
-    if (text === '') continue;
-    // A CRLF that was cut in the middle is one line end, not two.
-    if (afterCarriageReturn && text.startsWith('\n')) text = text.slice(1);
-    afterCarriageReturn = format === 'sse' && text.endsWith('\r');
-    let from = 0;
-    for (const match of text.matchAll(lineEnd)) {
-      yield rest.join('') + text.slice(from, match.index);
-      rest = [];
-      restLength = 0;
-      from = match.index + match[0].length;
-    }
-    if (from === text.length) continue;
-    rest.push(from === 0 ? text : text.slice(from));
-    restLength += text.length - from;
-    if (restLength > maxCharacters) throw new ProtocolError(`a line is longer than ${maxCharacters} characters`);
-  }
-  const last = rest.join('') + decoder.decode();
-  if (format === 'ndjson' && last !== '') yield last;
+  const onOverflow = (): never => {
+    throw new ProtocolError(`a line is longer than ${maxCharacters} characters`);
+  };
+  return splitLines(bytes, { endings: format === 'sse' ? 'any' : 'lf', maxLength: maxCharacters, onOverflow });
 }
