@@ -1,8 +1,7 @@
 import { RE2JS } from 're2js';
 import { Rejection } from '../../../src/base/errors.ts';
-import { parseExpression } from '../expressions/expression.ts';
-import type { Variable } from '../plan/plan.ts';
-import { Variables } from '../expressions/variables.ts';
+import { parseExpression } from '../variables/expression.ts';
+import { Variables, type Variable } from '../variables/variables.ts';
 import type { Json } from './config.ts';
 import { BLOCK } from './interpolate.ts';
 import type { Position } from './problem.ts';

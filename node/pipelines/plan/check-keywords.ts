@@ -3,7 +3,7 @@ import type { KeyPath } from '../config/config.ts';
 import type { Definition } from './definitions.ts';
 import { durationMs } from './duration.ts';
 import { checkEnvironment } from './environment.ts';
-import { parseExpression, parsePattern } from '../expressions/expression.ts';
+import { parseExpression, parsePattern } from '../variables/expression.ts';
 import type { Findings } from './findings.ts';
 import { fileConditionOf, GLOBAL_DEFAULTS, listOf, type Rule } from './keywords.ts';
 import type { GraphContext } from './needs.ts';

@@ -1,8 +1,7 @@
 import type { Instance } from './definitions.ts';
 import { environmentSlug, guessTier } from './environment.ts';
 import { environmentOf, inherits, type Rule, variablesOf } from './keywords.ts';
-import type { GivenVariables, PlannedJob, Variable } from './plan.ts';
-import { slugOf, Variables } from '../expressions/variables.ts';
+import { slugOf, Variables, type GivenVariables, type JobVariables, type Variable } from '../variables/variables.ts';
 
 export interface VariableContext {
   readonly given: GivenVariables;
@@ -10,8 +9,6 @@ export interface VariableContext {
   readonly inherited: readonly Variable[];
   readonly pipelineName: string | null;
 }
-
-type JobVariables = Pick<PlannedJob, 'predefined' | 'variables' | 'environment'>;
 
 /** The end of a name by which GitLab groups jobs, also those that are numbered by hand. */
 const GROUP_SUFFIX = /(?:[\s:]+(?:\[.*\]|\d+[\s:/\\]+\d+)){1,3}\s*$/;

@@ -1,6 +1,7 @@
 // The shapes that GitLab's schema guarantees, for the keywords that planning reads.
 import type { Json } from '../config/config.ts';
-import type { KeptFiles, Plan, PlannedJob, Variable } from './plan.ts';
+import type { Variable } from '../variables/variables.ts';
+import type { KeptFiles, Plan, PlannedJob } from './plan.ts';
 
 type OneOrMany<T> = T | readonly T[];
 type ByName<T> = Readonly<Record<string, T>>;

@@ -1,6 +1,6 @@
 import { Rejection } from '../../../src/base/errors.ts';
+import type { Variable } from '../variables/variables.ts';
 import { type JobKeywords, listOf, type Matrix } from './keywords.ts';
-import type { Variable } from './plan.ts';
 
 /** One of the jobs that a definition stands for. */
 export interface Variant {

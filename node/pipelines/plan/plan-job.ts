@@ -11,7 +11,7 @@ import { decideByPolicy, type PolicyContext } from './policy.ts';
 import { type Decision, decideByRules, type Inclusion } from './rules.ts';
 import { scriptFieldsOf } from './script-job.ts';
 import { unsupportedTrigger } from './support.ts';
-import { Variables } from '../expressions/variables.ts';
+import { Variables } from '../variables/variables.ts';
 
 export interface JobContext extends GraphContext, PolicyContext, VariableContext {
   readonly cacheKeys: CacheKeys;

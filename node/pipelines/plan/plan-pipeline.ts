@@ -10,11 +10,11 @@ import { type Rule, variablesOf } from './keywords.ts';
 import { linkJobs, type UnlinkedJob } from './link-jobs.ts';
 import { checkReferences, type GraphContext } from './needs.ts';
 import { decideJob, type JobContext, planJob, triggerFieldsOf } from './plan-job.ts';
-import type { Plan, Planned, PlannedJob, PlanRequest, TriggerJob, Variable } from './plan.ts';
+import type { Plan, Planned, PlannedJob, PlanRequest, TriggerJob } from './plan.ts';
 import { eventOf } from './policy.ts';
 import { allowsInclude, type Decision, decideByRules, includedWithoutRule, type RuleContext } from './rules.ts';
 import { warningsOf } from './support.ts';
-import { Variables } from '../expressions/variables.ts';
+import { Variables, type Variable } from '../variables/variables.ts';
 
 interface Checked {
   readonly warnings: Problem[];

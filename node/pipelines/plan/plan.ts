@@ -1,31 +1,7 @@
 import type { ConfigRoot, Json, JsonMap } from '../config/config.ts';
 import type { Position, Problem } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
-
-export interface Variable {
-  readonly key: string;
-  readonly value: string;
-  /** References in its value are not expanded. */
-  readonly raw?: true;
-  /** The job gets the path of a file with the value. */
-  readonly file?: true;
-  /** Its value must not be in a plan, a job spec or a message. */
-  readonly private?: true;
-  /** It is private, and `value` only says in which secret of the cluster its value is. That value is not empty. */
-  readonly stored?: true;
-  /** The environments whose jobs get it, as `review/*`. Absent: all jobs. */
-  readonly scope?: string;
-}
-
-/** The variables that do not come from the configuration. Of equal keys, the last one counts. */
-export interface GivenVariables {
-  /** What GitLab sets for the event. The configuration overrides them. */
-  readonly predefined: readonly Variable[];
-  /** Those of the project's settings. They override the configuration. */
-  readonly project: readonly Variable[];
-  /** Given for this pipeline, or forwarded by its parent. They override all others. */
-  readonly pipeline: readonly Variable[];
-}
+import type { GivenVariables, JobVariables, Variable } from '../variables/variables.ts';
 
 export interface PlanRequest {
   readonly root: ConfigRoot;
@@ -64,7 +40,7 @@ export interface Plan {
 
 export type PlannedJob = ScriptJob | TriggerJob;
 
-interface AnyJob {
+interface AnyJob extends JobVariables {
   /** As `test 1/3` or `build: [linux, static]`. */
   readonly name: string;
   /** Its key in the configuration, which the instances of `parallel` share. */
@@ -81,12 +57,6 @@ interface AnyJob {
   readonly needs: readonly string[] | null;
   /** The jobs whose artifacts and dotenv reports it gets, without those that declare none. Later ones override. */
   readonly dependencies: readonly string[];
-  /** What GitLab sets for this job, such as `CI_JOB_NAME`, `CI_NODE_INDEX` and `CI_ENVIRONMENT_NAME`. */
-  readonly predefined: readonly Variable[];
-  /** From the configuration: global, workflow, job, matrix and rule. Each key once, not expanded. */
-  readonly variables: readonly Variable[];
-  /** Its name is expanded; its URL is not, because it may use variables of dotenv reports. */
-  readonly environment: { readonly name: string; readonly action: string; readonly url: string | null } | null;
   /** Expanded. */
   readonly resourceGroup: string | null;
   readonly interruptible: boolean;

@@ -12,7 +12,7 @@ import {
 } from './keywords.ts';
 import type { Cache, Image, KeptFiles, PlannedJob, ScriptJob, Service } from './plan.ts';
 import { unsupportedScript } from './support.ts';
-import type { Variables } from '../expressions/variables.ts';
+import type { Variables } from '../variables/variables.ts';
 
 type ScriptFields = Omit<ScriptJob, Exclude<keyof PlannedJob, 'kind'>>;
 

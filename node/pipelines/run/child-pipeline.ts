@@ -2,10 +2,10 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
-import type { GivenVariables, Plan, Planned, PlanRequest, TriggerJob, Variable } from '../plan/plan.ts';
-import { Variables } from '../expressions/variables.ts';
+import type { Plan, Planned, PlanRequest, TriggerJob } from '../plan/plan.ts';
+import { Variables, type GivenVariables, type Variable } from '../variables/variables.ts';
 import { numberOf, type Start } from './job-spec.ts';
-import { unpackPrivate } from './private-variables.ts';
+import { unpackPrivate } from '../variables/private-variables.ts';
 
 /** Where the configuration of a child pipeline comes from. */
 export interface ChildSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes'> {

@@ -6,7 +6,7 @@ import { decodeText } from '../../../src/base/decode-text.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
-import type { Variable } from '../plan/plan.ts';
+import type { Variable } from '../variables/variables.ts';
 import { FOLDERS } from './job-script.ts';
 
 /** A folder that the last attempt of a job has left; null: it has none. */

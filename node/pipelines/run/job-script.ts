@@ -2,9 +2,9 @@ import { posix } from 'node:path';
 import { RUN_STEP, shownCommands, wholeScript } from '../../../src/gitlab/job-shell.ts';
 import { expandBraces } from '../../../src/jobs/path-pattern.ts';
 import { quote } from '../../../src/base/quote.ts';
-import type { Cache, KeptFiles, ScriptJob, Variable } from '../plan/plan.ts';
-import type { Part, Variables } from '../expressions/variables.ts';
-import { placeOf } from './private-variables.ts';
+import type { Cache, KeptFiles, ScriptJob } from '../plan/plan.ts';
+import type { Part, Variables, Variable } from '../variables/variables.ts';
+import { placeOf } from '../variables/private-variables.ts';
 import { SHELL_FUNCTIONS } from './shell-functions.ts';
 
 /** Below the work folder of a job. `caches` and `dependencies` have numbered folders, `reports` one for each kind. */

@@ -5,11 +5,11 @@ import { SHELL } from '../../../src/gitlab/job-shell.ts';
 import type { JobCache } from '../../../src/jobs/caches.ts';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { Cache, GivenVariables, Image, PlannedJob, ScriptJob, Service, Variable } from '../plan/plan.ts';
-import { slugOf, Variables } from '../expressions/variables.ts';
+import type { Cache, Image, PlannedJob, ScriptJob, Service } from '../plan/plan.ts';
+import { slugOf, Variables, type GivenVariables, type Variable } from '../variables/variables.ts';
 import { FOLDERS, scriptOf, variablesOfScript } from './job-script.ts';
 import { fullName } from './pipeline-state.ts';
-import { placeOf } from './private-variables.ts';
+import { placeOf } from '../variables/private-variables.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';
 
 /** Translates the jobs of a pipeline to jobs of the cluster. */

@@ -5,7 +5,8 @@ import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
-import type { GivenVariables, Plan } from '../plan/plan.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { GivenVariables } from '../variables/variables.ts';
 
 /** What the cluster stores of a pipeline besides its group and its jobs: docs/adr/0056-pipelines.md. */
 

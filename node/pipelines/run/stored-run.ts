@@ -5,7 +5,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { keyOf, type PipelineState, stateOf, type Submitted } from './pipeline-state.ts';
-import { deleteSecrets } from './private-variables.ts';
+import { deleteSecrets } from '../variables/private-variables.ts';
 import { LABELS, readRecord, RETENTION, type RunRecord } from './record.ts';
 
 /** A pipeline with its children as the cluster has it: one group of jobs. Any number of commands may work on it. */

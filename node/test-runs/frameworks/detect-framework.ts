@@ -1,18 +1,27 @@
 import { UsageError } from '../../client/usage-error.ts';
-import { COMPILED } from './compiled/compiled-frameworks.ts';
 import type { Detect, Framework, FrameworkRequest } from './common/framework.ts';
 import { genericFramework } from './generic/generic.ts';
+import { detectGo } from './go/go.ts';
+import { detectGoogleTest } from './googletest.ts';
+import { detectGradle } from './java/gradle.ts';
+import { detectMaven } from './java/maven.ts';
 import { detectJest } from './javascript/jest.ts';
 import { detectPlaywright } from './javascript/playwright.ts';
-import { detectPytest } from './pytest.ts';
 import { detectVitest } from './javascript/vitest.ts';
+import { detectPytest } from './pytest.ts';
+import { detectNextest } from './rust/nextest.ts';
 
+/** By their names for `--framework`, in the order in which they are tried. */
 const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   pytest: detectPytest,
   vitest: detectVitest,
   jest: detectJest,
   playwright: detectPlaywright,
-  ...COMPILED,
+  go: detectGo,
+  maven: detectMaven,
+  gradle: detectGradle,
+  nextest: detectNextest,
+  gtest: detectGoogleTest,
 };
 
 /** @throws UsageError if the framework is unknown, or cannot work with this command */

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { quote } from '../../../src/base/quote.ts';
 import type { Test } from '../../../src/testing/test.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import { readList, readResults, requestFile } from './common/events.ts';
+import { readList, readResults, requestFile } from './common/plugin-events.ts';
 import type { Framework, FrameworkRequest, Step } from './common/framework.ts';
 import { findProgram } from './common/invocation.ts';
 

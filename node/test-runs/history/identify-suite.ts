@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { basename, posix, resolve } from 'node:path';
 import type { CommandContext } from '../../cli/terminal/command-context.ts';
 import { askGit } from '../../client/git.ts';
-import { parseRemote } from '../../pipelines/event.ts';
+import { parseRemote } from '../../client/git-remote.ts';
 
 export interface SuiteIdentity {
   readonly suite: string;

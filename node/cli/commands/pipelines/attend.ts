@@ -10,7 +10,7 @@ import { drive } from '../../../pipelines/run/drive.ts';
 import type { JobStarter } from '../../../pipelines/run/job-starter.ts';
 import { allJobs, isNamed, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
-import { saveArtifacts } from '../../../pipelines/save-artifacts.ts';
+import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 
 export interface AttendOptions extends ConnectionOptions, QuietOption {
   readonly artifacts?: string;

@@ -4,7 +4,12 @@ import { EXIT } from '../../../client/exit-codes.ts';
 import { plain } from '../../../client/plain-text.ts';
 import { table } from '../../terminal/table.ts';
 import { InvalidConfig } from '../../../pipelines/config/problem.ts';
-import { flatten, type PipelineJobView, type PipelineView, plannedViews } from './pipeline-view.ts';
+import {
+  flatten,
+  type PipelineJobView,
+  type PipelineView,
+  plannedViews,
+} from '../../../pipelines/results/pipeline-view.ts';
 import type { Planned, PlannedJob, PlanRequest } from '../../../pipelines/plan/plan.ts';
 import { isGenerated, planChild } from '../../../pipelines/run/child-pipeline.ts';
 import { isNamed, outcomeOfTrigger } from '../../../pipelines/run/pipeline-state.ts';

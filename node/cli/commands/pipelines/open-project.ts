@@ -1,21 +1,16 @@
 import { posix, relative, resolve } from 'node:path';
+import { parseRemote, type Remote } from '../../../client/git-remote.ts';
+import type { Variable } from '../../../pipelines/variables/variables.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { nameOf, readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { Checkout, CONFIG_FILE, findProject } from '../../../pipelines/checkout.ts';
-import { openOtherSources } from '../../../pipelines/config/other-sources.ts';
+import { Checkout, CONFIG_FILE, findProject } from '../../../pipelines/project/checkout.ts';
+import { openOtherSources } from '../../../pipelines/project/other-sources.ts';
 import type { OtherSources } from '../../../pipelines/config/repository.ts';
-import {
-  changesOf,
-  eventVariables,
-  OF_EVENT,
-  parseRemote,
-  type Remote,
-  type Values,
-} from '../../../pipelines/event.ts';
-import type { PlanRequest, Variable } from '../../../pipelines/plan/plan.ts';
-import { variableOfSecret } from '../../../pipelines/run/private-variables.ts';
-import { parseVariablesFile, type ProjectVariable } from '../../../pipelines/variables-file.ts';
+import { changesOf, eventVariables, OF_EVENT, type Values } from '../../../pipelines/project/event-variables.ts';
+import type { PlanRequest } from '../../../pipelines/plan/plan.ts';
+import { variableOfSecret } from '../../../pipelines/variables/private-variables.ts';
+import { parseVariablesFile, type ProjectVariable } from '../../../pipelines/variables/variables-file.ts';
 
 /** What planning needs from the machine of the command. */
 export interface SourceOptions {

@@ -8,7 +8,7 @@ import { formatCommand, formatDuration } from '../../../client/format.ts';
 import { logLines } from '../../../client/log-lines.ts';
 import { plain } from '../../../client/plain-text.ts';
 import { table } from '../../terminal/table.ts';
-import { type PipelineJobView, type PipelineView, plannedViews } from './pipeline-view.ts';
+import { type PipelineJobView, type PipelineView, plannedViews } from '../../../pipelines/results/pipeline-view.ts';
 import {
   allJobs,
   fullName,

@@ -8,7 +8,7 @@ import { plain } from '../../../client/plain-text.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { attend, type AttendOptions } from './attend.ts';
 import { printProblems, problemsOf } from './check.ts';
-import { createRun } from '../../../pipelines/create-run.ts';
+import { createRun } from '../../../pipelines/start-pipeline.ts';
 import { dryRun } from './dry-run.ts';
 import { openProject, type Project, type ProjectOptions } from './open-project.ts';
 import { planPipeline } from '../../../pipelines/plan/plan-pipeline.ts';
@@ -16,7 +16,7 @@ import type { Plan, Planned } from '../../../pipelines/plan/plan.ts';
 import { JobStarter } from '../../../pipelines/run/job-starter.ts';
 import type { JobSettings } from '../../../pipelines/run/record.ts';
 import { cancelSuperseded } from '../../../pipelines/run/supersede.ts';
-import { findJobs, selectJobs } from '../../../pipelines/select-jobs.ts';
+import { findJobs, selectJobs } from '../../../pipelines/plan-run.ts';
 
 type JobOptions = Pick<SpecOptions, 'project' | 'queue' | 'priority' | 'cpu' | 'memory' | 'constraint' | 'isolation'>;
 

@@ -3,7 +3,7 @@ import { join, normalize } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import { readJunit } from '../../results/read-junit.ts';
-import { isFailed, unexplainedExit } from '../common/events.ts';
+import { isFailed, unexplainedExit } from '../common/plugin-events.ts';
 import type { StepResult } from '../common/framework.ts';
 import { readTap, type ReportedCases } from './read-tap.ts';
 

@@ -2,7 +2,7 @@ import { Parser, type Result } from 'tap-parser';
 import { stringify } from 'yaml';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/clip-output.ts';
-import { isFailed } from '../common/events.ts';
+import { isFailed } from '../common/plugin-events.ts';
 import { linesIn } from '../common/lines-in.ts';
 
 /** A failure counts even without a plan, which a program that ends early may never print. */

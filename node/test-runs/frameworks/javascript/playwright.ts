@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
-import { readList, readResults } from '../common/events.ts';
+import { readList, readResults } from '../common/plugin-events.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
 import { findNodeTool } from './node-invocation.ts';

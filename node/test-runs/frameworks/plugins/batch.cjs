@@ -1,6 +1,6 @@
-// What the plugins of all JavaScript tools share. It writes the events of ../events.ts.
+// What the plugins of all JavaScript tools share. It writes the events of ../common/plugin-events.ts.
 
-/** @import { CaseResult, Test } from '../../../../../src/testing/test.ts' */
+/** @import { CaseResult, Test } from '../../../../src/testing/test.ts' */
 
 const { openSync, readFileSync, writeFileSync } = require('node:fs');
 const { join, relative } = require('node:path');

@@ -1,7 +1,7 @@
 // Lists and reports the tests of Playwright. Their ids are lines for its `--test-list`.
 
 /** @import { Suite, TestCase, TestError, TestResult } from '@playwright/test/reporter' */
-/** @import { CaseResult, Test } from '../../../../../src/testing/test.ts' */
+/** @import { CaseResult, Test } from '../../../../src/testing/test.ts' */
 
 const batch = require('./batch.cjs');
 

@@ -1,4 +1,4 @@
-"""Lists or selects the tests of pytest 7 or newer, and writes the events of ../events.ts."""
+"""Lists or selects the tests of pytest 7 or newer, and writes the events of ../common/plugin-events.ts."""
 
 from __future__ import annotations
 

@@ -2,7 +2,8 @@ import { stringify } from 'yaml';
 import { InvalidConfig } from '../../../../node/pipelines/config/problem.ts';
 import type { Repository } from '../../../../node/pipelines/config/repository.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
-import type { PlannedJob, PlanRequest, Variable } from '../../../../node/pipelines/plan/plan.ts';
+import type { PlannedJob, PlanRequest } from '../../../../node/pipelines/plan/plan.ts';
+import type { Variable } from '../../../../node/pipelines/variables/variables.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 
 export type Texts = Readonly<Record<string, string>>;

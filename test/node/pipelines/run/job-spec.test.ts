@@ -5,9 +5,10 @@ import { describe, expect, it } from 'vitest';
 import { scanFolder } from '../../../../node/blobs/trees/scan-folder.ts';
 import type { OtherSources } from '../../../../node/pipelines/config/repository.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
-import type { ScriptJob, Variable } from '../../../../node/pipelines/plan/plan.ts';
+import type { ScriptJob } from '../../../../node/pipelines/plan/plan.ts';
 import { scriptSpec } from '../../../../node/pipelines/run/job-spec.ts';
-import { packPrivate } from '../../../../node/pipelines/run/private-variables.ts';
+import { packPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
+import type { Variable } from '../../../../node/pipelines/variables/variables.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { flatten, type PipelineView } from '../../../../../node/cli/commands/pipelines/pipeline-view.ts';
+import { flatten, type PipelineView } from '../../../../../node/pipelines/results/pipeline-view.ts';
 import { startHere } from '../../../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES } from '../../../../support/workloads/example-pipelines.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';

@@ -1,0 +1,83 @@
+import { randomBytes } from 'node:crypto';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { Variable } from './variables.ts';
+
+/**
+ * Everybody who may read a job can read its spec, so private variables reach it in secrets. The number of secrets is
+ * limited, so the variables of one environment scope share them, each on lines of its own.
+ */
+
+/** The first line of each secret. The cluster refuses one without a line that is long enough to be masked. */
+const HEADING = 'private variables of a pipeline';
+const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
+
+export interface Packed {
+  /** A private one has the value `SECRET:LINE:COUNT`. Lines count from 0. */
+  readonly variables: readonly Variable[];
+  readonly secrets: ReadonlyMap<string, string>;
+}
+
+/** @throws Rejection `tooLarge` */
+export function packPrivate(given: readonly Variable[]): Packed {
+  const secrets = new Map<string, string>();
+  const lastOfScope = new Map<string | undefined, string>();
+  const variables = given.map((variable): Variable => {
+    if (!variable.private) return variable;
+    const { key, value, scope } = variable;
+    const fits = (before = HEADING): boolean => Buffer.byteLength(`${before}\n${value}`) <= LIMITS.secretBytes;
+    if (!fits()) throw new Rejection('tooLarge', `${key} does not fit into ${LIMITS.secretBytes} bytes (secretBytes)`);
+    const last = lastOfScope.get(scope);
+    const name = last !== undefined && fits(secrets.get(last)) ? last : `PIPELINE_${randomBytes(8).toString('hex')}`;
+    const before = secrets.get(name) ?? HEADING;
+    secrets.set(name, `${before}\n${value}`);
+    lastOfScope.set(scope, name);
+    return { ...variable, stored: true, value: `${name}:${before.split('\n').length}:${value.split('\n').length}` };
+  });
+  return { variables, secrets };
+}
+
+/** The variable for a secret that the project of the cluster has already. */
+export function variableOfSecret(name: string): Variable {
+  return { key: name, value: name, private: true, stored: true };
+}
+
+/** Reverses `packPrivate` for the variables that are known, so that rules can compare their values. */
+export function unpackPrivate(packed: readonly Variable[], known: readonly Variable[]): readonly Variable[] {
+  return packed.map((variable) => {
+    if (!variable.private || placeOf(variable).lines === null) return variable;
+    const { key, scope } = variable;
+    return known.findLast((one) => one.private && one.key === key && one.scope === scope) ?? variable;
+  });
+}
+
+/** Where the value of a stored private variable is. `lines` is null if it is the whole secret. */
+export function placeOf({ value }: Variable): { readonly secret: string; readonly lines: string | null } {
+  const [secret = '', ...lines] = value.split(':');
+  return { secret, lines: lines.length === 0 ? null : lines.join(' ') };
+}
+
+/** Also deletes those of pipelines that nobody has ended and that can no longer be continued. */
+export async function storeSecrets(client: QuorateClient, project: string, { secrets }: Packed): Promise<void> {
+  if (secrets.size === 0) return;
+  const all = await client.secrets.list({ project }).catch(ignoreDenied);
+  const expired = (all ?? []).filter(({ createdAt }) => Date.now() - Date.parse(createdAt) > LIMITS.pipelineTtlMs);
+  await deleteSecrets(
+    client,
+    project,
+    expired.map(({ name }) => name),
+  );
+  for (const [name, value] of secrets) await client.secrets.set({ project, name }, value);
+}
+
+/** Deletes only secrets of pipelines. Without the right to do that, they stay until they have expired. */
+export async function deleteSecrets(client: QuorateClient, project: string, names: readonly string[]): Promise<void> {
+  for (const name of names)
+    if (OWN_SECRET.test(name)) await client.secrets.delete({ project, name }).catch(ignoreDenied);
+}
+
+function ignoreDenied(error: unknown): undefined {
+  if (!(error instanceof ApiError) || (error.code !== 'forbidden' && error.status !== 404)) throw error;
+}

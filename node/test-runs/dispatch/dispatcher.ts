@@ -1,0 +1,187 @@
+import { addAbortListener, setMaxListeners } from 'node:events';
+import { sleep } from '../../../src/async/sleep.ts';
+import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
+import type { CaseResult, Test } from '../../../src/testing/test.ts';
+import type { Steps } from './steps.ts';
+import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
+
+/** A slot is given up after so many workers in a row that finished no batch. */
+const TRIES = 5;
+const PAUSE_MS = 1000;
+/** How long workers may take at the end to return their last results. A frozen machine never does. */
+const GRACE_MS = 5000;
+/** If so many batches report nothing and none reports anything, dividing them further is pointless. */
+const SILENT_BATCHES = 100;
+
+export interface DispatcherDependencies {
+  readonly site: Site;
+  readonly steps: Pick<Steps, 'setUp' | 'list' | 'batch'>;
+  readonly schedule: (tests: readonly Test[]) => Scheduler;
+  /** Milliseconds since the start of the run. */
+  readonly now: () => number;
+  readonly onBatch: (batch: Batch, failures: readonly CaseResult[], scheduler: Scheduler) => void;
+  readonly notice: (text: string) => void;
+}
+
+/** Keeps a worker in each slot, lets the first one list the tests, and gives a batch to each that is free. */
+export class Dispatcher {
+  readonly #dependencies: DispatcherDependencies;
+  readonly #end = new AbortController();
+  readonly #slots: Set<Slot>;
+  /** Slots whose worker has a machine and has not joined the scheduler yet. */
+  readonly #starting = new Set<Slot>();
+  /** Workers that have found nothing to do since the last change. */
+  readonly #idle = new Set<Worker>();
+  #changed = Promise.withResolvers<void>();
+  #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
+  /** Null once a batch has reported something. */
+  #silentBatches: number | null = 0;
+  #lastLoss: WorkerLost | null = null;
+
+  constructor(dependencies: DispatcherDependencies) {
+    this.#dependencies = dependencies;
+    this.#slots = new Set(dependencies.site.slots);
+    setMaxListeners(0, this.#end.signal);
+  }
+
+  /**
+   * Returns when all tests have a verdict, no worker is left for them, or the signal aborts.
+   * @throws WorkerLost, its cause or the reason of the signal if the tests were not even listed; StepFailed
+   */
+  async run(signal: AbortSignal): Promise<Scheduler> {
+    using _interrupt = addAbortListener(signal, () => this.#finish());
+    using cleanup = new DisposableStack();
+    const overdue = Promise.withResolvers<void>();
+    cleanup.use(
+      addAbortListener(this.#end.signal, () => {
+        cleanup.adopt(setTimeout(overdue.resolve, GRACE_MS), clearTimeout);
+      }),
+    );
+    const served = [...this.#slots].map((slot, at) =>
+      Promise.race([this.#serve(slot, String(at + 1)), overdue.promise]),
+    );
+    for (const end of await Promise.allSettled(served)) if (end.status === 'rejected') throw end.reason;
+    if (typeof this.#scheduler !== 'string') return this.#scheduler;
+    signal.throwIfAborted();
+    if (this.#lastLoss?.cause instanceof Error) throw this.#lastLoss.cause;
+    throw new WorkerLost(`no worker could list the tests: ${this.#lastLoss?.message}`);
+  }
+
+  async #serve(slot: Slot, id: string): Promise<void> {
+    const { signal } = this.#end;
+    try {
+      for (let tries = 0; tries < TRIES; tries += 1) {
+        await sleep(Math.max(tries - 1, 0) * PAUSE_MS, { signal });
+        if ((await this.#runWorker(slot, id, () => (tries = 0))) !== 'replace') break;
+      }
+    } catch (error) {
+      if (signal.aborted && error instanceof Error && error.name === 'AbortError') return;
+      this.#finish();
+      throw error;
+    } finally {
+      this.#slots.delete(slot);
+      this.#notify();
+    }
+  }
+
+  async #runWorker(slot: Slot, id: string, onBatch: () => void): Promise<WorkerLost['next'] | 'done'> {
+    const { site, steps, notice } = this.#dependencies;
+    const { signal } = this.#end;
+    let name = `worker ${id}`;
+    try {
+      await using workspace = await slot.open(signal, () => this.#starting.add(slot));
+      const { machine, pool } = workspace;
+      name += ` on ${machine}`;
+      if (!site.pools.includes(pool)) throw new WorkerLost(`the run has no pool ${pool}`, 'giveUp');
+      await steps.setUp(workspace, signal);
+      const scheduler = await this.#listed(workspace);
+      this.#starting.delete(slot);
+      for await (const batch of this.#batchesFor(scheduler, { id, machine, pool }, slot)) {
+        await this.#runBatch(scheduler, workspace, batch);
+        onBatch();
+      }
+      return 'done';
+    } catch (error) {
+      if (!(error instanceof WorkerLost)) throw error;
+      this.#lastLoss = error;
+      if (!signal.aborted) notice(`${name} is lost: ${error.message}`);
+      return error.next;
+    } finally {
+      this.#starting.delete(slot);
+      this.#notify();
+    }
+  }
+
+  async #listed(workspace: Workspace): Promise<Scheduler> {
+    const { steps, schedule } = this.#dependencies;
+    while (this.#scheduler === 'listing') await this.#changed.promise;
+    this.#end.signal.throwIfAborted();
+    if (this.#scheduler !== 'unlisted') return this.#scheduler;
+    this.#scheduler = 'listing';
+    try {
+      return (this.#scheduler = schedule(await steps.list(workspace, this.#end.signal)));
+    } catch (error) {
+      this.#scheduler = 'unlisted';
+      if (!(error instanceof WorkerLost)) this.#finish();
+      throw error;
+    } finally {
+      this.#notify();
+    }
+  }
+
+  async *#batchesFor(scheduler: Scheduler, worker: Worker, slot: Slot): AsyncGenerator<Batch, void> {
+    scheduler.join(worker);
+    try {
+      while (!this.#end.signal.aborted) {
+        const starting = [...this.#starting].filter(({ pool }) => pool === slot.pool).length;
+        const batch = scheduler.next(worker, this.#dependencies.now(), starting);
+        if (batch !== null) yield batch;
+        else if (scheduler.open() === 0) this.#finish();
+        // A device stays taken, or a worker that is meant for another pool would get it.
+        else if (slot.pool !== null && this.#isSpare(scheduler, worker)) return;
+        else if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
+        else await this.#changed.promise;
+      }
+    } finally {
+      scheduler.leave(worker);
+    }
+  }
+
+  /** Others can use its room if the idle workers of its machine are enough for all that may have to run again. */
+  #isSpare(scheduler: Scheduler, { machine, pool }: Worker): boolean {
+    return [...this.#idle].filter((one) => one.machine === machine && one.pool === pool).length >= scheduler.open(pool);
+  }
+
+  async #runBatch(scheduler: Scheduler, workspace: Workspace, batch: Batch): Promise<void> {
+    const { steps, now, onBatch, notice } = this.#dependencies;
+    const outcome = await steps.batch(workspace, batch.tests, this.#end.signal).catch((error: unknown) => {
+      scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
+      throw error;
+    });
+    this.#silentBatches = this.#silentBatches === null || outcome.results.size > 0 ? null : this.#silentBatches + 1;
+    const givesUp =
+      batch.tests.length === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
+    const error = givesUp ? { error: 'giving up, because the command reports no results at all' } : {};
+    const failures = scheduler.finish(batch, { ...outcome, ...error }, now());
+    onBatch(batch, failures, scheduler);
+    const missing = batch.tests.length - outcome.results.size;
+    if (missing > 0 && batch.tests.length > 1 && outcome.end !== 'stopped') {
+      notice(
+        `dividing a batch, because ${missing} of its ${batch.tests.length} tests have no result: ${outcome.problem}`,
+      );
+    }
+    if (givesUp) this.#finish();
+    this.#notify();
+  }
+
+  #finish(): void {
+    this.#end.abort();
+    this.#notify();
+  }
+
+  #notify(): void {
+    this.#idle.clear();
+    this.#changed.resolve();
+    this.#changed = Promise.withResolvers();
+  }
+}

@@ -1,0 +1,131 @@
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { BatchOutcome } from '../../../src/testing/scheduler.ts';
+import type { BatchResults, CaseResult, Test } from '../../../src/testing/test.ts';
+import { hasFailure } from '../../../src/testing/verdicts.ts';
+import type { Framework, Step } from '../frameworks/common/framework.ts';
+import type { CoverageMerger } from '../coverage/coverage-merger.ts';
+import { type RanStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from '../workers/workspace.ts';
+
+/** What a shell ends with if it cannot start a program. */
+const NOT_STARTED: readonly (number | null)[] = [126, 127];
+
+export interface StepsOptions extends Omit<StepLimits, 'signal'> {
+  /** A command that each worker runs first. */
+  readonly setup: string | undefined;
+  /** The kind of device that each worker has. */
+  readonly device: string | undefined;
+}
+
+/** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
+export class Steps {
+  readonly #framework: Framework;
+  readonly #coverage: CoverageMerger;
+  readonly #options: StepsOptions;
+
+  constructor(framework: Framework, coverage: CoverageMerger, options: StepsOptions) {
+    this.#framework = framework;
+    this.#coverage = coverage;
+    this.#options = options;
+  }
+
+  async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
+    const { setup: script } = this.#options;
+    if (script === undefined) return;
+    const { exitCode, output, timeout } = await this.#run(
+      workspace,
+      { script },
+      this.#startLimits(signal),
+      async (ran) => ran,
+    );
+    if (exitCode === 0) return;
+    throw new WorkerLost(`--setup ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLineOf(output)}`, 'giveUp');
+  }
+
+  /** @throws StepFailed */
+  list(workspace: Workspace, signal: AbortSignal): Promise<readonly Test[]> {
+    return this.#run(workspace, this.#framework.list, this.#startLimits(signal), async (ran) => {
+      signal.throwIfAborted();
+      if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
+      if (NOT_STARTED.includes(ran.exitCode)) throw new CommandMissing(ran.output);
+      const listed = await this.#framework.readList(ran).catch((error: unknown) => {
+        throw error instanceof Rejection ? new StepFailed(workspace.mask(error.message), ran.output) : error;
+      });
+      if (listed.length > LIMITS.tests)
+        throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
+      return [...new Map(listed.map((test) => [test.id, test])).values()];
+    });
+  }
+
+  /** All tests fail once a device is gone. So if the last one has not passed, the setup shows whether it still works. */
+  async batch(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
+    const outcome = await this.#runTests(workspace, tests, signal);
+    const isSuspect = outcome.results.size < tests.length || [...outcome.results.values()].slice(-1).some(hasFailure);
+    if (isSuspect && this.#options.device !== undefined && !signal.aborted) await this.setUp(workspace, signal);
+    return outcome;
+  }
+
+  /** For setting up and listing, which may be silent for longer than a test. */
+  #startLimits(signal: AbortSignal): StepLimits {
+    return { signal, outputTimeoutMs: Math.max(this.#options.outputTimeoutMs ?? 0, LIMITS.testSilenceMs) };
+  }
+
+  #runTests(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
+    return this.#run(workspace, this.#framework.run(tests), { ...this.#options, signal }, async (ran) => {
+      const { exitCode, output, timeout } = ran;
+      const read = masked(await this.#framework.readResults(tests, ran), workspace);
+      const { results, unfinished } = read;
+      if (exitCode === null && timeout === null) return { results, end: 'stopped' };
+      if (results.size === 0 && unfinished === undefined && NOT_STARTED.includes(exitCode))
+        throw new CommandMissing(output);
+      await this.#coverage.add(ran);
+      const failure = exitCode === null ? ran.isHung : exitCode !== 0;
+      const common = { output, ...(failure && { hasFailed: true as const }) };
+      if (exitCode !== null)
+        return { problem: `it has no result; the exit code was ${exitCode}`, ...read, ...common, end: 'exited' };
+      const error =
+        results.size === tests.length ? { error: `the command ${timeout} after its last test\n${output}` } : {};
+      return { ...read, ...error, ...common, problem: `it ${timeout}`, end: 'timedOut' };
+    });
+  }
+
+  async #run<Result>(
+    workspace: Workspace,
+    step: Step,
+    limits: StepLimits,
+    read: (ran: RanStep) => Promise<Result>,
+  ): Promise<Result> {
+    await using folder = await mkdtempDisposable(join(tmpdir(), 'quorate-step-'));
+    const ran = await workspace.run(step, folder.path, limits);
+    return await read({ ...ran, output: workspace.mask(ran.output) });
+  }
+}
+
+/** This machine lacks the framework. Others may have it. */
+class CommandMissing extends WorkerLost {
+  constructor(output: string) {
+    super(`the command cannot be started: ${lastLineOf(output)}`, 'giveUp');
+  }
+}
+
+function lastLineOf(output: string): string {
+  return output.trimEnd().split('\n').at(-1) ?? '';
+}
+
+function masked({ results, error, ...rest }: BatchResults, workspace: Workspace): BatchResults {
+  const mask = ({ name, message, output, ...one }: CaseResult): CaseResult => ({
+    ...one,
+    name: workspace.mask(name),
+    ...(message && { message: workspace.mask(message) }),
+    // Only failures keep their output, so that a large suite fits into memory.
+    ...(output && one.status === 'failed' && { output: workspace.mask(output) }),
+  });
+  return {
+    ...rest,
+    results: new Map(results.entries().map(([id, result]) => [id, { ...result, cases: result.cases.map(mask) }])),
+    ...(error !== undefined && { error: workspace.mask(error) }),
+  };
+}

@@ -1,0 +1,91 @@
+import { createReadStream, statSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
+import type { BatchResults, Test, TestResult } from '../../../src/testing/test.ts';
+import type { Framework, FrameworkRequest, StepResult } from './common/framework.ts';
+import { shellWords } from './common/invocation.ts';
+import { exitCodeOf, linesOf, listedLines, logged } from './common/step-files.ts';
+import { Transcript } from './common/transcript.ts';
+
+/** A program has the help text of the library, or loads it. */
+const SIGNATURE = /--gtest_list_tests|libgtest/;
+const REPLACED_FLAG = /^--gtest_(?:brief|color|print_time|output|fail_fast)\b/;
+const ENVIRONMENT = `unset GTEST_BRIEF GTEST_COLOR GTEST_PRINT_TIME GTEST_OUTPUT GTEST_FAIL_FAST
+unset GTEST_TOTAL_SHARDS GTEST_SHARD_INDEX`;
+const EVENT = /\[ +(?<action>RUN|OK|FAILED|SKIPPED) +\] (?<id>[^\s,]+)(?:.* \((?<ms>\d+) ms\))?/;
+const STATUSES: Readonly<Record<string, 'passed' | 'skipped'>> = { OK: 'passed', SKIPPED: 'skipped' };
+const FAILED_ASSERTION = /: Failure$/;
+
+export async function detectGoogleTest({ command, folder, name }: FrameworkRequest): Promise<Framework | null> {
+  const [program = '', ...args] = command;
+  const path = program.includes('/') ? resolve(folder, program) : null;
+  const isNamed = name === 'gtest' || args.some((word) => word.startsWith('--gtest_'));
+  if (!isNamed && (path === null || !(await hasSignature(path)))) return null;
+  const inProject = path?.startsWith(`${folder}/`) ? relative(folder, path) : null;
+  const words = [inProject === null ? program : `./${inProject}`, ...args.filter((word) => !REPLACED_FLAG.test(word))];
+  const start = `${ENVIRONMENT}\n${shellWords(words)}`;
+  return {
+    name: 'gtest',
+    startupMs: 50,
+    installed: inProject === null ? [] : [inProject],
+    list: { script: `${start} --gtest_list_tests >"$QUORATE_TEST_OUT/list"` },
+    readList,
+    run: (tests) => ({
+      script: logged(`${start} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
+      files: { flags: `--gtest_filter=${tests.map(({ id }) => id).join(':')}\n` },
+    }),
+    readResults,
+  };
+}
+
+async function hasSignature(path: string): Promise<boolean> {
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return false;
+  let text = '';
+  for await (const piece of createReadStream(path, 'latin1') as AsyncIterable<string>) {
+    text = text.slice(-SIGNATURE.source.length) + piece;
+    if (SIGNATURE.test(text)) return true;
+  }
+  return false;
+}
+
+async function readList(result: StepResult): Promise<readonly Test[]> {
+  const tests: Test[] = [];
+  let suite = '';
+  for (const line of await listedLines(result)) {
+    // What the program prints at its start may precede the first suite in the same line.
+    suite = /^(?! )(?:.*? )??(\S+)\.(?: {2}#|$)/.exec(line)?.[1] ?? suite;
+    const name = /^ {2}(\S+)(?: {2}#|$)/.exec(line)?.[1];
+    if (name !== undefined && suite !== '') tests.push({ id: `${suite}.${name}`, suite, name, group: suite });
+  }
+  return tests;
+}
+
+async function readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults> {
+  const exitCode = await exitCodeOf(result, 'gtest');
+  const read = (await readOutput(tests, linesOf(result, 'gtest.log'))).conclude(exitCode);
+  if (exitCode !== 0) return read;
+  const disabled = tests.filter(({ id }) => /(?:^|[./])DISABLED_/.test(id));
+  return { ...read, results: new Map([...disabled.map(skipped), ...read.results]) };
+}
+
+function skipped({ id, suite, name }: Test): readonly [string, TestResult] {
+  return [id, { ms: 0, cases: [{ suite, name: name ?? id, status: 'skipped', ms: 0, message: 'disabled' }] }];
+}
+
+async function readOutput(tests: readonly Test[], lines: AsyncIterable<string>): Promise<Transcript> {
+  const transcript = new Transcript(tests);
+  const byId = new Map(tests.map((test) => [test.id, test]));
+  for await (const line of lines) {
+    const event = EVENT.exec(line);
+    const { action = '', id = '', ms = '0' } = event?.groups ?? {};
+    const test = byId.get(id);
+    if (action === 'RUN' && test !== undefined) transcript.start(test, test.name ?? id);
+    else if (event !== null && transcript.current?.test.id === id) {
+      if (event.index > 0) transcript.print(line.slice(0, event.index));
+      transcript.end(STATUSES[action] ?? 'failed', Number(ms));
+    } else {
+      transcript.hasFailedOutside ||= transcript.current === null && FAILED_ASSERTION.test(line);
+      transcript.print(line);
+    }
+  }
+  return transcript;
+}

@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import { parseExpression } from '../../../../node/pipelines/variables/expression.ts';
+import { Variables } from '../../../../node/pipelines/variables/variables.ts';
+import { variableList } from '../plan/planning.ts';
+
+const variables = new Variables(variableList({ REF: 'fix/Login', EMPTY: '', PATTERN: '/^FIX/i', NESTED: '$REF' }));
+
+test.each([
+  ['$REF', true],
+  ['$EMPTY', false],
+  ['$UNSET', false],
+  ['$UNSET == null', true],
+  ['$EMPTY == null', false],
+  ['$UNSET == ""', false],
+  ["'fix/Login' != $REF", false],
+  ['$NESTED == $REF', false],
+  ['$NESTED == "$REF"', true],
+  ['$REF =~ /^fix\\// && $REF =~ /Log/', true],
+  ['$REF =~ /login/', false],
+  ['$REF =~ /login/i', true],
+  ['$UNSET =~ /^$/', true],
+  ['$REF =~ $PATTERN', true],
+  ['$REF !~ $UNSET', true],
+  ['"23" =~ "1234"', true],
+  ['$REF || $UNSET && $UNSET', true],
+  ['($REF || $UNSET) && $UNSET', false],
+  ['$EMPTY ||\n$REF\n', true],
+  ['$EMPTY && $REF', false],
+  ['!$EMPTY && !($REF == "x")', true],
+  ['!"false"', false],
+  ['true == false', false],
+])('%j is %s', (text, expected) => {
+  expect(parseExpression(text)(variables)).toBe(expected);
+});
+
+test.each([
+  ['', 'unexpected end'],
+  ['($A', 'unexpected end'],
+  ['$A $B', 'unexpected $B'],
+  ['${A}', 'unexpected ${A}'],
+  ['$A == main', 'unexpected main'],
+  ['$A = "x"', 'unexpected ='],
+  ['&& $A', 'unexpected &&'],
+  ['$A =~ /./', 'unexpected /./'],
+  ['$A =~ /(?!x)/', '/(?!x)/ is not a valid RE2 pattern'],
+  ['('.repeat(201), 'more than 200 tokens'],
+])('rejects %j', (text, detail) => {
+  expect(() => parseExpression(text)).toThrow(`invalid expression syntax: ${detail}`);
+});

@@ -1,0 +1,137 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Dispatcher } from '../../../../node/test-runs/dispatch/dispatcher.ts';
+import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
+import { CoverageMerger } from '../../../../node/test-runs/coverage/coverage-merger.ts';
+import { Steps } from '../../../../node/test-runs/dispatch/steps.ts';
+import { type RanStep, type Slot, type StepLimits, WorkerLost } from '../../../../node/test-runs/workers/workspace.ts';
+import { isolate } from '../../../../src/testing/batching.ts';
+import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
+import { times } from '../../../../src/testing/strategies.ts';
+
+type Answer = Partial<RanStep> | ((limits: StepLimits) => Promise<Partial<RanStep>>);
+
+const OK = { exitCode: 0 };
+const FAILS = { exitCode: 1 };
+const CRASHES = { exitCode: 139 };
+const GONE = () => Promise.reject(new WorkerLost('gone', 'giveUp'));
+const LOST = () => Promise.reject(new WorkerLost('lost'));
+
+/** Its tests are files, whose results follow from the exit code. */
+const frameworkOf = (length: number): Framework => ({
+  name: 'fake',
+  startupMs: 0,
+  list: { script: 'list' },
+  readList: async () => Array.from({ length }, (_, at) => ({ id: `t${at}`, suite: `t${at}`, name: null, group: '' })),
+  run: () => ({ script: 'run' }),
+  async readResults(tests, { exitCode }) {
+    if (exitCode === CRASHES.exitCode) return { results: new Map(), unfinished: { test: tests[0]!.id, name: 'case' } };
+    const status = exitCode === 0 ? 'passed' : 'failed';
+    return {
+      results: new Map(tests.map(({ id, suite }) => [id, { ms: 1, cases: [{ suite, name: 'case', status, ms: 1 }] }])),
+    };
+  },
+});
+
+/** Its workers give these answers to their steps, and repeat the last one. Listing always works. */
+function slotOf(machine: string, ...answers: readonly Answer[]): Slot {
+  let at = 0;
+  return {
+    pool: '',
+    open: async () => ({
+      machine,
+      pool: '',
+      mask: (text) => text,
+      async run({ script }, folder, limits) {
+        const answer: Answer = script === 'list' ? OK : (answers[at++] ?? answers.at(-1)!);
+        const ran = typeof answer === 'function' ? await answer(limits) : answer;
+        return { exitCode: 0, output: '', timeout: null, isHung: false, folder, root: '/', ...ran };
+      },
+      [Symbol.asyncDispose]: async () => undefined,
+    }),
+  };
+}
+
+interface Options extends Omit<SchedulerOptions, 'tests'> {
+  readonly length?: number;
+  readonly setup?: string;
+  readonly device?: string;
+  readonly signal?: AbortSignal;
+}
+
+/** @returns the conclusion, and how each batch has ended */
+async function dispatch(slots: readonly Slot[], { length = 1, setup, device, signal, ...options }: Options = {}) {
+  const scheduler = await new Dispatcher({
+    site: { pools: [''], slots },
+    steps: new Steps(frameworkOf(length), new CoverageMerger(), { setup, device }),
+    schedule: (tests) => new Scheduler({ tests, batching: isolate(), ...options }),
+    now: () => 0,
+    onBatch: () => undefined,
+    notice: () => undefined,
+  }).run(signal ?? new AbortController().signal);
+  return [scheduler.conclusion(), ...scheduler.report().batches.map(({ end }) => end)];
+}
+
+describe('Dispatcher', () => {
+  const twice = { repetition: times(2), passes: 'all', dropsUnneeded: false, lostRetries: 0 } as const;
+  const phone = { setup: 'install', device: 'android', retries: 0 };
+
+  it.each<[string, readonly Answer[], Options, readonly string[]]>([
+    ['a worker is replaced', [LOST, OK], { retries: 0 }, ['passed', 'lost', 'exited']],
+    ['no worker is left for a retry', [FAILS, GONE], {}, ['incomplete', 'exited', 'lost']],
+    ['a retry is lost too often', [FAILS, LOST], { lostRetries: 0 }, ['incomplete', 'exited', 'lost']],
+    ['a repetition is lost too often', [OK, LOST], twice, ['incomplete', 'exited', 'lost']],
+    ['a failure is certain before a loss', [FAILS, GONE], twice, ['failed', 'exited', 'lost']],
+    ['a device is gone', [OK, FAILS], phone, ['incomplete', 'lost']],
+    ['a test fails on a device that works', [OK, FAILS, OK], phone, ['failed', 'exited']],
+    ['a setup without a device is not repeatable', [OK, FAILS], { setup: 'mkdir', retries: 0 }, ['failed', 'exited']],
+    [
+      'a quarantined case hides others by a crash',
+      [CRASHES],
+      { retries: 0, isQuarantined: (_, { name }) => name === 'case' },
+      ['failed', 'exited'],
+    ],
+    [
+      'a quarantined file crashes',
+      [CRASHES],
+      { retries: 0, isQuarantined: ({ id }) => id === 't0' },
+      ['passed', 'exited'],
+    ],
+  ])('concludes a run in which %s', async (_, answers, options, expected) => {
+    expect(await dispatch([slotOf('a', ...answers)], options)).toEqual(expected);
+  });
+
+  it('runs all tests on the machine that is left', async () => {
+    const ends = await dispatch([slotOf('a', GONE), slotOf('b', OK)], { length: 2 });
+    expect(ends.filter((end) => end !== 'lost')).toEqual(['passed', 'exited', 'exited']);
+  });
+
+  it('fails a command that reports no results, although retries are left', async () => {
+    const [conclusion, ...ends] = await dispatch([slotOf('a', CRASHES)], { retries: 500, totalRetries: 500 });
+    expect([conclusion, ends.length]).toEqual(['failed', 100]);
+  });
+
+  it('gives up a worker whose setup hangs', async () => {
+    const slot = slotOf('a', async ({ outputTimeoutMs }) => ({
+      exitCode: null,
+      timeout: `hung for ${outputTimeoutMs}`,
+    }));
+    await expect(dispatch([slot], phone)).rejects.toThrow('--setup hung for 600000');
+  });
+
+  it('returns the results after an interrupt although a machine is frozen', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const interrupt = new AbortController();
+    const begun = Promise.withResolvers<void>();
+    const slot = slotOf('a', async () => {
+      begun.resolve();
+      return OK;
+    });
+    const frozen: Slot = { pool: '', open: () => new Promise(() => undefined) };
+    const ended = dispatch([slot, frozen], { length: 2, signal: interrupt.signal });
+    await begun.promise;
+    interrupt.abort();
+    vi.runAllTimers();
+    expect((await ended)[0]).toBe('incomplete');
+  });
+});
