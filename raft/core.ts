@@ -77,8 +77,8 @@ export class Core {
     this.verifiedIndex = this.#commitIndex;
     this.#issuedHardState = stored.hardState;
     this.#reported = this.#roleChange();
-    assert(this.#commitIndex <= this.log.lastIndex, 'everything committed is in the stored log');
-    assert(this.log.lastTerm <= this.#term, 'the stored term is not behind the stored log');
+    assert(this.#commitIndex <= this.log.lastIndex, 'the stored log contains all committed entries');
+    assert(this.log.lastTerm <= this.#term, 'the stored term is at least that of the stored log');
     this.resetElectionTimer();
     // After a restart the node does not know whether it had granted a lease, so it assumes that it had.
     if (options.reads === 'lease') this.heardTick = 0;
@@ -139,7 +139,7 @@ export class Core {
   }
 
   follow(term: Term, leader: NodeId | null): void {
-    assert(term >= this.#term, 'the term never goes back');
+    assert(term >= this.#term, 'the term never decreases');
     if (term > this.#term) {
       this.#term = term;
       this.#vote = null;
@@ -176,7 +176,7 @@ export class Core {
   }
 
   grantVote(to: NodeId): void {
-    assert(this.#vote === null || this.#vote === to, 'one vote a term');
+    assert(this.#vote === null || this.#vote === to, 'a node votes at most once per term');
     this.#vote = to;
   }
 
@@ -187,7 +187,7 @@ export class Core {
 
   truncateFrom(index: Index): void {
     assert(this.#state.role === 'follower', 'only a follower truncates: a leader only appends');
-    assert(index > this.#commitIndex, 'what is committed is never truncated');
+    assert(index > this.#commitIndex, 'committed entries are never truncated');
     assert(this.out.entries.length === 0, 'a step truncates before it appends');
     this.log.truncateFrom(index);
     this.durability.truncated(index);
@@ -195,8 +195,8 @@ export class Core {
   }
 
   restore(snapshot: SnapshotMeta): void {
-    assert(this.#state.role === 'follower', 'only a follower takes a snapshot');
-    assert(snapshot.index > this.#commitIndex, 'a snapshot never takes the state back');
+    assert(this.#state.role === 'follower', 'only a follower installs a snapshot');
+    assert(snapshot.index > this.#commitIndex, 'a snapshot never moves the state backwards');
     this.log.restore(snapshot);
     this.durability.replaced();
     this.#commitIndex = snapshot.index;
@@ -208,17 +208,17 @@ export class Core {
   }
 
   commitTo(index: Index): void {
-    assert(index <= this.log.lastIndex, 'only what is in the log is committed');
+    assert(index <= this.log.lastIndex, 'only entries in the log are committed');
     if (index > this.#commitIndex) this.#commitIndex = index;
   }
 
   appliedTo(index: Index): void {
-    assert(index <= this.#handedOut, 'only what was handed out is applied');
+    assert(index <= this.#handedOut, 'only entries that were returned as committed are applied');
     if (index > this.#applied) this.#applied = index;
   }
 
   compact(index: Index): void {
-    assert(index <= this.#applied, 'only what is applied is compacted');
+    assert(index <= this.#applied, 'only applied entries are compacted');
     if (index > this.log.baseIndex) this.log.compact(index);
   }
 

@@ -65,7 +65,7 @@ export class Durability {
   }
 
   persisted(seq: number): void {
-    assert(seq <= this.#issued, 'only a write that was asked for completes');
+    assert(seq <= this.#issued, 'only a requested write completes');
     this.#persisted = Math.max(this.#persisted, seq);
     let done = 0;
     for (const write of this.#inFlight) {

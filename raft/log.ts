@@ -82,7 +82,7 @@ export class RaftLog {
 
   get #lastRecord(): ConfigurationRecord {
     const record = this.#configurations.at(-1);
-    assert(record !== undefined, 'a configuration is always in force');
+    assert(record !== undefined, 'there is always a current configuration');
     return record;
   }
 
@@ -145,7 +145,7 @@ export class RaftLog {
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       assert(entry.index === this.lastIndex + 1, 'the log has no gaps');
-      assert(entry.term >= this.lastTerm, 'terms in the log never go back');
+      assert(entry.term >= this.lastTerm, 'terms in the log never decrease');
       if (this.#runs.at(-1)?.term !== entry.term) this.#runs.push({ term: entry.term, first: entry.index });
       if (entry.kind === 'configuration') this.#configurations.push(entry);
       this.#entries.push(entry);
@@ -154,7 +154,7 @@ export class RaftLog {
   }
 
   truncateFrom(index: Index): void {
-    assert(index > this.#baseIndex, 'what was compacted is never truncated');
+    assert(index > this.#baseIndex, 'compacted entries are never truncated');
     for (let last = this.lastIndex; last >= index; last -= 1) this.#bytes -= entryBytes(this.entryAt(last));
     this.#entries.length = index - this.#baseIndex - 1;
     this.#runs = this.#runs.filter((run) => run.first < index);
@@ -163,9 +163,9 @@ export class RaftLog {
 
   compact(index: Index): void {
     const term = this.termAt(index);
-    assert(term !== null, 'only what is in the log can be compacted');
+    assert(term !== null, 'only entries in the log can be compacted');
     const configuration = this.#configurations.findLast((record) => record.index <= index);
-    assert(configuration !== undefined, 'a configuration is always in force');
+    assert(configuration !== undefined, 'there is always a current configuration');
     for (let first = this.firstIndex; first <= index; first += 1) this.#bytes -= entryBytes(this.entryAt(first));
     this.#entries = this.#entries.slice(index - this.#baseIndex);
     const cut = this.#runs.findLastIndex((run) => run.first <= index + 1);

@@ -95,7 +95,7 @@ export class Progress {
   }
 
   sent(lastIndex: Index, bytes: number): void {
-    assert(this.#state !== 'snapshot', 'nothing is appended while a snapshot is under way');
+    assert(this.#state !== 'snapshot', 'no entries are sent while a snapshot is in progress');
     if (this.#state === 'probe') {
       this.#probeSent = true;
       return;

@@ -156,7 +156,7 @@ export class Raft {
   snapshotMeta(index: Index): SnapshotMeta {
     const { log, applied } = this.#core;
     const term = log.termAt(index);
-    assert(term !== null && index <= applied, 'a snapshot is taken of what is applied and still in the log');
+    assert(term !== null && index <= applied, 'a snapshot is taken at an applied index that is still in the log');
     return { index, term, configuration: log.configurationAt(index) };
   }
 

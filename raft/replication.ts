@@ -162,7 +162,7 @@ function askForSnapshot(core: Core, peer: NodeId, progress: Progress): void {
     progress.pauseProbe();
     return;
   }
-  assert(core.log.baseIndex <= core.applied, 'what is no longer in the log is in the state machine');
+  assert(core.log.baseIndex <= core.applied, 'compacted entries have been applied');
   progress.needsSnapshot();
   core.out.snapshots.push({ to: peer, term: core.term });
 }

@@ -3,7 +3,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-# What was installed from, so that a checkout that only touches the lock file asks no registry.
+# What was installed from, so that a checkout that only touches the lock file does not contact the registry.
 installed=node_modules/.installed-lock.json
 
 up_to_date() {
@@ -14,13 +14,13 @@ up_to_date() {
 if up_to_date; then exit 0; fi
 
 if ! command -v npm >/dev/null 2>&1; then
-  echo 'Quorate needs Node 20 or newer with npm to install itself; it brings its own Node 26 for everything else.' >&2
+  echo 'Quorate needs Node 20 or newer with npm for the installation, which includes the Node 26 that it runs on.' >&2
   exit 1
 fi
 
 echo 'Installing packages (once, and after the lock file changed) ...' >&2
 npm ci --no-audit --no-fund --loglevel=error >&2
-# Node is an optional package, because there is one for each kind of machine. npm leaves it out without a word when the
+# Node is an optional package, because there is one for each kind of machine. npm silently skips it when the
 # download fails, as it may while another npm fills the same cache.
 has_node() {
   case "$(node_modules/.bin/node --version 2>/dev/null || echo none)" in
@@ -32,10 +32,10 @@ has_node || npm ci --no-audit --no-fund --loglevel=error >&2
 if ! has_node; then
   # Prints the library that is missing.
   if [ -e node_modules/.bin/node ] && ! node_modules/.bin/node --version >&2; then
-    echo "Node 26 is installed and does not start. If it lacks libatomic, install the system's package libatomic1 or libatomic." >&2
+    echo "Node 26 is installed but does not start. If it lacks libatomic, install the system's package libatomic1 or libatomic." >&2
     exit 1
   fi
-  echo 'No package brought Node 26: does npm leave out optional packages (npm config get omit), or is there none for this machine?' >&2
+  echo 'Node 26 was not installed: either npm omits optional packages (see npm config get omit), or there is no build for this platform.' >&2
   exit 1
 fi
 touch node_modules/.package-lock.json

@@ -28,7 +28,8 @@ export function findImageBuilder(): string | null {
 export async function buildImage(parts: Parts, work: string, destination: string): Promise<string> {
   const name = findImageBuilder();
   const builder = BUILDERS[name ?? ''];
-  if (name === null || builder === undefined) throw new Error('no program can build images');
+  if (name === null || builder === undefined)
+    throw new Error('no image builder found: install podman, buildah or docker');
   const { version } = await readAbout();
   const tag = `quorate:${version.replace('~', '-')}`;
   // Instead of the stage with this name, which would bundle the program a second time.

@@ -69,8 +69,8 @@ if (folder === undefined || kinds.length === 0 || !ARCHITECTURES.includes(arch))
 const reasons = kinds.map(reasonAgainst).filter((reason) => reason !== null);
 for (const reason of reasons) console.error(`scripts/package: ${reason}`);
 const possible = kinds.filter((kind) => reasonAgainst(kind) === null);
-// Others than the builder read the files that they install.
+// The installed files must be readable by all users.
 process.umask(0o022);
 if (possible.length > 0) await buildPackages(possible, folder, arch);
-// Who names a kind needs it; `all` are those that this machine can build.
+// A kind that was requested by name is required; `all` skips those that this machine cannot build.
 if (wanted !== 'all' && reasons.length > 0) process.exitCode = 1;

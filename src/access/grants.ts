@@ -160,3 +160,6 @@ function isNarrower(wide: readonly string[] | undefined, narrow: readonly string
 function hasScope({ scopes }: Grant, needed: Scope): boolean {
   return (scopes as readonly Scope[]).includes(needed);
 }
+
+/** Whether the caller may see what is in a project. */
+export type Sees = (project: string) => boolean;

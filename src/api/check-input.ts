@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import { Rejection } from '../base/errors.ts';
+import { fieldPath } from '../base/fields.ts';
 
 /**
  * Checks input from outside against a schema.
@@ -17,13 +18,4 @@ export function checkInput<Schema extends z.ZodType>(schema: Schema, value: unkn
   }
   const message = path === '' ? issue.message : `${path}: ${issue.message}`;
   throw new Rejection('invalidRequest', message, path === '' ? {} : { field: path });
-}
-
-function fieldPath(path: readonly PropertyKey[]): string {
-  let text = '';
-  for (const part of path) {
-    if (typeof part === 'number') text += `[${part}]`;
-    else text += text === '' ? String(part) : `.${String(part)}`;
-  }
-  return text;
 }

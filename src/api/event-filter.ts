@@ -4,7 +4,7 @@ import type { JobState } from '../jobs/job.ts';
 import type { EventKind, JobEventView } from './views/event-view.ts';
 import { kindOf, type KeptChange } from './views/to-event-view.ts';
 
-/** Which events a reader gets: all that is given must match. */
+/** Selects the events for a reader. An event must match all fields that are given. */
 export interface EventFilter {
   readonly kinds: ReadonlySet<EventKind>;
   readonly job?: JobId | undefined;

@@ -13,7 +13,7 @@ export const EXEC_PROTOCOL = 'quorate.exec.v1';
 /** Before a token in the list of subprotocols, because a web page cannot set the header `Authorization`. */
 export const TOKEN_PROTOCOL_PREFIX = 'quorate.token.';
 
-/** How often a client hears from the node at least. */
+/** The longest interval between two messages of the node. */
 export const EXEC_ALIVE_MS = 15_000;
 
 const SIDE_MAX = 65_535;
@@ -57,7 +57,7 @@ export type ExecAnswer =
   | { readonly type: 'started' }
   /** Sent every `EXEC_ALIVE_MS`, because web pages do not see the pings of a WebSocket. */
   | { readonly type: 'alive' }
-  /** So much more of the input was accepted. */
+  /** The command has accepted this many more bytes of input. */
   | { readonly type: 'read'; readonly bytes: number }
   | {
       readonly type: 'exit';

@@ -1,8 +1,8 @@
 import { Rejection } from './errors.ts';
 
 /**
- * Reads text files as people save them: UTF-8 with or without a byte-order mark, and UTF-16 with one, as PowerShell
- * writes it. Any other encoding is refused, because a wrong guess would change the text without notice.
+ * Decodes text files: UTF-8 with or without a byte-order mark, and UTF-16 with one, as PowerShell writes it. Any other
+ * encoding is refused, because a wrong guess would silently change the text.
  */
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
@@ -40,7 +40,7 @@ export function decodeText(bytes: Uint8Array, what: string): string {
 
 /**
  * The same for a text that arrives in pieces: its bytes as UTF-8 without a byte-order mark. Bytes that are not UTF-8 pass
- * unchanged, because whoever splits the text into lines can name the line.
+ * unchanged, because the caller that splits the text into lines can name the line.
  * @throws Rejection `invalidRequest` for UTF-16 that is damaged or has no mark
  */
 export async function* toUtf8(chunks: AsyncIterable<Uint8Array>, what: string): AsyncGenerator<Uint8Array, void> {
@@ -52,7 +52,7 @@ export async function* toUtf8(chunks: AsyncIterable<Uint8Array>, what: string): 
     try {
       return encoder.encode(decoder.decode(bytes, { stream: more }));
     } catch {
-      throw new Rejection('invalidRequest', `${what} is damaged UTF-16: ${REMEDY}`);
+      throw new Rejection('invalidRequest', `${what} is not valid UTF-16: ${REMEDY}`);
     }
   };
   const begin = (bytes: Uint8Array): Uint8Array => {
@@ -103,7 +103,7 @@ export function refuseInvalidUtf8({ byte, line, column }: Place, what: string): 
   const hex = byte.toString(16).toUpperCase().padStart(2, '0');
   throw new Rejection(
     'invalidRequest',
-    `${what} is not UTF-8: the byte 0x${hex} in line ${line}, column ${column} is of another encoding; ${REMEDY}`,
+    `${what} is not UTF-8: the byte 0x${hex} in line ${line}, column ${column} is invalid; ${REMEDY}`,
   );
 }
 
@@ -121,7 +121,7 @@ function encodingOf(bytes: Uint8Array, what: string): { readonly encoding: Encod
 function notDecodable(text: Uint8Array, encoding: Encoding, what: string): Rejection {
   const place = encoding === 'utf-8' ? findInvalidUtf8(text) : null;
   if (place !== null) refuseInvalidUtf8(place, what);
-  return new Rejection('invalidRequest', `${what} is damaged UTF-16: ${REMEDY}`);
+  return new Rejection('invalidRequest', `${what} is not valid UTF-16: ${REMEDY}`);
 }
 
 /** A second mark is text. */

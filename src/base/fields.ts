@@ -22,7 +22,7 @@ export function readBy<Value>(read: (text: string) => Value, fault: (value: Valu
  * Text that is passed to the operating system as bytes. An unpaired surrogate has no UTF-8 encoding, and would silently
  * become another character.
  */
-export const wellFormed = z.string().refine((value) => value.isWellFormed(), 'must not contain half a surrogate pair');
+export const wellFormed = z.string().refine((value) => value.isWellFormed(), 'must not contain an unpaired surrogate');
 export const text = wellFormed.refine((value) => !value.includes('\0'), 'must not contain NUL');
 
 /**
@@ -43,3 +43,13 @@ export const identifier = z
 
 export const jobReference = z.string().refine(isJobId, 'must be the id of a job: a UUID in lower case');
 export const groupReference = z.string().refine(isGroupId, 'must be the id of a group: a UUID in lower case');
+
+/** Formats the path of a field, for example `resources.memory` or `command[0]`. */
+export function fieldPath(path: readonly PropertyKey[]): string {
+  let text = '';
+  for (const part of path) {
+    if (typeof part === 'number') text += `[${part}]`;
+    else text += text === '' ? String(part) : `.${String(part)}`;
+  }
+  return text;
+}

@@ -1,6 +1,6 @@
 /**
- * Every limit that a user can meet, under the name that errors report. docs/reference/limits.md is generated from the comments,
- * and its units from the ends of the names: `Bytes`, `Ms`, `Length` and `Characters`.
+ * Every limit that a user can reach, under the name that errors report. docs/reference/limits.md is generated from the
+ * comments, and its units from the suffixes of the names: `Bytes`, `Ms`, `Length` and `Characters`.
  */
 export const LIMITS = {
   /** A job spec as JSON. */
@@ -9,7 +9,7 @@ export const LIMITS = {
   batchLineBytes: 256 * 1024,
   /** Jobs in one batch. */
   batchJobs: 1_000_000,
-  /** Responses that the clients of all batches of a node have not read yet, beyond 2 MiB for each batch. */
+  /** Unread responses of all batches on one node, beyond 2 MiB for each batch. */
   batchUnreadBytes: 64 * 1024 * 1024,
   /** Jobs of a batch that are proposed to the log together. */
   batchChunkJobs: 512,
@@ -29,7 +29,7 @@ export const LIMITS = {
   batchedBlobBytes: 256 * 1024,
   /** Unfinished uploads of blobs on one node whose hash is not known yet. */
   blobUploads: 1000,
-  /** How long such an upload is kept when nothing is sent. */
+  /** How long such an upload is kept without new data. */
   blobUploadIdleMs: 60 * 60 * 1000,
   /** All blobs of one node, unless `--blob-space` is set. */
   blobSpaceBytes: 64 * 1024 * 1024 * 1024,
@@ -111,31 +111,31 @@ export const LIMITS = {
   cronLength: 256,
   /** The largest `catchUp` of a schedule. */
   catchUpMaxMs: 365 * 24 * 60 * 60 * 1000,
-  /** Builds that the cluster remembers. Above it, those without news for the longest time are removed first. */
+  /** Builds that the cluster remembers. Above it, the least recently updated ones are removed first. */
   invocations: 10_000,
   /** How long a build is remembered. */
   invocationTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** The events of one build. */
   invocationBytes: 1024 * 1024 * 1024,
-  /** GitLab servers that the cluster is a runner of. */
+  /** Connected GitLab servers. */
   gitlabConnections: 20,
-  /** The token of a runner or of a job of GitLab. */
+  /** A GitLab runner token or job token. */
   gitlabTokenLength: 1024,
-  /** Jobs of one GitLab server at the same time. */
+  /** Concurrent jobs of one GitLab server. */
   gitlabJobs: 200,
-  /** What a GitLab server sends to describe a job. */
+  /** The description of a job that a GitLab server sends. */
   gitlabJobBytes: 512 * 1024,
-  /** The variables of a job of GitLab that not everybody may read. */
+  /** The private variables of a GitLab job. */
   gitlabVariablesBytes: 96 * 1024,
-  /** All artifacts of a job of GitLab, before they are compressed. */
+  /** All artifacts of a GitLab job, uncompressed. */
   gitlabArtifactBytes: 4 * 1024 ** 3,
-  /** One file of the configuration of a pipeline, or with its variables. */
+  /** One configuration file or variables file of a pipeline. */
   pipelineFileBytes: 2 * 1024 * 1024,
   /** Values in the configuration of a pipeline, with anchors, `extends` and `!reference` expanded. */
   pipelineValues: 1_000_000,
-  /** Nested maps and lists in it. */
+  /** Nested maps and lists in the configuration of a pipeline. */
   pipelineNesting: 100,
-  /** Files that it includes. */
+  /** Files that the configuration of a pipeline includes. */
   pipelineIncludes: 150,
   /** How long fetching one included file or project may take. */
   pipelineFetchMs: 60 * 1000,
@@ -151,9 +151,9 @@ export const LIMITS = {
   pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
   /** Tests of one run of `quorate test`. */
   tests: 500_000,
-  /** Its retries, or repetitions, of one test. */
+  /** Retries or repetitions of one test in a test run. */
   testRuns: 10_000,
-  /** Its workers in one pool. */
+  /** Workers in one pool of a test run. */
   testWorkers: 256,
   /** How long a batch of tests may print nothing, unless `--output-timeout` is set. */
   testSilenceMs: 10 * 60 * 1000,
@@ -187,13 +187,13 @@ export const LIMITS = {
   namesAtOnce: 1000,
   /** Blobs that one name lists besides its digest, such as the layers of an image. */
   contentParts: 1000,
-  /** The longest `ttl` of a name for content: how long it stays after its last use. */
+  /** The longest `ttl` of a name for content: how long it is kept after its last use. */
   nameTtlMaxMs: 365 * 24 * 60 * 60 * 1000,
-  /** Beginnings of names (`fallback`) that one search tries. */
+  /** Prefixes (`fallback`) that one search for a name tries. */
   nameFallbacks: 16,
   /** Blobs that all names list together. */
   allContentParts: 1_000_000,
-  /** The caches of one project. Above it, those that were not used for longest are removed. */
+  /** The caches of one project. Above it, the least recently used ones are removed. */
   cacheBytes: 50 * 1024 * 1024 * 1024,
   /** A manifest in the image registry. */
   manifestBytes: 4 * 1024 * 1024,
@@ -221,11 +221,11 @@ export const LIMITS = {
   priorityMax: 100,
   /** The largest `retry.max` and `retry.lostMax`. */
   retryMax: 100,
-  /** How often one job is preempted; after that it runs to its end. */
+  /** Preemptions of one job; after that it runs to completion. */
   preemptions: 3,
   /** Lost runners that ran one job and did not return. Then the job ends as `lost`, because it may be the cause. */
   runnersLost: 4,
-  /** About how long one job waits after attempts that could not be started. Then it ends as `lost`. */
+  /** The approximate total backoff of one job after attempts that could not be started. Then it ends as `lost`. */
   startPausesMs: 60 * 60 * 1000,
   /** Attempts of one job, including those that clients requested. */
   attempts: 1000,
@@ -257,7 +257,7 @@ export const LIMITS = {
   identityKeysKeptMs: 24 * 60 * 60 * 1000,
   /** An identity token. */
   identityTokenLength: 16 * 1024,
-  /** By how much the clocks of an identity provider and of the cluster may differ. */
+  /** The allowed clock skew between an identity provider and the cluster. */
   clockDifferenceMs: 60 * 1000,
   /** How long an identity token of a job is valid. It also ends with the timeout of the job. */
   identityTtlMs: 10 * 60 * 1000,
@@ -265,19 +265,19 @@ export const LIMITS = {
   signingKeys: 10,
   /** Identity tokens that were exchanged for tokens of the cluster, until they expire. */
   exchangedTokens: 50_000,
-  /** Those of them that one person, or the pipelines of one branch, have. */
+  /** Exchanged tokens of one user, or of the pipelines of one branch. */
   exchangedTokensEach: 5_000,
   /** The longest lifetime of a token that an identity token is exchanged for. */
   exchangedTokenTtlMaxMs: 24 * 60 * 60 * 1000,
   /** Entries of the audit log about settings, such as tokens, members and queues. The oldest are removed first. */
   auditSettings: 100_000,
-  /** The same for commands in running jobs, exchanged identity tokens, backups and the like. */
+  /** Entries of the audit log about access, such as commands in running jobs, logins and backups. */
   auditAccess: 100_000,
-  /** The same for changes of secrets and the jobs that received them. */
+  /** Entries of the audit log about changes of secrets and the jobs that received them. */
   auditSecrets: 100_000,
-  /** The same for changes of jobs, groups, schedules and names. */
+  /** Entries of the audit log about changes of jobs, groups, schedules and names. */
   auditActivity: 250_000,
-  /** The same for refused requests. */
+  /** Entries of the audit log about refused requests. */
   auditRefused: 100_000,
   /** Nodes that can join with one join token. */
   joinTokenUses: 1000,
@@ -285,23 +285,23 @@ export const LIMITS = {
   joinTokenTtlMaxMs: 30 * 24 * 60 * 60 * 1000,
   /** Members of the cluster, and also its runners. */
   members: 1000,
-  /** Runners of the cluster that are no members. */
+  /** Hosted runners: those that are not members of the cluster. */
   hostedRunners: 4000,
-  /** The same for one token. */
+  /** Hosted runners that use one token. */
   tokenRunners: 1000,
-  /** Jobs that one of them runs at the same time. */
+  /** Concurrent jobs of one hosted runner. */
   hostedRunnerJobs: 1000,
-  /** How long a request of such a runner may wait for a job. */
+  /** How long a request of a hosted runner may wait for a job. */
   hostedWaitMaxMs: 5000,
-  /** Requests of such runners that one node processes at the same time. */
+  /** Requests of hosted runners that one node processes at the same time. */
   hostedRequests: 4096,
-  /** A piece of a log that such a runner sends. */
+  /** One chunk of a log that a hosted runner sends. */
   hostedLogPieceBytes: 2 * 1024 * 1024,
-  /** The outputs of a job at such a runner, packed and unpacked. */
+  /** The outputs of a job on a hosted runner, compressed or uncompressed. */
   hostedArtifactBytes: 8 * 1024 * 1024 * 1024,
   /** HTTP requests that one node processes at the same time. */
   httpInflight: 4096,
-  /** The same for requests without a token, such as logins. */
+  /** HTTP requests without a token, such as logins, that one node processes at the same time. */
   httpPublicInflight: 256,
   /** Open HTTP connections of one node. */
   httpConnections: 16_384,
@@ -315,13 +315,15 @@ export const LIMITS = {
   eventFollowers: 1024,
   /** Requests that follow the audit log at one node. */
   auditFollowers: 64,
-  /** The stdout or stderr of one attempt. Output above it is discarded, and the attempt says so. */
+  /** The stdout or stderr of one attempt. Output above it is discarded, and the attempt reports the truncation. */
   logBytes: 1024 * 1024 * 1024,
   /** Attempts of one machine that run, or whose end the cluster has not recorded yet. */
   runnerAttempts: 20_000,
   /** Commands and shells that clients run in the jobs of one machine at the same time. */
   execProcesses: 256,
-  /** How long the client of such a command may answer no ping, as while it is stopped. Then the command ends. */
+  /**
+   * How long the client of such a command may leave pings unanswered, as while it is suspended. Then the command ends.
+   */
   execSilentMs: 30 * 60 * 1000,
   /** Ended attempts whose output one machine keeps; the oldest are removed first. */
   keptAttempts: 20_000,

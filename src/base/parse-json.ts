@@ -1,7 +1,7 @@
 import { Rejection } from './errors.ts';
 import { jsonErrorPosition } from './json-position.ts';
 
-/** Word processors and shells put them in place of the quotation mark of JSON. */
+/** Word processors and shells substitute these for the double quotes of JSON. */
 const OTHER_QUOTES = /[“”„‟«»‘’‚']/;
 
 /** @throws Rejection `invalidRequest` with the position where the text stops being JSON */
@@ -15,7 +15,7 @@ export function parseJson(text: string): unknown {
     const column = at - before.lastIndexOf('\n');
     const what = at === text.length ? 'ends too early' : 'is malformed';
     const found = text[at] ?? '';
-    const hint = OTHER_QUOTES.test(found) ? `: ${found} stands where " is needed` : '';
+    const hint = OTHER_QUOTES.test(found) ? `: expected " but found ${found}` : '';
     throw new Rejection('invalidRequest', `the JSON ${what} at position ${at} (line ${line}, column ${column})${hint}`);
   }
 }

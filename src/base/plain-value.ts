@@ -1,6 +1,6 @@
 /**
- * The value of a setting or a token as it is meant. Files with variables that were written on Windows add a carriage
- * return, and programs that read such files without a shell keep the quotation marks around values.
+ * Strips what environment files add to a value: a carriage return if they were written on Windows, and quotation marks
+ * if they are read without a shell.
  */
 export function plainValue(text: string): string {
   const line = text.replace(/[\r\n]+$/, '');

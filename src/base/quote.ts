@@ -1,4 +1,4 @@
-/** One word of a shell that stands for exactly this text. */
+/** Quotes text as a single shell word. */
 export function quote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

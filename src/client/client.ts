@@ -23,7 +23,7 @@ export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
    * QUORATE_URL and QUORATE_TOKEN; without them, a web page uses its own origin, and a program this machine.
    */
   readonly urls?: readonly string[];
-  /** How long a wait or a followed log goes on while no node is reachable. */
+  /** How long a wait or a followed log keeps retrying while no node is reachable. */
   readonly reconnectMs?: number;
   /** A connection that follows a log or events is replaced when nothing arrived for this long. */
   readonly silentMs?: number;
@@ -41,7 +41,7 @@ const DEFAULT_SILENT_MS = 45_000;
  *
  * All methods reject with an ApiError when a node refuses, an UnreachableError when none answers, an
  * OutcomeUnknownError when the connection was lost after a request that must not be sent twice, a ProtocolError when
- * what answered is not a node, and with the reason of the given signal when that aborts.
+ * the response is not from a node, and with the reason of the given signal when that aborts.
  */
 export class QuorateClient {
   readonly jobs: JobsClient;

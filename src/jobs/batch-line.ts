@@ -61,7 +61,7 @@ export function resolveLine(
 ): JobSpec {
   const waitsFor = dependsOn?.map(({ job, ref, on }) => ({ job: job ?? idOf(ref as string), on }));
   if (waitsFor !== undefined && new Set(waitsFor.map(({ job }) => job)).size < waitsFor.length) {
-    throw new Rejection('invalidRequest', 'dependsOn: names a job twice', { field: 'dependsOn' });
+    throw new Rejection('invalidRequest', 'dependsOn: must not list a job twice', { field: 'dependsOn' });
   }
   const waited = new Set(dependsOn?.flatMap(({ ref }) => ref ?? []));
   const spec = {

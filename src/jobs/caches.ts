@@ -17,16 +17,16 @@ const cacheSchema = z.strictObject({
     .refine((path) => namesOfPath(path).length > 0, 'must be a folder below the work folder')
     .meta({ description: 'The folder, relative to the work folder.' }),
   fallback: z.array(contentName).max(LIMITS.nameFallbacks).optional().meta({
-    description: 'If there is no cache with the key: beginnings of keys, of which the newest is used.',
+    description: 'Key prefixes to try if no cache has the key. The newest match is used.',
   }),
   mode: z.enum(['both', 'read', 'write']).optional().meta({
-    description: '`read`: the folder is not stored afterwards. `write`: it is only stored. `both` when left out.',
+    description: '`read`: only restore the folder. `write`: only store it. Default: `both`.',
   }),
   on: z.enum(['succeeded', 'failed', 'finished']).optional().meta({
     description:
-      'After which attempts it is stored; `succeeded` when left out. `finished`: after both, but not after cancelled, timed-out or lost ones.',
+      'After which attempts the folder is stored. `finished`: after successful and failed ones, but not after cancelled, timed-out or lost ones. Default: `succeeded`.',
   }),
-  ttl: ttl.optional().meta({ description: `How long it stays after its last use; ${CACHE_TTL} when left out.` }),
+  ttl: ttl.optional().meta({ description: `How long the cache is kept after its last use. Default: ${CACHE_TTL}.` }),
 });
 export type JobCache = z.infer<typeof cacheSchema>;
 
@@ -35,7 +35,7 @@ export const cachesSchema = z
   .max(LIMITS.jobCaches)
   .refine(
     (all) => new Set(all.map(({ path }) => namesOfPath(path).join('/'))).size === all.length,
-    'names a path twice',
+    'must not list a path twice',
   );
 
 /** The folders of a relative path, without what changes nothing: `./a//b/` is `a/b`. */

@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import { Rejection } from '../base/errors.ts';
+import { fieldPath } from '../base/fields.ts';
 import { type BatchLineSpec, batchLineSchema } from './batch-line.ts';
 import { expectWaitsForInputs } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';
@@ -30,7 +31,7 @@ function checkSpec<Schema extends z.ZodType>(schema: Schema, input: unknown): z.
   refuseNames(result.error.issues);
   const issue = withinUnion(first);
   if (issue.code === 'unrecognized_keys') throw unknownField([...issue.path, issue.keys[0] ?? '']);
-  const field = pathOf(issue.path);
+  const field = fieldPath(issue.path);
   if (issue.code === 'invalid_key') {
     throw new Rejection('invalidRequest', `${field}: the key ${issue.issues[0]?.message ?? 'is not valid'}`, { field });
   }
@@ -42,7 +43,7 @@ function checkSpec<Schema extends z.ZodType>(schema: Schema, input: unknown): z.
 function refuseNames(issues: readonly z.core.$ZodIssue[]): void {
   for (const issue of issues) {
     if (issue.code !== 'unrecognized_keys' || !issue.keys.includes('ref')) continue;
-    const field = pathOf([...issue.path, 'ref']);
+    const field = fieldPath([...issue.path, 'ref']);
     throw new Rejection('unknownField', `${field}: only lines of a batch can be named by ref; use the id of a job`, {
       field,
     });
@@ -57,7 +58,7 @@ function withinUnion(issue: z.core.$ZodIssue): z.core.$ZodIssue {
 }
 
 function unknownField(path: readonly PropertyKey[]): Rejection {
-  const field = pathOf(path);
+  const field = fieldPath(path);
   return new Rejection('unknownField', `there is no field ${field}`, { field });
 }
 
@@ -73,14 +74,4 @@ function refuseProto(input: unknown, path: readonly string[] = []): void {
   if (typeof resources === 'object' && resources !== null && 'custom' in resources) {
     refuseProto(resources.custom, ['resources', 'custom']);
   }
-}
-
-/** Formats a path, for example `resources.memory` or `command[0]`. */
-function pathOf(path: readonly PropertyKey[]): string {
-  let text = '';
-  for (const part of path) {
-    if (typeof part === 'number') text += `[${part}]`;
-    else text += text === '' ? String(part) : `.${String(part)}`;
-  }
-  return text;
 }

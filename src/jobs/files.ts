@@ -43,7 +43,7 @@ export const inputsSchema = z.strictObject({
     .optional()
     .meta({ description: 'Folders that exist when it starts. They are created unless the trees contain them.' }),
   writable: z.boolean().optional().meta({
-    description: 'The files are copies of its own, which it may change. They are read-only when left out.',
+    description: 'Gives the job its own writable copies of the files. Default: read-only.',
   }),
 });
 
@@ -68,8 +68,12 @@ export function expectWaitsForInputs({ inputs, dependsOn = [] }: WithFiles): voi
   for (const [at, { job }] of (inputs?.outputsOf ?? []).entries()) {
     if (waitsFor.has(job)) continue;
     const field = `inputs.outputsOf[${at}].job`;
-    throw new Rejection('invalidRequest', `${field}: name it in dependsOn too: its outputs exist once it has ended`, {
-      field,
-    });
+    throw new Rejection(
+      'invalidRequest',
+      `${field}: must also be in dependsOn, because its outputs exist only after it has ended`,
+      {
+        field,
+      },
+    );
   }
 }

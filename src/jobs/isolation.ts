@@ -39,7 +39,7 @@ const serviceSchema = z.strictObject({
     .regex(/^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$/, 'must be a host name')
     .optional()
     .meta({
-      description: 'The host name by which the job reaches it; derived from the name of the image if left out.',
+      description: 'The host name by which the job reaches the service. Default: derived from the name of the image.',
     }),
   entrypoint: command.optional(),
   command: command.optional(),
@@ -51,19 +51,19 @@ const serviceSchema = z.strictObject({
 export const isolationFields = {
   isolation: z.enum(['process', 'sandbox']).optional().meta({
     description:
-      '`process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. If left out, its queue or its machine decides.',
+      '`process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides.',
   }),
   image: z.union([imageName, imageSchema], 'must be the name of an image, or an object with its name').optional().meta({
-    description: 'It runs in a container of this image. `command` is passed to its entrypoint.',
+    description: 'The container image to run the job in. `command` is passed to its entrypoint.',
   }),
   services: z
     .array(serviceSchema)
     .max(LIMITS.services)
     .optional()
-    .meta({ description: 'Containers that run beside a job with an `image`, such as databases.' }),
+    .meta({ description: 'Containers that run alongside a job with an `image`, such as databases.' }),
   network: z.enum(['outgoing', 'none']).optional().meta({
     description:
-      'What a job in a sandbox or an image can reach: `outgoing`, the default, or `none` except for the API of the cluster.',
+      'Network access of a job in a sandbox or an image: `outgoing` (default), or `none`, which allows only the API of the cluster.',
   }),
 };
 
@@ -99,15 +99,16 @@ export function isolationConstraint(isolation: Isolation): Constraint {
 export function expectIsolationFits(spec: Isolated): void {
   const { isolation, image, services, network, command: program } = spec;
   if (image !== undefined && isolation !== undefined)
-    throw misfit('isolation', 'leave it out: an image isolates the job');
-  if (image === undefined && services !== undefined) throw misfit('services', 'only jobs with an image can have them');
+    throw contradiction('isolation', 'must be omitted, because an image already isolates the job');
+  if (image === undefined && services !== undefined)
+    throw contradiction('services', 'only jobs with an image can have them');
   if (network === 'none' && image === undefined && isolation !== 'sandbox') {
-    throw misfit('network', 'only jobs in a sandbox or an image can be cut off from it');
+    throw contradiction('network', '"none" needs a sandbox or an image');
   }
   if (program.length === 0 && image === undefined)
-    throw misfit('command', 'only jobs with an image can leave it empty');
+    throw contradiction('command', 'only jobs with an image can leave it empty');
 }
 
-function misfit(field: string, message: string): Rejection {
+function contradiction(field: string, message: string): Rejection {
   return new Rejection('invalidRequest', `${field}: ${message}`, { field });
 }

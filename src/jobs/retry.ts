@@ -29,10 +29,12 @@ export function allowsRetryOf(retry: RetryPlan, past: readonly EndedAttempt[], r
   if (last === undefined) return false;
   switch (last.outcome) {
     case 'lost':
-      if (wasRefused(last)) return pausesAfter(count(past, wasRefused)) <= LIMITS.startPausesMs;
-      if (wasLeft(last))
-        return (last.startedAt === null || retry.lostMax > 0) && count(past, wasLeft) <= LIMITS.retryMax;
-      return count(past, (attempt) => isLost(attempt) && !wasRefused(attempt) && !wasLeft(attempt)) <= retry.lostMax;
+      if (failedToStart(last)) return pausesAfter(count(past, failedToStart)) <= LIMITS.startPausesMs;
+      if (runnerLeft(last))
+        return (last.startedAt === null || retry.lostMax > 0) && count(past, runnerLeft) <= LIMITS.retryMax;
+      return (
+        count(past, (attempt) => isLost(attempt) && !failedToStart(attempt) && !runnerLeft(attempt)) <= retry.lostMax
+      );
     case 'failed':
     case 'timedOut':
       return (
@@ -60,11 +62,11 @@ export function retryDelayMs(
   rules: RetryRules = 'current',
 ): number {
   const last = past.at(-1);
-  if (last === undefined || last.lostWith !== undefined || wasLeft(last) || (isLost(last) && rules === 'level1'))
+  if (last === undefined || last.lostWith !== undefined || runnerLeft(last) || (isLost(last) && rules === 'level1'))
     return 0;
   const { initialMs, factor, maxMs } = retry.backoff;
   const whole = isLost(last)
-    ? lostPauseMs(count(past, (attempt) => isLost(attempt) && attempt.lostWith === undefined && !wasLeft(attempt)))
+    ? lostPauseMs(count(past, (attempt) => isLost(attempt) && attempt.lostWith === undefined && !runnerLeft(attempt)))
     : Math.min(initialMs * factor ** (count(past, isFailed) - 1), maxMs);
   const draw = mix32(hash32(job), last.attempt) / 2 ** 32;
   return Math.round(whole * (1 - JITTER * draw));
@@ -100,12 +102,12 @@ function isLost({ outcome }: EndedAttempt): boolean {
  * Whether the attempt could not be started. One that ran counts as lost, whatever the cause: running it again costs as
  * much as the first time, and may not be allowed at all.
  */
-function wasRefused({ outcome, causedBy, startedAt }: EndedAttempt): boolean {
+function failedToStart({ outcome, causedBy, startedAt }: EndedAttempt): boolean {
   return outcome === 'lost' && causedBy !== undefined && causedBy !== 'stoppedRunner' && startedAt === null;
 }
 
 /** Whether its runner left the cluster as planned, which is no loss. */
-function wasLeft({ lostWith, causedBy }: EndedAttempt): boolean {
+function runnerLeft({ lostWith, causedBy }: EndedAttempt): boolean {
   return lostWith === 'leavingRunner' || causedBy === 'stoppedRunner';
 }
 

@@ -56,14 +56,14 @@ export const attemptLimitsSchema = z.strictObject({
     description: `${SIZE} An attempt that needs more fails with the reason \`outOfMemory\`.`,
   }),
   cpu: z.number().min(0.01).max(100_000).optional().meta({
-    description: 'Number of processors that it gets at most, even if others are idle. Fractions are allowed.',
+    description: 'The maximum number of processors, even if others are idle. Fractions are allowed.',
   }),
   processes: z
     .int()
     .min(1)
     .max(LIMITS.jobProcessesMax)
     .optional()
-    .meta({ description: 'Processes and threads at the same time.' }),
+    .meta({ description: 'The maximum number of concurrent processes and threads.' }),
 });
 
 const backoffSchema = z.strictObject({
@@ -82,12 +82,12 @@ export const retryPolicySchema = z.strictObject({
   on: z
     .array(z.enum(['failed', 'timedOut']))
     .optional()
-    .meta({ description: 'Which outcomes are retried; both when left out.' }),
+    .meta({ description: 'Which outcomes are retried. Default: both.' }),
   exitCodes: z
     .array(z.int().min(0).max(255))
     .max(256)
     .optional()
-    .meta({ description: 'Only these exit codes are retried; all when left out.' }),
+    .meta({ description: 'Only these exit codes are retried. Default: all.' }),
   backoff: backoffSchema.optional().meta({
     description: 'Duration between attempts: `initial`, multiplied by `factor` for each further one, up to `max`.',
   }),
@@ -105,10 +105,11 @@ const retrySchema = z.union([z.literal('never'), retryPolicySchema], {
 
 export const dependencyEnd = z.enum(['succeeded', 'failed', 'finished']);
 export const dependencyOn = dependencyEnd.optional().meta({
-  description: '`succeeded` when left out. `failed`: any other final state. `finished`: any final state.',
+  description:
+    'The final state that the job must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`.',
 });
 export const dependencySchema = z.strictObject({
-  job: jobReference.meta({ description: 'Its id.' }),
+  job: jobReference.meta({ description: 'The id of the job.' }),
   on: dependencyOn,
 });
 
@@ -125,15 +126,17 @@ export const jobSpecSchema = z.strictObject({
   name: name.optional().meta({ description: 'A display name; need not be unique.' }),
   project: identifier
     .optional()
-    .meta({ description: 'The project that it runs for; `default` when left out. Projects share a queue fairly.' }),
-  queue: identifier.optional().meta({ description: '`default` when left out.' }),
+    .meta({ description: 'The project that it runs for. Default: `default`. Projects share a queue fairly.' }),
+  queue: identifier.optional().meta({ description: 'The queue that it waits in. Default: `default`.' }),
   labels: labelsSchema.optional().meta({ description: 'Lists and events can be filtered by them.' }),
-  env: environment.optional().meta({ description: 'Added to the environment of the node that runs it.' }),
+  env: environment
+    .optional()
+    .meta({ description: 'Environment variables, in addition to `PATH`, `HOME` and the others that every job gets.' }),
   baseEnv: z.enum(['usual', 'none']).optional().meta({
-    description: '`none`: the job gets only these variables, and PATH if they do not set it.',
+    description: '`none`: the job gets only `env` and its secrets, and PATH if these do not set it.',
   }),
   commandLine: z.boolean().optional().meta({
-    description: 'It finds the `quorate` command of its node at the end of its PATH, also in a sandbox or an image.',
+    description: 'Appends the `quorate` command of the node to the PATH of the job, also in a sandbox or an image.',
   }),
   secrets: secretNames.optional().meta({
     description: 'Names of secrets of its project. They are set in its environment and masked in its log.',
@@ -141,20 +144,18 @@ export const jobSpecSchema = z.strictObject({
   workdir: relativePath
     .optional()
     .meta({ description: 'The directory that it starts in, relative to its work folder.' }),
-  stdin: wellFormed.optional().meta({ description: 'The contents of its standard input; empty when left out.' }),
-  inputs: inputsSchema.optional().meta({ description: 'What its work folder contains when it starts.' }),
+  stdin: wellFormed.optional().meta({ description: 'The contents of its standard input. Default: empty.' }),
+  inputs: inputsSchema.optional().meta({ description: 'The files in its work folder when it starts.' }),
   outputs: outputsSchema.optional().meta({
     description: 'Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`.',
   }),
   caches: cachesSchema.optional().meta({
-    description: 'Folders that it finds as earlier jobs of its project left them, and that are stored for later ones.',
+    description: 'Folders that are restored from earlier jobs of its project, and stored for later ones.',
   }),
-  resources: resourcesSchema
-    .optional()
-    .meta({ description: 'The resources that it needs; one processor when left out.' }),
+  resources: resourcesSchema.optional().meta({ description: 'The resources that it needs. Default: one processor.' }),
   limits: attemptLimitsSchema.optional().meta({
     description:
-      'What all its processes may use together. Without `memory`, its queue decides whether the memory in `resources` is a limit.',
+      'Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit.',
   }),
   constraints: z
     .array(readBy(parseConstraint))
@@ -181,7 +182,7 @@ export const jobSpecSchema = z.strictObject({
   dependsOn: z
     .array(dependencySchema)
     .max(LIMITS.dependencies)
-    .refine((all) => new Set(all.map(({ job }) => job)).size === all.length, 'names a job twice')
+    .refine((all) => new Set(all.map(({ job }) => job)).size === all.length, 'must not list a job twice')
     .optional()
     .meta({
       description:
@@ -192,7 +193,7 @@ export const jobSpecSchema = z.strictObject({
     description:
       'The id of a job. Cancelling it cancels this one. Defaults to the current job for submissions from inside a job.',
   }),
-  detach: z.boolean().optional().meta({ description: 'It is not cancelled with its parent.' }),
+  detach: z.boolean().optional().meta({ description: 'Keeps the job running when its parent is cancelled.' }),
   resourceGroup: identifier.optional().meta({
     description: 'Of all jobs of a project with the same resource group, only one is queued or running at a time.',
   }),
@@ -202,7 +203,7 @@ export const jobSpecSchema = z.strictObject({
       'What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it.',
   }),
   retention: duration(1000, LIMITS.retentionMaxMs).optional().meta({
-    description: 'A duration from `1s` to `365d`: how long it is kept once it is final; `7d` when left out.',
+    description: 'A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`.',
   }),
 });
 

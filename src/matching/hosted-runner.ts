@@ -1,7 +1,7 @@
 import type { TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 
-/** What the cluster knows of a runner that is no member: it has no replica, and asks any node for its jobs. */
+/** What the cluster knows of a runner that is not a member: it has no replica, and asks any node for its jobs. */
 export interface HostedRunner {
   /** Its name for users. */
   readonly name: string;

@@ -40,7 +40,7 @@ export class HeadsInOrder {
 
   /** Skips the remaining jobs of its class. */
   drop(head: Head): void {
-    assert(this.#heads.pop() === head, 'only the first head is taken');
+    assert(this.#heads.pop() === head, 'only the first head can be taken');
   }
 }
 

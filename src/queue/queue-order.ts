@@ -1,8 +1,8 @@
 import { assert } from '../base/errors.ts';
+import { LIMITS } from '../base/limits.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { firstKeyOf, type JobClass, Lane, orderKey, type SharedClasses } from './lane.ts';
-import { PriorityCounts } from './priority-counts.ts';
 import { SortedRun } from './sorted-run.ts';
 
 /** The queued jobs of one queue. */
@@ -155,4 +155,26 @@ export class JobQueue {
 
 function emptyQueue(name: string): Mutable {
   return { name, lanes: new Map(), sizes: new Map(), priorities: new PriorityCounts(), size: 0 };
+}
+
+/** Counts jobs by priority. */
+class PriorityCounts {
+  readonly #counts = new Uint32Array(LIMITS.priorityMax + 1);
+  #highest = -1;
+
+  /** The highest priority of any job; -1: there is none. */
+  get highest(): number {
+    return this.#highest;
+  }
+
+  add(priority: number): void {
+    this.#counts[priority] = (this.#counts[priority] ?? 0) + 1;
+    this.#highest = Math.max(this.#highest, priority);
+  }
+
+  remove(priority: number): void {
+    const left = (this.#counts[priority] ?? 0) - 1;
+    this.#counts[priority] = left;
+    if (left === 0 && priority === this.#highest) this.#highest = this.#counts.findLastIndex((count) => count > 0);
+  }
 }

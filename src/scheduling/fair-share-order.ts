@@ -144,12 +144,12 @@ export class FairShareOrder {
 
   #takeFirst() {
     const lane = this.#shares.firstLane();
-    assert(lane !== null, 'only whose turn it is may be served or passed');
+    assert(lane !== null, 'only the next job can be served or passed');
     this.#shares.takeOut(lane);
     lane.heads ??= new HeadsInOrder(lane.before.lane.classes.values());
     const { heads } = lane;
     const head = heads.next();
-    assert(head !== null && head.job === lane.head?.job, 'a lane goes on from its first job');
+    assert(head !== null && head.job === lane.head?.job, 'a lane continues from its first job');
     return { lane, heads, head };
   }
 

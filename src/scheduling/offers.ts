@@ -166,7 +166,7 @@ export class Offers {
   /** Records a preemption: `freed` will be freed on the runner, for a job that needs `taken`. */
   exchange(allocation: Allocation, freed: Resources, taken: Resources): void {
     const at = this.#positionOf(allocation);
-    assert(at !== undefined, 'room is made where something may be placed');
+    assert(at !== undefined, 'preemption happens only on a runner that has an offer');
     const offer = this.#offer(at);
     offer.free = subtract(add(offer.free, freed), taken);
     this.#setFree(at, offer.free, offer.attempts);

@@ -26,7 +26,7 @@ describe('the log', () => {
 
   test('has no gaps, and terms never decrease', () => {
     expect(() => log([1]).append(entries([1], 3))).toThrow('no gaps');
-    expect(() => log([2]).append(entries([1], 2))).toThrow('never go back');
+    expect(() => log([2]).append(entries([1], 2))).toThrow('never decrease');
   });
 
   test('returns slices of limited size, with at least one entry', () => {

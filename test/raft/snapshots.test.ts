@@ -175,7 +175,7 @@ describe('compaction', () => {
     cluster.elect('a');
     cluster.cut('b', 'a');
     cluster.propose('a', 'x');
-    expect(() => cluster.step('a', { kind: 'compact', index: 2 })).toThrow('only what is applied is compacted');
+    expect(() => cluster.step('a', { kind: 'compact', index: 2 })).toThrow('only applied entries are compacted');
   });
 
   test('a late request for compacted entries changes nothing', () => {

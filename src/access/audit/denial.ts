@@ -1,6 +1,6 @@
 import { Rejection, type RejectionCode } from '../../base/errors.ts';
 
-/** Who asked may not do it. They are answered with 401 or 403. */
+/** The codes for a caller that lacks permission. They are answered with 401 or 403. */
 const DENIALS: readonly RejectionCode[] = [
   'unauthenticated',
   'identityRefused',

@@ -23,12 +23,15 @@ export const secretName = variableName
   // It is part of paths and lists.
   .regex(/^[A-Za-z_][A-Za-z0-9_.-]*$/, 'must be a name of letters, digits and ._-')
   .max(LIMITS.secretNameLength)
-  .refine((name) => name !== '__proto__' && !name.startsWith('QUORATE_'), 'must be a name that jobs may use');
+  .refine(
+    (name) => name !== '__proto__' && !name.startsWith('QUORATE_'),
+    'must not be a reserved name: __proto__ or QUORATE_…',
+  );
 
 export const secretNames = z
   .array(secretName)
   .max(LIMITS.jobSecrets)
-  .refine((names) => new Set(names).size === names.length, 'names a secret twice');
+  .refine((names) => new Set(names).size === names.length, 'must not list a secret twice');
 
 export const secretValue = text
   .refine(

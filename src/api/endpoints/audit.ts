@@ -9,15 +9,15 @@ const text = z.string().max(LIMITS.contentNameLength).optional();
 const moment = time.transform((at) => Date.parse(at)).optional();
 const position = z
   .string()
-  .refine((given) => parseAuditPosition(given) !== null, 'must come from an earlier answer')
+  .refine((given) => parseAuditPosition(given) !== null, 'must come from an earlier response')
   .transform(parseAuditPosition)
   .optional();
 
 const filter = {
   principal: text.meta({ description: 'A name such as `token:ci` or `ci`, or the id of a token.' }),
-  action: text.meta({ description: 'Such as `createToken`.' }),
-  kind: text.meta({ description: 'Of the object, such as `secret`.' }),
-  object: text.meta({ description: 'An id or a name.' }),
+  action: text.meta({ description: 'The name of an endpoint, such as `createToken`.' }),
+  kind: text.meta({ description: 'The kind of object, such as `secret`.' }),
+  object: text.meta({ description: 'The id or name of an object.' }),
   project: text,
   outcome: z.enum(['allowed', 'refused']).optional(),
 };
@@ -26,17 +26,20 @@ export const listAudit = endpoint({
   method: 'GET',
   path: '/v1/audit',
   scope: 'admin',
-  summary: 'Who did what, from where, and whether it was allowed; newest first',
+  summary: 'List entries of the audit log, newest first',
   query: z.strictObject({
     ...filter,
-    since: moment.meta({ description: 'Not earlier than this time.' }),
-    until: moment.meta({ description: 'Earlier than this time.' }),
+    since: moment.meta({ description: 'Only entries at or after this time.' }),
+    until: moment.meta({ description: 'Only entries before this time.' }),
     limit: pageQuery.limit,
-    cursor: position.meta({ description: '`nextCursor` of the page before.' }),
+    cursor: position.meta({ description: 'The `nextCursor` of the previous page.' }),
     consistency,
   }),
   responses: {
-    200: { description: 'One page. It may have few entries, and still others after it.', schema: auditPage },
+    200: {
+      description: 'One page of the list. Further pages may follow even if this one is not full.',
+      schema: auditPage,
+    },
   },
 });
 
@@ -50,11 +53,12 @@ export const followAudit = endpoint({
     'last-event-id': z
       .string()
       .optional()
-      .meta({ description: 'Goes on after it, at any node. Left out: starts now.' }),
+      .meta({ description: 'Resume after this entry, on any node. Default: only new entries.' }),
   }),
   responses: {
     200: {
-      description: 'Server-sent events named `entry`, oldest first; `alive` says up to which id nothing is left.',
+      description:
+        'Server-sent events named `entry`, oldest first. `alive` confirms that all entries up to its id were sent.',
       mediaType: 'text/event-stream',
     },
   },

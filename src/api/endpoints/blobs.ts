@@ -5,14 +5,14 @@ import type { Wire } from '../fields/wire.ts';
 
 const path = '/v1/blobs/sha256/:hash';
 const hashParams = z.strictObject({
-  hash: z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 in 64 digits of lower-case hex'),
+  hash: z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 hash of 64 lower-case hexadecimal digits'),
 });
 
 export const blobView = z
   .object({
     hash: z.string(),
     size: z.int(),
-    copies: z.int().meta({ description: 'On how many nodes it is durable.' }),
+    copies: z.int().meta({ description: 'The number of nodes that have stored it durably.' }),
   })
   .meta({ id: 'Blob' });
 export type BlobView = Wire<typeof blobView>;
@@ -22,12 +22,12 @@ export const putBlob = endpoint({
   path,
   scope: 'blobs:write',
   project: 'each',
-  summary: 'Keep bytes under their hash',
+  summary: 'Upload a blob under its hash',
   params: hashParams,
   body: { kind: 'stream', types: null, content: null },
   responses: {
-    201: { description: 'They are kept.', schema: blobView },
-    200: { description: 'They were here already.', schema: blobView },
+    201: { description: 'The blob was stored.', schema: blobView },
+    200: { description: 'The blob already existed.', schema: blobView },
   },
 });
 
@@ -36,11 +36,11 @@ export const putBlobs = endpoint({
   path: '/v1/blobs',
   scope: 'blobs:write',
   project: 'each',
-  summary: 'Keep many small blobs: each after its length as an unsigned integer of 32 bits in big endian',
+  summary: 'Upload many small blobs, each prefixed with its length as a big-endian unsigned 32-bit integer',
   body: { kind: 'stream', types: ['application/octet-stream'], content: null },
   responses: {
     200: {
-      description: 'All are kept. Their names, as `sha256:…`, in their order.',
+      description: 'All blobs were stored. Contains their names (`sha256:…`) in the order of the request.',
       schema: z.object({ names: z.array(z.string()) }),
     },
   },
@@ -51,15 +51,21 @@ export const findMissingBlobs = endpoint({
   path: '/v1/blobs/missing',
   scope: 'blobs:read',
   project: 'each',
-  summary: 'Which of these blobs are nowhere; the others stay for a while longer',
+  summary: 'Find out which blobs are missing; the others count as recently used',
   body: jsonBody(
     z.strictObject({
-      names: z.array(z.string().max(LIMITS.nameLength)).max(LIMITS.blobNames).meta({ description: 'As `sha256:…`.' }),
+      names: z
+        .array(z.string().max(LIMITS.nameLength))
+        .max(LIMITS.blobNames)
+        .meta({ description: 'Names of blobs, as `sha256:…`.' }),
     }),
     { types: 'orUntyped' },
   ),
   responses: {
-    200: { description: 'Those that are to be put.', schema: z.object({ missing: z.array(z.string()) }) },
+    200: {
+      description: 'The names of the blobs that must be uploaded.',
+      schema: z.object({ missing: z.array(z.string()) }),
+    },
   },
 });
 
@@ -68,12 +74,12 @@ export const readBlob = endpoint({
   path,
   scope: 'blobs:read',
   project: 'each',
-  summary: 'Read bytes by their hash, all or one range',
+  summary: 'Download a blob, or a range of it',
   params: hashParams,
   headers: z.object({ range: z.string().optional() }),
   responses: {
-    200: { description: 'The bytes.', mediaType: 'application/octet-stream' },
-    206: { description: 'The range.', mediaType: 'application/octet-stream' },
+    200: { description: 'The content of the blob.', mediaType: 'application/octet-stream' },
+    206: { description: 'The requested range.', mediaType: 'application/octet-stream' },
   },
 });
 
@@ -82,7 +88,7 @@ export const findBlob = endpoint({
   path,
   scope: 'blobs:read',
   project: 'each',
-  summary: 'Whether the bytes are here, and how many',
+  summary: 'Check whether a blob exists, and get its size',
   params: hashParams,
-  responses: { 200: { description: 'They are.' } },
+  responses: { 200: { description: 'The blob exists.' } },
 });

@@ -12,15 +12,15 @@ import { invitation } from '../views/token-view.ts';
 const DEFAULT_INVITATION_TTL_MS = 60 * 60 * 1000;
 
 const cluster = { 200: { description: 'The cluster.', schema: clusterView } };
-const FORCE = { description: 'Even when no majority of the voters would be alive.' };
+const FORCE = { description: 'Make the change even if no majority of the voters would be alive.' };
 
 export const getStats = endpoint({
   method: 'GET',
   path: '/v1/stats',
   scope: 'jobs:read',
-  summary: 'How many jobs are in which state, and what became of jobs so far',
+  summary: 'Get the number of jobs by state, and totals since the cluster was created',
   query: readQuery,
-  responses: { 200: { description: 'Of the whole cluster.', schema: statsView } },
+  responses: { 200: { description: 'Statistics of the whole cluster.', schema: statsView } },
   answer: (state, _input, { index }) => toStatsView(state, index),
 });
 
@@ -28,7 +28,7 @@ export const makeBackup = endpoint({
   method: 'GET',
   path: '/v1/cluster/backup',
   scope: 'admin',
-  summary: 'The whole replicated state as of one moment, for `quorate restore`',
+  summary: 'Download a consistent backup of the replicated state, for `quorate restore`',
   responses: { 200: { description: 'The backup.', mediaType: 'application/octet-stream' } },
 });
 
@@ -36,7 +36,7 @@ export const getCluster = endpoint({
   method: 'GET',
   path: '/v1/cluster',
   scope: 'cluster:read',
-  summary: 'Members, roles, leader, log positions and warnings',
+  summary: 'Get the members, roles, leader, log positions and warnings of the cluster',
   query: readQuery,
   responses: cluster,
 });
@@ -45,7 +45,7 @@ const memberRole = z.strictObject({
   id: nodeId,
   role: z.enum(['voter', 'learner', 'automatic']).default('voter').meta({
     description:
-      '`voter` promotes a learner, `learner` demotes a voter for good, `automatic` lets the leader decide again.',
+      '`voter` promotes a learner, `learner` demotes a voter permanently, `automatic` lets the leader decide again.',
   }),
   force: z.boolean().default(false).meta(FORCE),
 });
@@ -53,22 +53,25 @@ const newMachine = z.strictObject({
   ttl: durationMs
     .pipe(z.number().max(LIMITS.joinTokenTtlMaxMs, 'must be at most 30 days'))
     .default(DEFAULT_INVITATION_TTL_MS)
-    .meta({ description: 'How long the token is good for; 1h when left out.' }),
+    .meta({ description: 'How long the join token is valid. Default: 1h.' }),
 });
 
-/** With an id a member gets another role; without one a machine that is no member yet is invited. */
+/** With an id, changes the role of that member. Without one, invites a new machine. */
 export const addMember = endpoint({
   method: 'POST',
   path: '/v1/cluster/members',
   scope: 'cluster:write',
-  summary: 'Give a member another role, or invite a machine with a join token for one use',
+  summary: 'Change the role of a member, or create a single-use join token for a new machine',
   body: jsonBody(z.union([memberRole, newMachine]), {
     // A union's own errors name no field.
     check: (value) => (hasId(value) ? checkInput(memberRole, value) : checkInput(newMachine, value)),
   }),
   responses: {
     ...cluster,
-    201: { description: 'A join token, shown this once, and the command for the new machine.', schema: invitation },
+    201: {
+      description: 'A join token, which is returned only once, and the command to run on the new machine.',
+      schema: invitation,
+    },
   },
 });
 
@@ -76,7 +79,7 @@ export const removeMember = endpoint({
   method: 'DELETE',
   path: '/v1/cluster/members/:id',
   scope: 'cluster:write',
-  summary: 'Remove a member for good',
+  summary: 'Remove a member permanently',
   params: nodeParams,
   query: z.strictObject({
     force: z
@@ -92,7 +95,7 @@ export const transferLeadership = endpoint({
   method: 'POST',
   path: '/v1/cluster/transfer',
   scope: 'cluster:write',
-  summary: 'Hand leadership to a voter; answers once it leads',
+  summary: 'Transfer leadership to a voter, and wait until it is the leader',
   body: jsonBody(z.strictObject({ to: nodeId })),
   responses: cluster,
 });
@@ -101,7 +104,7 @@ export const upgradeCluster = endpoint({
   method: 'POST',
   path: '/v1/cluster/upgrade',
   scope: 'cluster:write',
-  summary: 'Use everything that the version of all members brings; then no member can be downgraded any more',
+  summary: 'Raise the cluster to the highest level that all members support; this rules out a downgrade',
   responses: cluster,
 });
 
@@ -114,21 +117,30 @@ export const setVoterPolicy = endpoint({
   method: 'PUT',
   path: '/v1/cluster/settings',
   scope: 'cluster:write',
-  summary: 'How many nodes vote, when a dead voter is replaced and an upgrade is used; what is left out stays',
+  summary: 'Change settings of the cluster; omitted fields are unchanged',
   body: jsonBody(
     z.strictObject({
       voters: voters.optional(),
       replaceDeadAfter: z
         .union([z.enum(['automatic', 'never']), durationMs])
-        .meta({ description: 'A duration, `never`, or `automatic`: 10m while more than three vote, else never.' })
+        .meta({
+          description:
+            'When a dead voter is replaced: a duration, `never`, or `automatic` (10m with more than three voters, otherwise never).',
+        })
         .optional(),
       upgradeAfter: z
         .union([z.literal('never'), durationMs])
-        .meta({ description: 'Time from the upgrade of the last member until the cluster uses it, or `never`; 24h.' })
+        .meta({
+          description:
+            'How long after the upgrade of the last member the level is raised automatically, or `never`. Initially 24h.',
+        })
         .optional(),
       issuerUrl: issuerUrl
         .nullable()
-        .meta({ description: 'The address at which other systems find the keys for identity tokens of jobs; or null.' })
+        .meta({
+          description:
+            'The URL at which other systems find the keys for identity tokens of jobs. Null disables these tokens.',
+        })
         .optional(),
     }),
   ),

@@ -44,7 +44,7 @@ export interface EndpointInput<Params, Query, Body> {
 
 /** What a command needs that is neither in the request nor in the state. */
 export interface CommandContext {
-  /** A new UUID, which sorts by the time it was made. */
+  /** A new UUID, which sorts by its creation time. */
   readonly newId: () => string;
   /**
    * Null unless the client sent an Idempotency-Key. `request` distinguishes a repetition from another request with that key.
@@ -56,7 +56,7 @@ export interface CommandContext {
 
 /** What an answer may show besides the replicated records. */
 export interface StateMoment {
-  /** The log index that the state stands at. */
+  /** The log index of the state. */
   readonly index: number;
   /** What a machine itself last reported by gossip; null when there is no recent report. */
   readonly loadOf: (runner: NodeId) => RunnerView['load'];
@@ -88,14 +88,14 @@ export interface Endpoint<
   /** `public`: no token is needed. `anyToken`: every authenticated caller. */
   readonly scope: Scope | 'public' | 'anyToken';
   /**
-   * What a job may use it for with its token: to make something, or for the job or group of its own that `:id` names.
+   * What a job may use it for with its token: to create something, or for the job or group of its own that `:id` names.
    * Left out: for nothing. `handler`: the handler itself checks that.
    */
   readonly own?: 'new' | 'job' | 'group' | 'handler';
   /**
-   * How the project is found that a token needs the scope in which is limited to projects. Left out: that of the job or
-   * group that `own` names; otherwise the scope is needed in the whole cluster. `each`: the scope in any project is
-   * enough to ask, because the command, the answer or the handler is limited to those of the token.
+   * How to find the project in which a token that is limited to projects needs the scope. Default: that of the job or
+   * group that `own` names; otherwise the scope is needed in the whole cluster. `each`: the scope in any project admits
+   * the request, because the command, the answer or the handler is limited to the projects of the token.
    */
   readonly project?: 'job' | 'schedule' | 'build' | 'each';
   readonly summary: string;
@@ -104,14 +104,12 @@ export interface Endpoint<
   /** Request headers that it reads. */
   readonly headers?: z.ZodObject;
   readonly body?: BodyRule<Body>;
-  /**
-   * By status; those of errors are the same for every endpoint. With both, 201 is answered for what is new, else 200.
-   */
+  /** By status; errors are the same for every endpoint. With both 200 and 201, 201 means that something was created. */
   readonly responses: Answers;
   command?(input: CheckedInput<Params, Query, Body>, context: CommandContext): Command;
-  /** @throws Rejection when what it is about is not there */
+  /** @throws Rejection if the object does not exist */
   answer?(state: ClusterState, input: CheckedInput<Params, Query, Body>, moment: StateMoment): AnswerBody<Answers>;
-  /** The path of what was made, from the answer. */
+  /** The path of the created object. */
   location?(answer: AnswerBody<Answers>): string;
 }
 

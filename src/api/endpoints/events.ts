@@ -21,8 +21,10 @@ export const followEvents = endpoint({
   project: 'each',
   summary: 'Follow the changes of jobs and of the cluster',
   query: z.strictObject({
-    kind: several(z.enum(EVENT_KINDS)).optional().meta({ description: 'All that the token may read when left out.' }),
-    state: several(z.enum(JOB_STATES)).optional().meta({ description: 'Jobs that came to one of these.' }),
+    kind: several(z.enum(EVENT_KINDS)).optional().meta({ description: 'Default: all kinds that the token may read.' }),
+    state: several(z.enum(JOB_STATES))
+      .optional()
+      .meta({ description: 'Only jobs that changed to one of these states.' }),
     job: z.string().transform(jobId).optional(),
     project: name,
     queue: name,
@@ -30,17 +32,18 @@ export const followEvents = endpoint({
     parent: z.string().transform(jobId).optional(),
     label: labelsWanted,
     after: position.meta({
-      description: 'As `Last-Event-ID`, for clients that cannot set it; an index of `Quorate-Index`.',
+      description:
+        'Like `Last-Event-ID`, for clients that cannot set headers. Also accepts an index from `Quorate-Index`.',
     }),
   }),
   headers: z.object({
-    'last-event-id': z.string().optional().meta({ description: 'Goes on after it, at any node.' }),
+    'last-event-id': z.string().optional().meta({ description: 'Resume after this event, on any node.' }),
   }),
   responses: {
     200: {
       description:
-        'Server-sent events named `event`; `alive` says up to which id nothing is left, `gap` that what lies ' +
-        'between two ids has to be read again.',
+        'Server-sent events named `event`. `alive` confirms that all events up to its id were sent. `gap` means that ' +
+        'the events between two ids are unavailable, so the current state must be read again.',
       mediaType: 'text/event-stream',
     },
   },

@@ -16,9 +16,9 @@ export const listGitlabConnections = endpoint({
   method: 'GET',
   path: '/v1/gitlab-connections',
   scope: 'admin',
-  summary: 'List the GitLab servers that the cluster takes jobs from',
+  summary: 'List the GitLab servers whose jobs the cluster runs',
   query: readQuery,
-  responses: { 200: { description: 'All of them.', schema: pageOf(gitlabConnectionView) } },
+  responses: { 200: { description: 'All connections.', schema: pageOf(gitlabConnectionView) } },
   answer: (state) => ({
     items: [...state.gitlab.connections.keys()].toSorted().map((name) => viewOf(state, name)),
     nextCursor: null,
@@ -29,12 +29,12 @@ export const setGitlabConnection = endpoint({
   method: 'PUT',
   path: '/v1/gitlab-connections/:name',
   scope: 'admin',
-  summary: 'Take jobs from a GitLab server, or replace the settings for one',
+  summary: 'Connect a GitLab server, or replace the settings of its connection',
   params: nameParams,
   body: jsonBody(gitlabConnectionSettings),
   responses: {
-    200: { description: 'It has other settings now.', schema: gitlabConnectionView },
-    201: { description: 'The cluster takes jobs from it.', schema: gitlabConnectionView },
+    200: { description: 'The connection was updated.', schema: gitlabConnectionView },
+    201: { description: 'The connection was created.', schema: gitlabConnectionView },
   },
   command: ({ params: { name }, body: { token, job, ...settings } }, { seal }) => ({
     kind: 'setGitlabConnection',
@@ -50,9 +50,9 @@ export const deleteGitlabConnection = endpoint({
   method: 'DELETE',
   path: '/v1/gitlab-connections/:name',
   scope: 'admin',
-  summary: 'Take no further jobs from a GitLab server; those that run continue',
+  summary: 'Disconnect a GitLab server; running jobs continue',
   params: nameParams,
-  responses: { 204: { description: 'It takes none.' } },
+  responses: { 204: { description: 'The cluster requests no further jobs from the server.' } },
   command: ({ params: { name } }) => ({ kind: 'deleteGitlabConnection', name }),
 });
 

@@ -23,7 +23,7 @@ export const groupBody = z.strictObject({
     .min(1)
     .max(LIMITS.groupRunningMax)
     .optional()
-    .meta({ description: 'How many of its jobs are queued or run at once; all when left out.' }),
+    .meta({ description: 'The maximum number of its jobs that are queued or running at a time. Default: no limit.' }),
   failFast: z
     .boolean()
     .optional()
@@ -35,12 +35,12 @@ export const createGroup = endpoint({
   path: '/v1/groups',
   scope: 'jobs:write',
   own: 'new',
-  summary: 'Make a group: a set of jobs that accepts more until it is closed',
+  summary: 'Create a group: a set of jobs that accepts more until it is closed',
   body: jsonBody(groupBody, { types: 'orUntyped' }),
   headers: keyHeaders,
   responses: {
-    201: { description: 'The group, held by a quorum.', schema: groupView },
-    200: { description: 'The group that was made before under this key.', schema: groupView },
+    201: { description: 'The new group, stored by a quorum.', schema: groupView },
+    200: { description: 'The group that was created earlier with this idempotency key.', schema: groupView },
   },
   command({ body }, { newId, idempotencyOf }) {
     const { name = null, project = DEFAULT_NAME, labels = {}, maxRunning = null, failFast = false } = body;
@@ -58,12 +58,12 @@ export const listGroups = endpoint({
   project: 'each',
   summary: 'List groups, newest first',
   query: z.strictObject({ ...pageQuery, consistency }),
-  responses: { 200: { description: 'One page.', schema: pageOf(groupView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(groupView) } },
   answer({ groups }, { query: { limit, cursor } }, { sees }) {
     const wanted = [...groups.values()].filter(
       ({ id, project }) => sees(project) && (cursor === undefined || id < cursor),
     );
-    // The nodes that made them have clocks of their own, so the order in which they were made is not that of the ids.
+    // Ids come from the clocks of different nodes, so the order of creation may differ from the order of ids.
     const page = wanted.toSorted((a, b) => (a.id < b.id ? 1 : -1)).slice(0, limit);
     return { items: page.map(toGroupView), nextCursor: wanted.length > limit ? (page.at(-1)?.id ?? null) : null };
   },
@@ -74,7 +74,7 @@ export const getGroup = endpoint({
   path: '/v1/groups/:id',
   scope: 'jobs:read',
   own: 'group',
-  summary: 'Read a group, with the number of its jobs in each state',
+  summary: 'Get a group, with the number of its jobs in each state',
   params: groupParams,
   query: readQuery,
   responses: group,
@@ -86,7 +86,7 @@ export const submitToGroup = endpoint({
   path: '/v1/groups/:id/jobs',
   scope: 'jobs:write',
   own: 'group',
-  summary: 'Submit a job into a group',
+  summary: 'Submit a job to a group',
   params: groupParams,
   ...submission,
 });
@@ -96,7 +96,7 @@ export const closeGroup = endpoint({
   path: '/v1/groups/:id/close',
   scope: 'jobs:write',
   own: 'group',
-  summary: 'Accept no more jobs into a group',
+  summary: 'Close a group, so that it accepts no more jobs',
   params: groupParams,
   responses: group,
   command: ({ params }) => ({ kind: 'closeGroup', id: params.id }),
@@ -120,7 +120,7 @@ export const waitForGroup = endpoint({
   path: '/v1/groups/:id/wait',
   scope: 'jobs:read',
   own: 'group',
-  summary: 'Wait until a group is closed and all its jobs are final, or as long as asked',
+  summary: 'Wait until a group is closed and all its jobs are final, or until the timeout',
   params: groupParams,
   query: waitQuery,
   responses: { 200: { description: 'The group, finished or as it was at the timeout.', schema: groupView } },

@@ -8,18 +8,18 @@ export const checkHealth = endpoint({
   method: 'GET',
   path: '/healthz',
   scope: 'public',
-  summary: 'Whether the process responds',
-  responses: { 200: { description: 'It does.', mediaType: 'text/plain' } },
+  summary: 'Check that the process responds',
+  responses: { 200: { description: 'The process is alive.', mediaType: 'text/plain' } },
 });
 
 export const checkReadiness = endpoint({
   method: 'GET',
   path: '/readyz',
   scope: 'public',
-  summary: 'Whether this node can accept and run jobs, and what is missing',
+  summary: 'Check that this node can accept and run jobs',
   responses: {
-    200: { description: 'It is ready.', schema: readiness },
-    503: { description: 'Something is missing.', schema: readiness },
+    200: { description: 'The node is ready.', schema: readiness },
+    503: { description: 'The node is not ready; `missing` lists the reasons.', schema: readiness },
   },
 });
 
@@ -27,7 +27,7 @@ export const readMetrics = endpoint({
   method: 'GET',
   path: '/metrics',
   scope: 'metrics:read',
-  summary: 'Metrics in the format of Prometheus',
+  summary: 'Get metrics in the Prometheus text format',
   responses: { 200: { description: 'All metrics of this node.', mediaType: 'text/plain' } },
 });
 
@@ -35,6 +35,6 @@ export const getOpenApi = endpoint({
   method: 'GET',
   path: '/openapi.json',
   scope: 'anyToken',
-  summary: 'This description',
-  responses: { 200: { description: 'OpenAPI 3.1.', schema: z.looseObject({ openapi: z.string() }) } },
+  summary: 'Get this OpenAPI document',
+  responses: { 200: { description: 'An OpenAPI 3.1 document.', schema: z.looseObject({ openapi: z.string() }) } },
 });

@@ -14,7 +14,7 @@ export const listIdentityProviders = endpoint({
   scope: 'admin',
   summary: 'List the identity providers whose tokens the cluster accepts, with their rules',
   query: readQuery,
-  responses: { 200: { description: 'All of them.', schema: pageOf(identityProviderView) } },
+  responses: { 200: { description: 'The identity providers.', schema: pageOf(identityProviderView) } },
   answer: ({ identityProviders }) => ({
     items: [...identityProviders.values()].map(toIdentityProviderView),
     nextCursor: null,
@@ -25,12 +25,12 @@ export const setIdentityProvider = endpoint({
   method: 'PUT',
   path: '/v1/identity-providers/:name',
   scope: 'admin',
-  summary: 'Accept the tokens of an identity provider, or replace its settings and rules',
+  summary: 'Add an identity provider, or replace its settings and rules',
   params: nameParams,
   body: jsonBody(identityProviderSettings),
   responses: {
-    200: { description: 'It has other settings now.', schema: identityProviderView },
-    201: { description: 'Its tokens are accepted.', schema: identityProviderView },
+    200: { description: 'The identity provider was updated.', schema: identityProviderView },
+    201: { description: 'The identity provider was added.', schema: identityProviderView },
   },
   command: ({ params: { name }, body: { ttl, keys, ...settings } }) => ({
     kind: 'setIdentityProvider',
@@ -50,9 +50,9 @@ export const deleteIdentityProvider = endpoint({
   method: 'DELETE',
   path: '/v1/identity-providers/:name',
   scope: 'admin',
-  summary: 'Accept no tokens of an identity provider any more, and revoke those that its users have',
+  summary: 'Delete an identity provider, and revoke the tokens of its users',
   params: nameParams,
-  responses: { 204: { description: 'It is deleted.' } },
+  responses: { 204: { description: 'The identity provider was deleted.' } },
   command: ({ params: { name } }) => ({ kind: 'deleteIdentityProvider', name }),
 });
 
@@ -61,10 +61,10 @@ export const listLogins = endpoint({
   method: 'GET',
   path: '/v1/login',
   scope: 'public',
-  summary: 'List the identity providers with which people can log in',
+  summary: 'List the identity providers with which users can log in',
   responses: {
     200: {
-      description: 'All of them.',
+      description: 'The identity providers.',
       schema: pageOf(z.object({ name: z.string(), issuer: z.string(), clientId: z.string(), scope: z.string() })),
     },
   },

@@ -9,7 +9,7 @@ export const createIdentityToken = endpoint({
   method: 'POST',
   path: '/v1/identity-tokens',
   scope: 'anyToken',
-  summary: 'For jobs: a signed token that proves to another system which job it is',
+  summary: 'Create a signed token with which the calling job proves its identity to another system',
   body: jsonBody(
     z.strictObject({
       audience: z
@@ -17,7 +17,7 @@ export const createIdentityToken = endpoint({
         .min(1)
         .max(LIMITS.nameLength)
         .regex(/^\P{Cc}+$/u, 'must not contain control characters')
-        .meta({ description: 'The system that it is for. Others must not accept it.' }),
+        .meta({ description: 'The system that the token is intended for. Other systems must reject it.' }),
     }),
     { types: 'orUntyped' },
   ),
@@ -33,7 +33,7 @@ export const getOpenIdConfiguration = endpoint({
   method: 'GET',
   path: '/.well-known/openid-configuration',
   scope: 'public',
-  summary: 'Where other systems find the keys that the identity tokens of jobs are signed with',
+  summary: 'Get the OpenID Connect discovery document for identity tokens of jobs',
   responses: {
     200: {
       description: 'OpenID Connect Discovery 1.0.',
@@ -53,7 +53,7 @@ export const getIdentityKeys = endpoint({
   method: 'GET',
   path: '/.well-known/jwks.json',
   scope: 'public',
-  summary: 'The public keys that the identity tokens of jobs are signed with',
+  summary: 'Get the public keys that verify identity tokens of jobs',
   responses: {
     200: {
       description: 'A JSON Web Key Set.',

@@ -9,7 +9,7 @@ import { invocationView, startOf, toInvocationView } from '../views/invocation-v
 /** Builds, as reported by the tools that run them. */
 
 const params = z.strictObject({ id: z.string().regex(INVOCATION_ID) });
-const cursor = z.string().max(256).optional().meta({ description: '`nextCursor` of the page before.' });
+const cursor = z.string().max(256).optional().meta({ description: 'The `nextCursor` of the previous page.' });
 
 export const listInvocations = endpoint({
   method: 'GET',
@@ -18,11 +18,11 @@ export const listInvocations = endpoint({
   project: 'each',
   summary: 'List builds, newest first',
   query: z.strictObject({ ...pageQuery, cursor, consistency }),
-  responses: { 200: { description: 'One page.', schema: pageOf(invocationView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(invocationView) } },
   answer({ invocations }, { query }, { sees }) {
     const places = [...invocations.values()]
       .filter(({ project }) => sees(project))
-      .map((invocation) => ({ place: placeOf(invocation), invocation }))
+      .map((invocation) => ({ place: cursorOf(invocation), invocation }))
       .filter(({ place }) => query.cursor === undefined || place < query.cursor)
       .toSorted((a, b) => (a.place < b.place ? 1 : -1));
     const page = places.slice(0, query.limit);
@@ -38,7 +38,7 @@ export const getInvocation = endpoint({
   path: '/v1/invocations/:id',
   scope: 'jobs:read',
   project: 'build',
-  summary: 'Read what is known of a build; its actions are the jobs with the label `invocation`',
+  summary: 'Get a build; its actions are the jobs with the label `invocation`',
   params,
   query: readQuery,
   responses: { 200: { description: 'The build.', schema: invocationView } },
@@ -50,12 +50,12 @@ export const readBuildEvents = endpoint({
   path: '/v1/invocations/:id/events',
   scope: 'jobs:read',
   project: 'build',
-  summary: 'Read the events of a build, as far as they have come',
+  summary: 'Download the events that a build has reported so far',
   params,
   query: readQuery,
   responses: {
     200: {
-      description: 'Messages `BuildEvent`, each after its length: what Bazel writes to --build_event_binary_file.',
+      description: 'Length-delimited `BuildEvent` messages, as Bazel writes them with --build_event_binary_file.',
       mediaType: 'application/octet-stream',
     },
   },
@@ -64,13 +64,13 @@ export const readBuildEvents = endpoint({
 /** @throws Rejection `notFound` */
 export function findInvocation({ invocations }: ClusterState, id: string): Invocation {
   const found = invocations.get(id);
-  if (found === undefined) throw new Rejection('notFound', `nothing is known of an invocation ${id}`);
+  if (found === undefined) throw new Rejection('notFound', `no build has the invocation id ${id}`);
   return found;
 }
 
 const TIME_DIGITS = 16;
 
-/** Sorts by the start, and stays the same while others come and go. */
-function placeOf(invocation: Invocation): string {
+/** A cursor that sorts by start time, and is stable while other builds are added or removed. */
+function cursorOf(invocation: Invocation): string {
   return `${String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0')}.${invocation.id}`;
 }

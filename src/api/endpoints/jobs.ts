@@ -29,8 +29,8 @@ export const submission = {
   headers: keyHeaders,
   body: jsonBody(jobSpecSchema, { types: 'orUntyped', limit: 'specBytes', check: checkJobSpec }),
   responses: {
-    201: { description: 'The job, held by a quorum.', schema: jobView },
-    200: { description: 'The job that was submitted before under this key.', schema: jobView },
+    201: { description: 'The new job, stored by a quorum.', schema: jobView },
+    200: { description: 'The job that was submitted earlier with this idempotency key.', schema: jobView },
   },
 } as const;
 
@@ -43,7 +43,7 @@ export const submitJob = endpoint({
   query: z.strictObject({
     keyScope: z.enum(['token', 'group']).optional().meta({
       description:
-        'Whom the idempotency key belongs to: the `token`, by default, or the `group` of the job and so all its clients.',
+        'The scope of the idempotency key: the `token` (default), or the `group` of the job, so that all its clients share the key.',
     }),
   }),
   ...submission,
@@ -62,7 +62,7 @@ const jobQuery = z.strictObject({
   consistency,
 });
 
-/** Which jobs a list shows: all that is given must match. */
+/** The filters of a list. A job must match all that are given. */
 export type JobFilter = Omit<z.output<typeof jobQuery>, 'limit' | 'cursor' | 'consistency'>;
 
 export const listJobs = endpoint({
@@ -73,7 +73,7 @@ export const listJobs = endpoint({
   project: 'each',
   summary: 'List jobs, newest first',
   query: jobQuery,
-  responses: { 200: { description: 'One page.', schema: pageOf(jobView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(jobView) } },
 });
 
 export const getJob = endpoint({
@@ -81,7 +81,7 @@ export const getJob = endpoint({
   path: '/v1/jobs/:id',
   scope: 'jobs:read',
   own: 'job',
-  summary: 'Read one job',
+  summary: 'Get a job',
   params: jobParams,
   query: readQuery,
   responses: job,
@@ -92,7 +92,7 @@ export const waitForJob = endpoint({
   path: '/v1/jobs/:id/wait',
   scope: 'jobs:read',
   own: 'job',
-  summary: 'Wait until a job is final, or as long as asked',
+  summary: 'Wait until a job is final, or until the timeout',
   params: jobParams,
   query: waitQuery,
   responses: { 200: { description: 'The job, final or as it was at the timeout.', schema: jobView } },
@@ -103,10 +103,10 @@ export const explainJob = endpoint({
   path: '/v1/jobs/:id/explain',
   scope: 'jobs:read',
   own: 'job',
-  summary: 'Why a job is where it is, in numbers',
+  summary: 'Explain why a job is in its current state',
   params: jobParams,
   query: readQuery,
-  responses: { 200: { description: 'The reasons.', schema: explanationView } },
+  responses: { 200: { description: 'The explanation.', schema: explanationView } },
 });
 
 export const cancelJob = endpoint({
@@ -117,7 +117,10 @@ export const cancelJob = endpoint({
   summary: 'Cancel a job',
   params: jobParams,
   query: z.strictObject({
-    mode: z.enum(['any', 'queued']).default('any').meta({ description: '`queued`: only what does not run yet.' }),
+    mode: z
+      .enum(['any', 'queued'])
+      .default('any')
+      .meta({ description: '`queued`: cancel the job only if it is still waiting or queued.' }),
   }),
   responses: job,
 });
@@ -127,7 +130,7 @@ export const retryJob = endpoint({
   path: '/v1/jobs/:id/retry',
   scope: 'jobs:write',
   own: 'job',
-  summary: 'Give a final job another attempt',
+  summary: 'Retry a final job that did not succeed',
   params: jobParams,
   responses: job,
 });

@@ -18,9 +18,13 @@ export const readLogs = endpoint({
   params: jobParams,
   query: z.strictObject({
     stream: z.enum(['stdout', 'stderr', 'both']).default('both'),
-    follow: flag.meta({ description: 'Goes on until the job is final.' }),
-    tail: numberIn(z.int().min(0).max(TAIL_MAX_LINES)).optional().meta({ description: 'Only the last lines.' }),
-    attempt: numberIn(z.int().min(1)).optional().meta({ description: 'The last one when left out.' }),
+    follow: flag.meta({ description: 'Keep streaming until the job is final.' }),
+    tail: numberIn(z.int().min(0).max(TAIL_MAX_LINES))
+      .optional()
+      .meta({ description: 'Return only this number of lines from the end.' }),
+    attempt: numberIn(z.int().min(1))
+      .optional()
+      .meta({ description: 'The number of the attempt. Default: the last one.' }),
   }),
   headers: z.object({
     accept: z
@@ -28,10 +32,10 @@ export const readLogs = endpoint({
       .optional()
       .meta({
         description:
-          '`text/event-stream` gives events with stream, time and text; with `; encoding=base64` the bytes in ' +
-          '`base64` in place of the text in `data`.',
+          '`text/event-stream` returns events with stream, time and text. With `; encoding=base64`, they have the ' +
+          'bytes in `base64` instead of the text in `data`.',
       }),
-    'last-event-id': z.string().optional().meta({ description: 'Goes on after that event, at whichever node.' }),
+    'last-event-id': z.string().optional().meta({ description: 'Resume after this event, on any node.' }),
   }),
   responses: { 200: { description: 'The output as it was written.', mediaType: 'text/plain' } },
 });

@@ -9,16 +9,16 @@ import { contentNameView, toContentNameView } from '../views/content-name-view.t
 import { endpoint, jsonBody } from './endpoint.ts';
 import { consistency, durationMs, pageOf, pageQuery, several } from '../fields/fields.ts';
 
-const space = nameSpace.meta({ description: 'What kind of name it is, such as `cache`.' });
+const space = nameSpace.meta({ description: 'The kind of name, such as `cache`.' });
 const project = identifier.default(DEFAULT_NAME);
 /** The names of images depend on each other. */
 const ownSpace = space
   .refine(
     (text) => !REGISTRY_SPACES.includes(text),
-    `is for images (${REGISTRY_SPACES.join(', ')}), which are pushed and deleted through the registry`,
+    `is reserved for images (${REGISTRY_SPACES.join(', ')}), which are pushed and deleted through the registry`,
   )
-  .meta({ description: 'What kind of name it is. Changing a `cache` also needs the scope `jobs:write`.' });
-/** The HTTP API reads no others. */
+  .meta({ description: 'The kind of name. Changing a `cache` also needs the scope `jobs:write`.' });
+/** The HTTP API serves only SHA-256 blobs. */
 const blob = readBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'));
 
 /** Names are in the query and not in the path: they may contain any text, such as `..`, which clients would resolve. */
@@ -35,10 +35,10 @@ export const listNames = endpoint({
     cursor: contentName.optional(),
     space,
     project,
-    prefix: contentName.optional().meta({ description: 'Only names that begin with it.' }),
+    prefix: contentName.optional().meta({ description: 'Only names with this prefix.' }),
     consistency,
   }),
-  responses: { 200: { description: 'One page.', schema: pageOf(contentNameView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(contentNameView) } },
   answer({ names }, { query: { limit, cursor = '', prefix = '', ...group } }, { sees }) {
     const wanted = names
       .in(group.space, group.project)
@@ -55,7 +55,7 @@ export const findName = endpoint({
   path: '/v1/names/find',
   scope: 'blobs:read',
   project: 'each',
-  summary: 'Find a name, or else the newest that begins with a fallback. It expires later because of that',
+  summary: 'Find a name, or else the newest one with a fallback prefix; this renews its `ttl`',
   query: z.strictObject({
     space,
     project,
@@ -63,7 +63,7 @@ export const findName = endpoint({
     fallback: several(contentName)
       .refine(({ length }) => length <= LIMITS.nameFallbacks, `at most ${LIMITS.nameFallbacks}`)
       .optional()
-      .meta({ description: 'May come several times: the first that any name begins with counts.' }),
+      .meta({ description: 'A prefix; may be repeated. The first one that matches any name is used.' }),
     consistency,
   }),
   responses: { 200: { description: 'The name that was found.', schema: contentNameView } },
@@ -74,7 +74,7 @@ export const setName = endpoint({
   path: '/v1/names',
   scope: 'blobs:write',
   project: 'each',
-  summary: 'Give blobs a name, in place of what had it before. They are not evicted while it exists',
+  summary: 'Create or replace a name; its blobs are not evicted while it exists',
   body: jsonBody(
     z.strictObject({
       space: ownSpace,
@@ -86,17 +86,17 @@ export const setName = endpoint({
         .array(blob)
         .max(LIMITS.contentParts)
         .default([])
-        .meta({ description: 'Further blobs that belong to it.' }),
+        .meta({ description: 'Further blobs that the name keeps from eviction.' }),
       attributes: labelsSchema.default({}),
       ttl: durationMs
         .pipe(z.number().min(1, 'must be longer than 0').max(LIMITS.nameTtlMaxMs, 'must be at most 365d'))
         .optional()
-        .meta({ description: 'How long it stays after its last use; for ever when left out.' }),
+        .meta({ description: 'How long the name is kept after its last use. Default: no expiry.' }),
     }),
   ),
   responses: {
-    200: { description: 'The name existed already and was replaced.', schema: contentNameView },
-    201: { description: 'The name is new.', schema: contentNameView },
+    200: { description: 'The existing name was replaced.', schema: contentNameView },
+    201: { description: 'The name was created.', schema: contentNameView },
   },
 });
 
@@ -107,7 +107,7 @@ export const deleteName = endpoint({
   project: 'each',
   summary: 'Delete a name; its blobs are evicted when space is needed',
   query: nameQuery,
-  responses: { 204: { description: 'It is deleted.' } },
+  responses: { 204: { description: 'The name was deleted.' } },
 });
 
 /** Sorts only a part at a time, because there may be 100,000 names and many pages of them. */

@@ -4,24 +4,26 @@ import { endpoint } from './endpoint.ts';
 import { anyId, consistency, jobId, jobParams, numberIn } from '../fields/fields.ts';
 import { outputsView } from '../views/outputs-view.ts';
 
-const attempt = numberIn(z.int().min(1)).optional().meta({ description: 'The last one when left out.' });
+const attempt = numberIn(z.int().min(1))
+  .optional()
+  .meta({ description: 'The number of the attempt. Default: the last one.' });
 
 export const listOutputs = endpoint({
   method: 'GET',
   path: '/v1/jobs/:id/outputs',
   scope: 'jobs:read',
   own: 'job',
-  summary: 'List what a job left, or read all of it',
+  summary: 'List the output files of a job, or download them as an archive',
   params: jobParams,
   query: z.strictObject({
     attempt,
-    path: z.string().min(1).max(LIMITS.treePathBytes).optional().meta({ description: 'This file alone.' }),
-    format: z.enum(['json', 'tar']).default('json').meta({ description: '`tar`: all of them in one archive.' }),
+    path: z.string().min(1).max(LIMITS.treePathBytes).optional().meta({ description: 'Only the file with this path.' }),
+    format: z.enum(['json', 'tar']).default('json').meta({ description: '`tar`: all files in one archive.' }),
     limit: numberIn(z.int().min(1).max(LIMITS.listMax)).default(LIMITS.listMax),
-    cursor: numberIn(z.int().nonnegative()).default(0).meta({ description: '`nextCursor` of the page before.' }),
+    cursor: numberIn(z.int().nonnegative()).default(0).meta({ description: 'The `nextCursor` of the previous page.' }),
     consistency,
   }),
-  responses: { 200: { description: 'Each folder before what it holds.', schema: outputsView } },
+  responses: { 200: { description: 'The output files, each folder before its contents.', schema: outputsView } },
 });
 
 export const readOutput = endpoint({
@@ -29,12 +31,12 @@ export const readOutput = endpoint({
   path: '/v1/jobs/:id/outputs/*',
   scope: 'jobs:read',
   own: 'job',
-  summary: 'Read one file of what a job left, all or one range',
+  summary: 'Download an output file of a job, or a range of it',
   params: z.strictObject({ id: anyId.transform(jobId), '*': z.string().min(1).max(LIMITS.treePathBytes) }),
   query: z.strictObject({ attempt, consistency }),
   headers: z.object({ range: z.string().optional() }),
   responses: {
-    200: { description: 'The bytes.', mediaType: 'application/octet-stream' },
-    206: { description: 'The range.', mediaType: 'application/octet-stream' },
+    200: { description: 'The content of the file.', mediaType: 'application/octet-stream' },
+    206: { description: 'The requested range.', mediaType: 'application/octet-stream' },
   },
 });

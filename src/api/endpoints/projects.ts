@@ -13,20 +13,22 @@ const project = { 200: { description: 'The project.', schema: projectView } };
 
 const size = resourcesSchema.shape.memory.unwrap();
 
-/** What is left out stays. */
+/** Omitted fields are unchanged. */
 export const projectBody = z.strictObject({
   weight: z.int().min(1).max(LIMITS.projectWeightMax).optional().meta({
-    description: 'Of two projects with jobs of one priority, one with twice the weight comes to run twice as much.',
+    description: 'Its relative share: at equal priority, a project with twice the weight gets twice the resources.',
   }),
   limits: limitsBody
     .extend({
       queued: z.int().min(0).nullable().optional(),
       storage: size.nullable().optional(),
       logs: size.nullable().optional(),
-      requests: z.int().min(1).nullable().optional().meta({ description: 'Per second, at each node.' }),
+      requests: z.int().min(1).nullable().optional().meta({ description: 'HTTP requests per second, at each node.' }),
     })
     .optional()
-    .meta({ description: 'For all its jobs in all queues together, with those of projects below it; null: no limit.' }),
+    .meta({
+      description: 'Limits for its jobs in all queues, including those of the projects below it. Null: no limit.',
+    }),
 });
 
 export const listProjects = endpoint({
@@ -36,7 +38,7 @@ export const listProjects = endpoint({
   project: 'each',
   summary: 'List the projects that have settings or jobs that are not final, by name',
   query: namesQuery,
-  responses: { 200: { description: 'One page.', schema: pageOf(projectView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(projectView) } },
   answer: (state, { query }, { sees }) =>
     pageOfNames(projectNames(state).filter(sees), query, (name) => toProjectView(state, name)),
 });
@@ -46,7 +48,7 @@ export const getProject = endpoint({
   path: '/v1/projects/:name',
   scope: 'jobs:read',
   project: 'each',
-  summary: 'Read the settings and the use of a project',
+  summary: 'Get the settings and the usage of a project',
   params: nameParams,
   query: readQuery,
   responses: project,
@@ -61,7 +63,7 @@ export const setProject = endpoint({
   method: 'PUT',
   path: '/v1/projects/:name',
   scope: 'cluster:write',
-  summary: 'Set what a project may use; what is left out stays',
+  summary: 'Change the weight and limits of a project; omitted fields are unchanged',
   params: nameParams,
   body: jsonBody(projectBody),
   responses: project,
@@ -79,7 +81,7 @@ export const deleteProject = endpoint({
   method: 'DELETE',
   path: '/v1/projects/:name',
   scope: 'cluster:write',
-  summary: 'Delete the settings of a project; its jobs stay',
+  summary: 'Delete the settings of a project; its jobs are kept',
   params: nameParams,
   responses: project,
   command: ({ params }) => ({ kind: 'deleteProject', name: params.name }),

@@ -9,31 +9,34 @@ import { queueNames, queueView, toQueueView } from '../views/queue-view.ts';
 
 const queue = { 200: { description: 'The queue.', schema: queueView } };
 
-/** What is left out stays. */
+/** Omitted fields are unchanged. */
 export const queueBody = z.strictObject({
   weight: z.int().min(1).max(LIMITS.queueWeightMax).optional().meta({
-    description: 'Of two queues with jobs of one priority, one with twice the weight comes to run twice as much.',
+    description: 'Its relative share: at equal priority, a queue with twice the weight gets twice the resources.',
   }),
-  paused: z.boolean().optional().meta({ description: 'What is queued in it stays so; what runs goes on.' }),
+  paused: z.boolean().optional().meta({ description: 'Queued jobs are not started; running jobs continue.' }),
   strategy: z.enum(STRATEGIES).optional(),
   preemption: z.enum(['off', 'requeue']).optional().meta({
     description: '`requeue`: its jobs may be stopped, and queued again, to make room for jobs of higher priority.',
   }),
-  limits: limitsBody.optional().meta({ description: 'The most of it that runs at once; null: no limit.' }),
-  projectLimits: limitsBody.optional().meta({ description: 'The same for each project in it.' }),
+  limits: limitsBody.optional().meta({ description: 'Limits for all its running jobs together. Null: no limit.' }),
+  projectLimits: limitsBody.optional().meta({ description: 'The same limits for each project in the queue.' }),
   memory: z.enum(['enforce', 'reserve']).optional().meta({
     description:
       '`enforce`: the memory that a job requests is also its limit. `reserve`: it is only kept free for the job.',
   }),
   isolation: z
     .array(z.enum(ISOLATIONS))
-    .refine((ways) => ways.some((way) => way !== 'image'), 'must contain process or sandbox, for jobs without an image')
-    .refine((ways) => new Set(ways).size === ways.length, 'names a way twice')
+    .refine(
+      (isolations) => isolations.some((isolation) => isolation !== 'image'),
+      'must contain process or sandbox, for jobs without an image',
+    )
+    .refine((isolations) => new Set(isolations).size === isolations.length, 'must not contain duplicates')
     .nullable()
     .optional()
     .meta({
       description:
-        'The ways in which its jobs may run. The first one of `process` and `sandbox` is for jobs that do not choose. Null: all, and the machine decides.',
+        'The isolations that its jobs may use. The first of `process` and `sandbox` is the default. Null: all are allowed, and the machine chooses the default.',
     }),
 });
 
@@ -41,9 +44,9 @@ export const listQueues = endpoint({
   method: 'GET',
   path: '/v1/queues',
   scope: 'jobs:read',
-  summary: 'List the queues that are set, hold a queued job or run one, by name',
+  summary: 'List the queues that have settings, or queued or running jobs, by name',
   query: namesQuery,
-  responses: { 200: { description: 'One page.', schema: pageOf(queueView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(queueView) } },
   answer: (state, { query }) => pageOfNames(queueNames(state), query, (name) => toQueueView(state, name)),
 });
 
@@ -51,7 +54,7 @@ export const getQueue = endpoint({
   method: 'GET',
   path: '/v1/queues/:name',
   scope: 'jobs:read',
-  summary: 'Read a queue; one that nobody has set is as by default',
+  summary: 'Get a queue; one that was never configured has the default settings',
   params: nameParams,
   query: readQuery,
   responses: queue,
@@ -62,7 +65,7 @@ export const setQueue = endpoint({
   method: 'PUT',
   path: '/v1/queues/:name',
   scope: 'cluster:write',
-  summary: 'Set how the jobs of a queue are scheduled; what is left out stays',
+  summary: 'Change the settings of a queue; omitted fields are unchanged',
   params: nameParams,
   body: jsonBody(queueBody),
   responses: queue,
@@ -86,7 +89,7 @@ export const resetQueue = endpoint({
   method: 'DELETE',
   path: '/v1/queues/:name',
   scope: 'cluster:write',
-  summary: 'Let a queue be as by default again; its jobs stay',
+  summary: 'Reset a queue to the default settings; its jobs are kept',
   params: nameParams,
   responses: queue,
   command: ({ params }) => ({ kind: 'resetQueue', name: params.name }),

@@ -28,15 +28,15 @@ const settings = {
     .string()
     .max(LIMITS.nameLength)
     .optional()
-    .meta({ description: `An IANA name, such as "Europe/Stockholm". The default is ${DEFAULT_TIME_ZONE}.` }),
+    .meta({ description: `An IANA name, such as "Europe/Stockholm". Default: ${DEFAULT_TIME_ZONE}.` }),
   spec: jobSpecSchema.omit({ parent: true, detach: true, dependsOn: true, notBefore: true }),
   overlap: z.enum(OVERLAPS).optional().meta({
-    description: 'What a firing does while an earlier job of the schedule is not final. The default is `skip`.',
+    description: 'What a firing does while an earlier job of the schedule is not final. Default: `skip`.',
   }),
   catchUp: durationMs
     .pipe(z.number().min(CATCH_UP_MIN_MS, 'must be at least 1s').max(LIMITS.catchUpMaxMs, 'must be at most 365d'))
     .optional()
-    .meta({ description: 'How late a missed firing may still run. The default is 1h.' }),
+    .meta({ description: 'How late a missed firing may still run. Default: 1h.' }),
   paused: z.boolean().optional(),
 };
 
@@ -56,7 +56,7 @@ export const createSchedule = endpoint({
   }),
   responses: {
     201: { description: 'The schedule, stored by a quorum.', schema: scheduleView },
-    200: { description: 'An equal schedule exists already.', schema: scheduleView },
+    200: { description: 'An identical schedule already exists.', schema: scheduleView },
   },
 });
 
@@ -67,7 +67,7 @@ export const listSchedules = endpoint({
   project: 'each',
   summary: 'List the schedules, by name',
   query: namesQuery,
-  responses: { 200: { description: 'One page.', schema: pageOf(scheduleView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(scheduleView) } },
 });
 
 export const getSchedule = endpoint({
@@ -75,7 +75,7 @@ export const getSchedule = endpoint({
   path: '/v1/schedules/:name',
   scope: 'jobs:read',
   project: 'schedule',
-  summary: 'Read a schedule with its next times and last firings',
+  summary: 'Get a schedule with its next times and last firings',
   params: nameParams,
   query: readQuery,
   responses: schedule,
@@ -86,7 +86,7 @@ export const setSchedule = endpoint({
   path: '/v1/schedules/:name',
   scope: 'jobs:write',
   project: 'schedule',
-  summary: 'Change, pause or resume a schedule; fields that are left out stay unchanged',
+  summary: 'Change, pause or resume a schedule; omitted fields are unchanged',
   params: nameParams,
   body: jsonBody(setBody, { limit: 'specBytes', check: (value) => checkWithSpec(setBody, value) }),
   responses: schedule,
@@ -97,7 +97,7 @@ export const deleteSchedule = endpoint({
   path: '/v1/schedules/:name',
   scope: 'jobs:write',
   project: 'schedule',
-  summary: 'Delete a schedule; its jobs stay',
+  summary: 'Delete a schedule; its jobs are kept',
   params: nameParams,
   responses: { 204: { description: 'The schedule was deleted.' } },
   command: ({ params }) => ({ kind: 'deleteSchedule', name: params.name }),
@@ -141,7 +141,7 @@ export const DEFAULT_SETTINGS = {
 } as const satisfies Partial<ScheduleSettings>;
 
 /** Fields that make sense only for a single job. */
-const ONCE = ['parent', 'detach', 'dependsOn', 'notBefore'] as const;
+const SINGLE_JOB_FIELDS = ['parent', 'detach', 'dependsOn', 'notBefore'] as const;
 
 /** The spec is checked as that of any job, and its fields are named below `spec`. */
 function checkWithSpec<Schema extends z.ZodType>(schema: Schema, value: unknown): z.output<Schema> {
@@ -154,7 +154,7 @@ function checkWithSpec<Schema extends z.ZodType>(schema: Schema, value: unknown)
 function checkSpec(value: unknown): JobSpec {
   try {
     const spec = checkJobSpec(value);
-    const once = ONCE.find((field) => spec[field] !== undefined);
+    const once = SINGLE_JOB_FIELDS.find((field) => spec[field] !== undefined);
     if (once === undefined) return spec;
     throw new Rejection('invalidRequest', `${once}: the job of a schedule cannot have this field`, { field: once });
   } catch (error) {

@@ -9,7 +9,7 @@ import { secretView, toSecretView } from '../views/secret-view.ts';
 
 const project = identifier.default(DEFAULT_NAME);
 
-/** No answer holds a value. */
+/** No response contains a value. */
 export const listSecrets = endpoint({
   method: 'GET',
   path: '/v1/secrets',
@@ -17,7 +17,7 @@ export const listSecrets = endpoint({
   project: 'each',
   summary: 'List the names of secrets; only jobs get their values',
   query: z.strictObject({ project: identifier.optional(), consistency }),
-  responses: { 200: { description: 'All of them.', schema: pageOf(secretView) } },
+  responses: { 200: { description: 'The secrets, without their values.', schema: pageOf(secretView) } },
   answer({ secrets }, { query }, { sees }) {
     const byKey = [...secrets].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, secret]) => secret);
     const wanted = byKey.filter(
@@ -32,11 +32,11 @@ export const setSecret = endpoint({
   path: '/v1/secrets',
   scope: 'secrets:write',
   project: 'each',
-  summary: 'Set a secret, in place of one of the same name',
+  summary: 'Create or replace a secret',
   body: jsonBody(z.strictObject({ name: secretName, project, value: secretValue })),
   responses: {
-    200: { description: 'It has another value now.', schema: secretView },
-    201: { description: 'It is there.', schema: secretView },
+    200: { description: 'The secret was replaced.', schema: secretView },
+    201: { description: 'The secret was created.', schema: secretView },
   },
   command: ({ body: { value, ...secret } }, { seal }) => ({
     kind: 'setSecret',
@@ -58,6 +58,6 @@ export const deleteSecret = endpoint({
   summary: 'Delete a secret; jobs that name it and have not started fail',
   params: z.strictObject({ name: secretName }),
   query: z.strictObject({ project }),
-  responses: { 204: { description: 'It is deleted.' } },
+  responses: { 204: { description: 'The secret was deleted.' } },
   command: ({ params, query }) => ({ kind: 'deleteSecret', project: query.project, name: params.name }),
 });

@@ -67,7 +67,7 @@ function isEndpoint(exported: unknown): exported is Endpoint {
   return typeof exported === 'object' && exported !== null && 'method' in exported && 'responses' in exported;
 }
 
-/** Bytes as they come. */
+/** A stream of bytes. */
 export type Bytes = AsyncGenerator<Uint8Array, void>;
 
 /** One part of a request, which may be left out where all its fields may. */

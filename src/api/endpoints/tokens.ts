@@ -21,8 +21,8 @@ export const listTokens = endpoint({
   method: 'GET',
   path: '/v1/tokens',
   scope: 'tokens:write',
-  summary: 'List tokens; their secrets are not kept',
-  responses: { 200: { description: 'All of them.', schema: pageOf(tokenView) } },
+  summary: 'List tokens; their values are not stored',
+  responses: { 200: { description: 'All tokens.', schema: pageOf(tokenView) } },
   answer: ({ tokens }) => ({ items: [...tokens.values()].map(toTokenView), nextCursor: null }),
 });
 
@@ -30,29 +30,35 @@ export const createToken = endpoint({
   method: 'POST',
   path: '/v1/tokens',
   scope: 'tokens:write',
-  summary: 'Make a token that holds no more than its maker does',
+  summary: "Create a token with a subset of the caller's permissions",
   body: jsonBody(
     z.strictObject({
       name: z.string().min(1).max(LIMITS.nameLength).regex(PRINTABLE, 'must not contain control characters'),
-      scopes: z.array(scope).default([]).meta({ description: 'What it may do in the whole cluster.' }),
-      grants: z.array(grant).max(LIMITS.grants).default([]).meta({ description: 'What it may do in some projects.' }),
-      ttl: lifetimeMs.optional().meta({ description: 'A duration; for ever when left out.' }),
-      runners: runnerTerms.optional().meta({ description: 'Makes a token for runners, which has no other rights.' }),
+      scopes: z.array(scope).default([]).meta({ description: 'Its permissions in the whole cluster.' }),
+      grants: z
+        .array(grant)
+        .max(LIMITS.grants)
+        .default([])
+        .meta({ description: 'Its permissions in specific projects.' }),
+      ttl: lifetimeMs.optional().meta({ description: 'How long the token is valid. Default: no expiry.' }),
+      runners: runnerTerms
+        .optional()
+        .meta({ description: 'Creates a token for hosted runners, which has no other permissions.' }),
     }),
   ),
-  responses: { 201: { description: 'The token, shown this once.', schema: createdToken } },
+  responses: { 201: { description: 'The new token. Its value is returned only once.', schema: createdToken } },
 });
 
 export const canI = endpoint({
   method: 'GET',
   path: '/v1/tokens/can-i',
   scope: 'anyToken',
-  summary: 'Whether the token of this request has a scope',
+  summary: "Check whether the caller's token has a scope",
   query: z.strictObject({
     scope,
-    project: identifier.optional().meta({ description: 'In this project; in the whole cluster when left out.' }),
+    project: identifier.optional().meta({ description: 'The project to check. Default: the whole cluster.' }),
   }),
-  responses: { 200: { description: 'Yes or no.', schema: z.object({ allowed: z.boolean() }) } },
+  responses: { 200: { description: 'Whether the token has the scope.', schema: z.object({ allowed: z.boolean() }) } },
 });
 
 export const exchangeToken = endpoint({
@@ -69,14 +75,19 @@ export const exchangeToken = endpoint({
     }),
     { limit: 'publicBodyBytes' },
   ),
-  responses: { 200: { description: 'The same token for the same identity token.', schema: createdToken } },
+  responses: {
+    200: {
+      description: 'A token of the cluster. The same identity token always yields the same one.',
+      schema: createdToken,
+    },
+  },
 });
 
 export const recoverToken = endpoint({
   method: 'POST',
   path: '/v1/tokens/recover',
   scope: 'public',
-  summary: 'For `quorate token recover`: make a token with all rights, with a signature by the key of this node',
+  summary: 'Create an admin token from a request signed with the key of this node, for `quorate token recover`',
   body: jsonBody(
     z.strictObject({
       id: z
@@ -96,25 +107,25 @@ export const createJoinToken = endpoint({
   method: 'POST',
   path: '/v1/tokens/join',
   scope: 'cluster:write',
-  summary: 'Make a token that lets nodes join',
+  summary: 'Create a join token for new nodes',
   body: jsonBody(
     z.strictObject({
       uses: z.int().min(1).max(LIMITS.joinTokenUses).default(1),
       ttl: lifetimeMs
         .pipe(z.number().max(LIMITS.joinTokenTtlMaxMs, 'must be at most 30 days'))
         .default(DEFAULT_JOIN_TTL_MS)
-        .meta({ description: 'A duration; 1h when left out.' }),
+        .meta({ description: 'How long the token is valid. Default: 1h.' }),
     }),
   ),
-  responses: { 201: { description: 'The token, shown this once.', schema: createdJoinToken } },
+  responses: { 201: { description: 'The new token. Its value is returned only once.', schema: createdJoinToken } },
 });
 
 export const revokeOwnToken = endpoint({
   method: 'DELETE',
   path: '/v1/tokens/self',
   scope: 'anyToken',
-  summary: 'Revoke the token of this request, and those that were created with it',
-  responses: { 204: { description: 'They are revoked.' } },
+  summary: "Revoke the caller's token, and the tokens that were created with it",
+  responses: { 204: { description: 'The tokens were revoked.' } },
 });
 
 export const revokeToken = endpoint({
@@ -129,7 +140,7 @@ export const revokeToken = endpoint({
       .default('keep')
       .meta({ description: 'What happens to tokens created with it.' }),
   }),
-  responses: { 204: { description: 'It is revoked.' } },
+  responses: { 204: { description: 'The token was revoked.' } },
   command: ({ params, query }) => ({
     kind: 'revokeToken',
     id: params.id,

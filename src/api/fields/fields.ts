@@ -5,7 +5,7 @@ import { identifier } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseDuration } from '../../base/units.ts';
 
-/** What requests and answers of several resources are made of. */
+/** Fields that the requests and responses of several resources share. */
 
 /** RFC 3339 in UTC. */
 export const time = z.iso.datetime();
@@ -27,23 +27,23 @@ export const durationMs = z
   .transform(parseDuration)
   .meta({ description: 'A duration such as "90s", "10m" or "1h".' });
 
-/** A token or an invitation that has expired when it is made is of no use. */
+/** A token must not be expired when it is created. */
 export const lifetimeMs = durationMs.pipe(z.number().min(1, 'must be longer than 0'));
 
 const DEFAULT_WAIT_MS = 30_000;
 const DEFAULT_LIST_LIMIT = 100;
 
-/** How long an answer may be waited for. */
+/** How long a long poll waits. */
 export const waitMs = durationMs
   .optional()
   .transform((ms) => Math.min(ms ?? DEFAULT_WAIT_MS, LIMITS.waitMaxMs))
-  .meta({ description: `A duration; 30s when left out, 10m at most.` });
+  .meta({ description: `How long to wait. Default: 30s; at most 10m.` });
 export const waitQuery = z.strictObject({ timeout: waitMs });
 
 export const consistency = z
   .enum(['linearizable', 'stale'])
   .default('linearizable')
-  .meta({ description: '`stale` answers at once from this replica.' });
+  .meta({ description: '`stale` reads the replica of this node immediately, which may be out of date.' });
 export type Consistency = z.output<typeof consistency>;
 export const readQuery = z.strictObject({ consistency });
 
@@ -55,12 +55,12 @@ export function numberIn<Schema extends z.ZodType<unknown, number>>(schema: Sche
 export const pageQuery = {
   limit: numberIn(z.int().min(1).max(LIMITS.listMax))
     .default(DEFAULT_LIST_LIMIT)
-    .meta({ description: `At most ${LIMITS.listMax}.` }),
+    .meta({ description: `The size of the page, at most ${LIMITS.listMax}.` }),
   cursor: z
     .string()
-    .refine((text): boolean => isJobId(text), 'must be the `nextCursor` of the page before')
+    .refine((text): boolean => isJobId(text), 'must be the `nextCursor` of the previous page')
     .optional()
-    .meta({ description: '`nextCursor` of the page before.' }),
+    .meta({ description: 'The `nextCursor` of the previous page.' }),
 };
 
 /** One page of a list, or all of it where `nextCursor` is null. */
@@ -87,7 +87,7 @@ export function pageOfNames<Item>(
   return { items: page.map(toItem), nextCursor: rest.length > limit ? (page.at(-1) ?? null) : null };
 }
 
-/** Of a query parameter that may come several times. */
+/** A query parameter that may be repeated. */
 export function several<Item extends z.ZodType<unknown, string>>(item: Item) {
   return z
     .union([z.string(), z.array(z.string()).max(LIMITS.labels)])
@@ -98,7 +98,7 @@ export function several<Item extends z.ZodType<unknown, string>>(item: Item) {
 export const labelsWanted = several(z.string().regex(/^[^=]+=/, 'must be NAME=VALUE'))
   .transform((labels): Readonly<Record<string, string>> => Object.fromEntries(labels.map(splitLabel)))
   .optional()
-  .meta({ description: 'NAME=VALUE; may come several times, then all must match.' });
+  .meta({ description: 'NAME=VALUE; may be repeated, and all must match.' });
 
 function splitLabel(text: string): [string, string] {
   const at = text.indexOf('=');

@@ -4,7 +4,7 @@ import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import { resourcesSchema } from '../../jobs/spec.ts';
 import { parseSize } from '../../base/units.ts';
 
-/** Limits of a queue or project in a request. What is left out stays; null: no limit. */
+/** Limits of a queue or project in a request. Omitted fields are unchanged; null: no limit. */
 export const limitsBody = z
   .strictObject({
     running: z.int().min(0).nullable(),

@@ -13,20 +13,22 @@ export const auditEntryView = z
       description:
         '`settings`: changes of tokens, members, queues and so on. `access`: commands in running jobs, exchanged identity tokens, backups. `secrets`: their changes, and the jobs that received them. `activity`: jobs, groups, schedules, names. `refused`: refused requests.',
     }),
-    number: count.meta({ description: 'Counts from 1 in its chain.' }),
+    number: count.meta({ description: 'The position in its chain, from 1.' }),
     at: time,
-    index: count.meta({ description: 'In the replicated log.' }),
-    principal: z.string().meta({ description: 'Such as `token:NAME` or `job:ID`; `nobody`: without a valid token.' }),
+    index: count.meta({ description: 'The index in the replicated log.' }),
+    principal: z
+      .string()
+      .meta({ description: 'The caller, such as `token:NAME` or `job:ID`; `nobody` if it had no valid token.' }),
     token: z.string().nullable().meta({ description: 'The id of the token.' }),
-    address: z.string().nullable().meta({ description: 'Of the client.' }),
+    address: z.string().nullable().meta({ description: 'The address of the client.' }),
     action: z.string().meta({ description: 'The name of the endpoint, such as `createToken`.' }),
-    kind: z.string().meta({ description: 'Of the objects.' }),
+    kind: z.string().meta({ description: 'The kind of the objects.' }),
     objects: z.array(z.string()).meta({ description: 'Ids or names, at most 64. A token has both.' }),
-    through: z.string().nullable().meta({ description: 'Of a batch: its last job; the object is the first.' }),
-    count: count.meta({ description: 'How many objects there are, or how often it was refused.' }),
+    through: z.string().nullable().meta({ description: 'For a batch, its last job; `objects` contains the first.' }),
+    count: count.meta({ description: 'The number of objects, or of refused requests.' }),
     project: z.string().nullable(),
-    refused: z.string().nullable().meta({ description: 'The error code; null: it was allowed.' }),
-    previous: z.string().meta({ description: 'The hash of the entry before it in its chain.' }),
+    refused: z.string().nullable().meta({ description: 'The error code; null if the request was allowed.' }),
+    previous: z.string().meta({ description: 'The hash of the previous entry in its chain.' }),
     hash: z.string().meta({ description: 'SHA-256 of all other fields.' }),
   })
   .meta({ id: 'AuditEntry' });

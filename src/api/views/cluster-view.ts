@@ -12,17 +12,18 @@ export const memberView = z.object({
   wish: z
     .enum(['voter', 'learner', 'leave'])
     .nullable()
-    .meta({ description: 'What a user asked for; null: the leader decides.' }),
+    .meta({ description: 'The desired role that a user set; null: the leader decides.' }),
   commitIndex: z
     .int()
     .nullable()
-    .meta({ description: 'As the member itself reports; null: it was not asked, or did not answer.' }),
+    .meta({ description: 'As reported by the member; null if it was not queried or did not respond.' }),
   appliedIndex: z.int().nullable(),
   lag: z.int().nullable().meta({
-    description: "Entries of the leader's log that it does not hold yet; null: the leader was not asked.",
+    description: "The number of entries of the leader's log that it lacks; null if the leader was not queried.",
   }),
   lastSeen: time.nullable().meta({
-    description: 'When the leader last heard of it; null: never since it was elected, or the leader was not asked.',
+    description:
+      'Its last contact with the leader; null if there was none since the election, or the leader was not queried.',
   }),
 });
 export type MemberView = Wire<typeof memberView>;
@@ -40,9 +41,9 @@ export const warningView = z.object({
     'clockWrong',
   ]),
   detail: z.string(),
-  member: z.string().nullable().meta({ description: 'The member that it is about.' }),
+  member: z.string().nullable().meta({ description: 'The affected member.' }),
 });
-/** What a person should see to. */
+/** A condition that needs the attention of an operator. */
 export type WarningView = Wire<typeof warningView>;
 
 export const adviceView = warningView.extend({ code: z.enum(['rootJobs']) });
@@ -52,7 +53,7 @@ export type AdviceView = Wire<typeof adviceView>;
 export const clusterView = z
   .object({
     clusterId: z.string(),
-    node: z.string().meta({ description: 'The node that answered.' }),
+    node: z.string().meta({ description: 'The node that responded.' }),
     leader: z.string().nullable(),
     term: z.int(),
     commitIndex: z.int(),
@@ -60,25 +61,30 @@ export const clusterView = z
     members: z.array(memberView),
     level: z.int().optional().meta({
       description:
-        'What the members may use; it is raised after an upgrade of all members. Version 0.1 does not send it.',
+        'Determines which features and formats the members may use; raised after all are upgraded. Version 0.1 does not send it.',
     }),
     upgrade: z
       .object({
         level: z.int().meta({ description: 'The highest level that this node supports.' }),
         tooOld: z.array(z.string()).meta({ description: 'The members whose version does not support it.' }),
-        at: time.nullable().meta({ description: 'When the leader raises the level by itself; null: not planned.' }),
+        at: time.nullable().meta({ description: 'When the leader raises the level automatically; null: not planned.' }),
       })
       .nullable()
       .optional()
-      .meta({ description: 'What is left of an upgrade; null: nothing.' }),
-    faultTolerance: z.int().meta({ description: 'How many more voters may fail before nothing is accepted any more.' }),
+      .meta({ description: 'The pending upgrade; null if there is none.' }),
+    faultTolerance: z
+      .int()
+      .meta({ description: 'How many more voters may fail before the cluster stops accepting changes.' }),
     warnings: z.array(warningView),
-    advice: z.array(adviceView).optional().meta({ description: 'How it could be set up more safely.' }),
+    advice: z.array(adviceView).optional().meta({ description: 'Recommendations for a safer configuration.' }),
     settings: z.object({
-      voters: z.int().meta({ description: 'How many nodes are to vote.' }),
+      voters: z.int().meta({ description: 'The desired number of voters.' }),
       replaceDeadAfter: z.string().meta({ description: 'A duration, `automatic` or `never`.' }),
       upgradeAfter: z.string().optional().meta({ description: 'A duration or `never`.' }),
-      issuerUrl: z.string().optional().meta({ description: 'Of identity tokens of jobs. Left out: jobs have none.' }),
+      issuerUrl: z
+        .string()
+        .optional()
+        .meta({ description: 'The issuer of identity tokens of jobs. Absent: these tokens are disabled.' }),
     }),
   })
   .meta({ id: 'Cluster' });
@@ -87,7 +93,7 @@ export type ClusterView = Wire<typeof clusterView>;
 export const readiness = z
   .object({
     ready: z.boolean(),
-    missing: z.array(z.string()).meta({ description: 'What is missing, in words a person understands.' }),
+    missing: z.array(z.string()).meta({ description: 'Human-readable reasons why the node is not ready.' }),
   })
   .meta({ id: 'Readiness' });
 /** Whether a node can accept and run jobs. */

@@ -7,19 +7,19 @@ import type { Wire } from '../fields/wire.ts';
 
 export const contentNameView = z
   .object({
-    space: z.string().meta({ description: 'What kind of name it is: `cache`, `image` and so on.' }),
+    space: z.string().meta({ description: 'The kind of name, such as `cache` or `image`.' }),
     project: z.string(),
     name: z.string(),
     digest: z.string().meta({ description: 'The blob, or the root of the tree, as `sha256:…`.' }),
     content: z.enum(['tree', 'blob']),
-    parts: z.array(z.string()).meta({ description: 'Further blobs that belong to it.' }),
+    parts: z.array(z.string()).meta({ description: 'Further blobs that the name keeps from eviction.' }),
     bytes: count.meta({ description: 'The size of all its files.' }),
     attributes: z.record(z.string(), z.string()),
-    owner: z.string().meta({ description: 'Who set it last.' }),
+    owner: z.string().meta({ description: 'The principal that set it last.' }),
     createdAt: time,
     changedAt: time,
-    usedAt: time.meta({ description: 'Approximately: not every use is recorded.' }),
-    ttl: z.string().nullable().meta({ description: 'How long it stays after its last use; null: for ever.' }),
+    usedAt: time.meta({ description: 'The approximate time of its last use: not every use is recorded.' }),
+    ttl: z.string().nullable().meta({ description: 'How long it is kept after its last use; null: no expiry.' }),
     expiresAt: time.nullable().meta({ description: 'When it expires unless it is used before.' }),
   })
   .meta({ id: 'ContentName' });

@@ -6,20 +6,24 @@ import { count, time } from '../fields/fields.ts';
 import { toTime, waitView } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
-const runners = count.meta({ description: 'How many it keeps the job from. One runner may be counted under several.' });
+const runners = count.meta({
+  description: 'The number of runners that this reason excludes. A runner may be counted for several reasons.',
+});
 
 const reason = z.union([
   z.object({
     kind: z.enum(['lost', 'draining', 'executor', 'attempts', 'parents']).meta({
       description:
-        '`draining`: given no further jobs, also because they are paused. `executor`: hosted runners, which run only jobs with a constraint on the label `executor`. `parents`: full of jobs whose children are not final, which may be waiting for them.',
+        '`draining`: drained or paused. `executor`: hosted runners, which run only jobs with a constraint on the label `executor`. `parents`: full of jobs whose children are not final, which may be waiting for them.',
     }),
     runners,
   }),
   z.object({ kind: z.literal('paused'), queue: z.string(), runners }),
   z.object({
     kind: z.literal('limit'),
-    of: z.enum(['queue', 'project']).meta({ description: 'Whose: of the queue as a whole, or of the project in it.' }),
+    of: z
+      .enum(['queue', 'project'])
+      .meta({ description: 'Whether it limits the whole queue, or the project within it.' }),
     name: z.string(),
     queues: z.exactOptional(z.literal('all')).meta({
       description: 'The limit is that of a project, for its jobs in all queues together.',
@@ -33,26 +37,29 @@ const reason = z.union([
   z.object({ kind: z.literal('constraint'), constraint: z.string(), runners }),
   z.object({
     kind: z.literal('resource'),
-    resource: z.string().meta({ description: 'Its name says the unit; a custom one has its own name.' }),
+    resource: z.string().meta({ description: 'The name includes the unit, except for custom resources.' }),
     wanted: z.number(),
-    mostFree: z.number().meta({ description: 'The most that a ready runner has free.' }),
-    mostTotal: z.number().meta({ description: 'The most that a ready runner has at all.' }),
+    mostFree: z.number().meta({ description: 'The largest free amount on any ready runner.' }),
+    mostTotal: z.number().meta({ description: 'The largest total amount on any ready runner.' }),
     runners,
   }),
 ]);
 
 const preempted = z
   .object({ times: count, most: count })
-  .meta({ description: 'How often the job was stopped to make room for others, and how often it may be.' });
+  .meta({ description: 'How often the job was preempted, and the maximum.' });
 
 const queued = z.object({
   state: z.literal('queued'),
   ahead: count.meta({
-    description: 'Jobs that surely come before it: of higher priority, or older ones of its queue and project.',
+    description:
+      'Jobs that certainly run before it: those of higher priority, and older ones of its queue and project.',
   }),
   runners: count,
-  able: count.meta({ description: 'Runners that could hold it if nothing else ran there. 0: it waits in vain.' }),
-  fitting: count.meta({ description: 'Runners that it would fit on now.' }),
+  able: count.meta({
+    description: 'Runners that could run it if they were idle. 0: it cannot start on any known runner.',
+  }),
+  fitting: count.meta({ description: 'Runners that have room for it now.' }),
   reasons: z.array(reason),
   turn: z
     .object({
@@ -65,20 +72,22 @@ const queued = z.object({
     })
     .meta({
       description:
-        'Between jobs of one priority the smaller share by weight comes first. Queues without settings count as `default`, and projects for their top-level project.',
+        'At equal priority, the smaller weighted share comes first. Queues without settings count as `default`, and projects as their top-level project.',
     }),
   claim: z
     .object({ runner: z.string(), since: time, stopping: count })
     .nullable()
-    .meta({ description: 'Room that is being made for it, and attempts there that are still being stopped.' }),
+    .meta({
+      description: 'The runner on which attempts are being preempted for it, and how many of them are still stopping.',
+    }),
   lower: z
     .object({
-      preemptible: count.meta({ description: 'Those that may be stopped for it.' }),
+      preemptible: count.meta({ description: 'Attempts that may be preempted for it.' }),
       spared: z
         .record(z.enum(['queue', 'retryNever', 'preemptions', 'ending']), count)
-        .meta({ description: 'The others, by what spares them.' }),
+        .meta({ description: 'The other attempts, by the reason why they cannot be preempted.' }),
     })
-    .meta({ description: 'Attempts that run with a lower priority than its own.' }),
+    .meta({ description: 'Running attempts of lower priority.' }),
   preempted,
 });
 
@@ -92,14 +101,16 @@ const live = z.object({
   makesRoomFor: z
     .object({ job: z.string(), priority: z.number(), since: time })
     .nullable()
-    .meta({ description: 'It is being stopped to make room for this job; null: it is not.' }),
+    .meta({ description: 'The job for which it is being preempted; null if it is not.' }),
   preempted,
 });
 
 const waiting = {
   state: z.literal('waiting'),
-  inside: z.exactOptional(count).meta({ description: 'Jobs whose turn it is now, as many as there may be.' }),
-  ahead: z.exactOptional(count).meta({ description: 'Jobs whose turn comes before this one.' }),
+  inside: z
+    .exactOptional(count)
+    .meta({ description: 'Jobs of its group or resource group that are queued or running.' }),
+  ahead: z.exactOptional(count).meta({ description: 'Jobs that wait ahead of it.' }),
 };
 const [forJobs, forTime, forTurn] = waitView.options;
 
@@ -122,7 +133,7 @@ export const explanationView = z
     properties: { state: { type: 'string', enum: JOB_STATES } },
     required: ['state'],
   });
-/** Why a job is where it is, in numbers. */
+/** Why a job is in its current state. */
 export type ExplanationView = Wire<typeof explanationView>;
 
 /** @param job as it was found, in the heap or in the database */

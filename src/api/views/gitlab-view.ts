@@ -19,17 +19,19 @@ const template = jobSpecSchema
     isolation: true,
     network: true,
   })
-  .meta({ description: 'What all jobs from this server have in common. Without an image, they run in a sandbox.' });
+  .meta({ description: 'Fields for all jobs from this server. Jobs without an image run in a sandbox.' });
 
 const common = {
   url: wellFormed
     .min(1)
     .max(LIMITS.nameLength)
-    .refine(isServer, 'must be an address with http or https, without a query')
-    .meta({ description: 'The address of the server, as `https://gitlab.example`.' }),
+    .refine(isServer, 'must be an http or https URL without a query')
+    .meta({ description: 'The URL of the server, such as `https://gitlab.example`.' }),
   ca: z
-    .exactOptional(wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM'))
-    .meta({ description: 'Certificates that the server is checked with, in PEM.' }),
+    .exactOptional(
+      wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
+    )
+    .meta({ description: 'CA certificates that verify the server, in PEM format.' }),
 };
 
 function isServer(text: string): boolean {
@@ -44,13 +46,13 @@ export const gitlabConnectionSettings = z.strictObject({
     .string()
     .regex(/^[\x21-\x7e]+$/, 'must be a token')
     .max(LIMITS.gitlabTokenLength)
-    .meta({ description: 'The token of the runner that was created at the server, as `glrt-…`.' }),
+    .meta({ description: 'The runner token from the server (`glrt-…`).' }),
   maxJobs: z
     .int()
     .min(1)
     .max(LIMITS.gitlabJobs)
     .default(DEFAULT_MAX_JOBS)
-    .meta({ description: 'How many of its jobs the cluster has at the same time.' }),
+    .meta({ description: 'The maximum number of its jobs in the cluster at a time.' }),
   job: template.default({}),
 });
 
@@ -60,9 +62,9 @@ export const gitlabConnectionView = z
     ...common,
     maxJobs: z.int(),
     job: template,
-    jobs: z.int().meta({ description: 'Jobs whose end the server does not know yet.' }),
+    jobs: z.int().meta({ description: 'Jobs whose result has not been reported to the server yet.' }),
     state: z.enum(['connected', 'failing', 'closing']).meta({
-      description: '`closing`: it was disconnected, and ends with its last job.',
+      description: '`closing`: it was disconnected, and is deleted when its last job has ended.',
     }),
     problem: z.string().nullable().meta({ description: 'Why the cluster gets no jobs from it.' }),
   })

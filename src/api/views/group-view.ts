@@ -18,7 +18,10 @@ export const groupView = z
     createdBy: z.string(),
     createdAt: time,
     finishedAt: time.nullable(),
-    cancelledBy: z.string().nullable().meta({ description: 'Who or what cancelled its jobs; null: nobody did.' }),
+    cancelledBy: z
+      .string()
+      .nullable()
+      .meta({ description: 'Who or what cancelled its jobs; null if the group was not cancelled.' }),
     index: z.int(),
   })
   .meta({ id: 'Group' });

@@ -13,10 +13,10 @@ const LOOPBACK = new Set(['127.0.0.1', '[::1]', 'localhost']);
 
 const short = wellFormed.min(1).max(LIMITS.nameLength);
 
-/** The address of one that signs identity tokens. */
-export const issuer = short.refine(isIssuer, 'must be an address with https, without a query');
+/** The URL of an issuer of identity tokens. */
+export const issuer = short.refine(isIssuer, 'must be an https URL without a query');
 
-/** Keys that were fetched without encryption could be those of anybody. */
+/** Keys that are fetched without TLS could be forged. */
 function isIssuer(text: string): boolean {
   const url = URL.parse(text);
   if (url === null || url.search !== '' || url.hash !== '' || url.username !== '') return false;
@@ -26,7 +26,7 @@ function isIssuer(text: string): boolean {
 const jwk = z
   .object({ kty: z.enum(['RSA', 'EC', 'OKP'], 'must be a public key: RSA, EC or OKP') })
   .catchall(z.union([z.string(), z.array(z.string()), z.boolean(), z.number()]))
-  .refine((key) => !('d' in key), 'is a private key: only public keys belong here');
+  .refine((key) => !('d' in key), 'must be a public key, not a private key');
 
 export const keySet = z.strictObject({ keys: z.array(jwk).min(1) });
 
@@ -53,9 +53,13 @@ const givenGrant = z
 const givenRule = z
   .strictObject({
     claims,
-    scopes: z.array(scope).default([]).meta({ description: 'Rights in the whole cluster.' }),
-    role: z.enum(['operator', 'admin']).optional().meta({ description: 'Stands for its scopes.' }),
-    grants: z.array(givenGrant).max(LIMITS.grants).default([]).meta({ description: 'Rights in some projects.' }),
+    scopes: z.array(scope).default([]).meta({ description: 'Permissions in the whole cluster.' }),
+    role: z.enum(['operator', 'admin']).optional().meta({ description: 'Adds the scopes of this role.' }),
+    grants: z
+      .array(givenGrant)
+      .max(LIMITS.grants)
+      .default([])
+      .meta({ description: 'Permissions in specific projects.' }),
   })
   .transform(({ role, scopes, ...rest }) => ({
     ...rest,
@@ -71,26 +75,28 @@ function scopesOf<Role extends string, Name>(
 }
 
 const login = z.strictObject({
-  clientId: short.meta({ description: 'The id that the provider gave to the program `quorate`.' }),
-  scope: short.default('openid').meta({ description: 'What the provider is asked for, such as `openid groups`.' }),
+  clientId: short.meta({ description: 'The client id of `quorate` at the provider.' }),
+  scope: short.default('openid').meta({ description: 'The OAuth scope to request, such as `openid groups`.' }),
 });
 
 const common = {
-  issuer: issuer.meta({ description: 'The address of the provider, exactly as its tokens have it in `iss`.' }),
+  issuer: issuer.meta({ description: 'The URL of the provider, exactly as in the `iss` claim of its tokens.' }),
   audience: short.meta({ description: 'The `aud` of the tokens that are meant for this cluster.' }),
-  keys: z.exactOptional(keySet).meta({ description: 'Its public keys. When left out, they are fetched from it.' }),
+  keys: z.exactOptional(keySet).meta({ description: 'Its public keys. Default: fetched from the provider.' }),
   ca: z
-    .exactOptional(wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM'))
-    .meta({ description: 'Certificates that its server is checked with, in PEM.' }),
+    .exactOptional(
+      wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
+    )
+    .meta({ description: 'CA certificates that verify the server, in PEM format.' }),
 };
 
 export const identityProviderSettings = z.strictObject({
   ...common,
-  login: z.exactOptional(login).meta({ description: 'For `quorate login`. When left out, people cannot log in.' }),
+  login: z.exactOptional(login).meta({ description: 'Enables interactive logins with `quorate login`.' }),
   ttl: lifetimeMs
     .pipe(z.number().max(LIMITS.exchangedTokenTtlMaxMs, 'must be at most 24 hours'))
     .default(DEFAULT_TTL_MS)
-    .meta({ description: 'How long tokens of the cluster are valid at least; 1h when left out.' }),
+    .meta({ description: 'The minimum lifetime of the tokens that the cluster issues in exchange. Default: 1h.' }),
   rules: z.array(givenRule).max(LIMITS.identityRules).default([]),
 });
 
@@ -108,12 +114,12 @@ export const identityProviderView = z
 export type IdentityProviderView = Wire<typeof identityProviderView>;
 
 export function toIdentityProviderView(provider: IdentityProvider): IdentityProviderView {
-  const { name, issuer: url, audience, login: people, keys, ca, ttlMs, rules } = provider;
+  const { name, issuer: url, audience, login: loginSettings, keys, ca, ttlMs, rules } = provider;
   return {
     name,
     issuer: url,
     audience,
-    ...(people && { login: { ...people } }),
+    ...(loginSettings && { login: { ...loginSettings } }),
     ...(keys !== undefined && { keys: JSON.parse(keys) as z.output<typeof keySet> }),
     ...(ca !== undefined && { ca }),
     ttl: formatDuration(ttlMs),

@@ -11,7 +11,7 @@ export const invocationView = z
     owner: z.string(),
     state: z
       .enum(['running', 'succeeded', 'failed', 'ended'])
-      .meta({ description: '`ended`: the tool is gone and did not report how it ended.' }),
+      .meta({ description: '`ended`: the tool exited without reporting a result.' }),
     command: z.string().nullable(),
     user: z.string().nullable(),
     tool: z.string().nullable(),
@@ -24,7 +24,7 @@ export const invocationView = z
     events: z
       .object({ count: z.int(), bytes: z.int(), blobs: z.array(z.object({ hash: z.string(), size: z.int() })) })
       .meta({
-        description: 'How many came, how many bytes of them are kept, and in which blobs, one after the other.',
+        description: 'The number of events, their stored size, and the blobs that contain them, in order.',
       }),
   })
   .meta({ id: 'Invocation' });

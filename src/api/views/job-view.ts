@@ -12,12 +12,12 @@ const usage = z.object({
   maxRssBytes: z
     .number()
     .nullable()
-    .meta({ description: 'Null when it stayed below what the runner process takes itself.' }),
+    .meta({ description: 'Null if it stayed below the memory usage of the runner process.' }),
   memoryPeakBytes: z.number().optional().meta({
-    description: 'Of all its processes together, with the files that the system has cached for them. Absent: unknown.',
+    description: 'The peak of all its processes together, including the page cache. Absent: unknown.',
   }),
-  readBytes: z.number().optional().meta({ description: 'From disks.' }),
-  writtenBytes: z.number().optional().meta({ description: 'To disks.' }),
+  readBytes: z.number().optional().meta({ description: 'Bytes read from disk.' }),
+  writtenBytes: z.number().optional().meta({ description: 'Bytes written to disk.' }),
 });
 
 export const attemptView = z.object({
@@ -33,12 +33,12 @@ export const attemptView = z.object({
   usage: usage.nullable(),
   outputs: z
     .object({
-      rootDigest: z.string().meta({ description: 'The name of the root of its tree, as `sha256:…`.' }),
-      entries: z.int().meta({ description: 'Files, folders and links.' }),
-      bytes: z.int().meta({ description: 'Of all its files.' }),
+      rootDigest: z.string().meta({ description: 'The digest of the root of the tree, as `sha256:…`.' }),
+      entries: z.int().meta({ description: 'The number of files, folders and symbolic links.' }),
+      bytes: z.int().meta({ description: 'The total size of the files.' }),
     })
     .nullable()
-    .meta({ description: 'What it left; null: nothing, or it has not ended.' }),
+    .meta({ description: 'Its output files; null if it has none or has not ended.' }),
 });
 export type AttemptView = Wire<typeof attemptView>;
 
@@ -59,16 +59,19 @@ export const jobView = z
     submittedBy: z.string(),
     submittedAt: time,
     finalAt: time.nullable(),
-    exitCode: z.int().nullable().meta({ description: 'Of the last attempt.' }),
+    exitCode: z.int().nullable().meta({ description: 'The exit code of the last attempt.' }),
     signal: z.string().nullable(),
     reason: z.string().nullable(),
     attempts: z.array(attemptView),
     parent: z.string().nullable(),
     group: z.string().nullable(),
     schedule: z
-      .object({ name: z.string(), due: time.nullable().meta({ description: 'Null: it was triggered.' }) })
+      .object({
+        name: z.string(),
+        due: time.nullable().meta({ description: 'Null if the schedule was triggered manually.' }),
+      })
       .nullable()
-      .meta({ description: 'The schedule that submitted it, and for which of its times; null: none did.' }),
+      .meta({ description: 'The schedule that submitted it, with the scheduled time; otherwise null.' }),
     waitsFor: waitView.nullable().meta({ description: 'Why it is not queued yet; null unless it waits.' }),
     index: z.int(),
   })

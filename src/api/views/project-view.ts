@@ -18,20 +18,20 @@ export const projectView = z
         queued: z.int().nullable(),
         storage: bytes.nullable(),
         logs: bytes.nullable(),
-        requests: z.int().nullable().meta({ description: 'Per second, at each node.' }),
+        requests: z.int().nullable().meta({ description: 'HTTP requests per second, at each node.' }),
       })
-      .meta({ description: 'For all its jobs in all queues together; null: no limit.' }),
-    queued: count.meta({ description: 'Jobs that wait for a runner or for something else.' }),
+      .meta({ description: 'Limits for its jobs in all queues together. Null: no limit.' }),
+    queued: count.meta({ description: 'Jobs that are waiting or queued.' }),
     running: count.meta({ description: 'Live attempts.' }),
     used: resourcesView,
     stored: z.object({
-      files: bytes.meta({ description: 'Bytes of the outputs of kept jobs, of caches and of images.' }),
+      files: bytes.meta({ description: 'Bytes of output files of retained jobs, caches and images.' }),
       logs: bytes,
     }),
     share,
-    index: z.int().nullable().meta({ description: 'The log index of the last change; null: nothing is set.' }),
+    index: z.int().nullable().meta({ description: 'The log index of the last change; null if it has no settings.' }),
   })
-  .meta({ id: 'Project', description: 'The settings and the use of a project and everything below it.' });
+  .meta({ id: 'Project', description: 'The settings and the usage of a project and everything below it.' });
 export type ProjectView = Wire<typeof projectView>;
 
 export function toProjectView(state: ClusterState, name: string): ProjectView {

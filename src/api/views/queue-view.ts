@@ -18,7 +18,7 @@ export const limitsView = z
 export type QueueLimitsView = Wire<typeof limitsView>;
 
 export const share = z.number().meta({
-  description: 'The part of the cluster that it holds, of the resource of which it holds the largest part.',
+  description: 'Its dominant share: the largest fraction that it uses of any resource of the cluster.',
 });
 
 const projectInQueue = z.object({ project: z.string(), queued: count, running: count, used: resourcesView, share });
@@ -38,16 +38,15 @@ export const queueView = z
       description: 'Whether the memory that a job requests is also its limit, or is only kept free for it.',
     }),
     isolation: z.array(z.enum(ISOLATIONS)).nullable().meta({
-      description:
-        'The ways in which its jobs may run; null: all, and the machine decides for jobs that do not choose.',
+      description: 'The isolations that its jobs may use. Null: all are allowed, and the machine chooses the default.',
     }),
     queued: count.meta({ description: 'Jobs that wait for a runner.' }),
     running: count.meta({ description: 'Live attempts.' }),
     used: resourcesView,
     share,
-    projects: z.array(projectInQueue).meta({ description: 'Those of which a job is queued or runs.' }),
+    projects: z.array(projectInQueue).meta({ description: 'The projects with queued or running jobs.' }),
     index: z.int().nullable().meta({
-      description: 'The log index of its last change; null: nobody has set anything, and all is as by default.',
+      description: 'The log index of its last change; null if it has the default settings.',
     }),
   })
   .meta({ id: 'Queue' });

@@ -9,14 +9,14 @@ export const statsView = z
   .object({
     jobs: z
       .object({ waiting: count, queued: count, assigned: count, running: count })
-      .meta({ description: 'Those that are not final.' }),
+      .meta({ description: 'The number of jobs that are not final, by state.' }),
     totals: z
       .object({
-        submitted: count.meta({ description: 'Those that were tried again by hand count again.' }),
-        started: count.meta({ description: 'Attempts given to a runner.' }),
+        submitted: count.meta({ description: 'Submitted jobs. A manual retry counts as another submission.' }),
+        started: count.meta({ description: 'Attempts that were assigned to a runner.' }),
         ended: z.record(z.enum(FINAL_STATES), count),
       })
-      .meta({ description: 'Since the cluster began; their differences are rates.' }),
+      .meta({ description: 'Counters since the cluster was created.' }),
     oldestQueued: z
       .object({
         id: z.string(),
@@ -26,11 +26,11 @@ export const statsView = z
         submittedAt: time,
       })
       .nullable()
-      .meta({ description: 'Of the queued jobs the one that was submitted first.' }),
+      .meta({ description: 'The queued job that was submitted first.' }),
     index: z.int(),
   })
   .meta({ id: 'Stats' });
-/** What the jobs of the whole cluster do, in numbers that are kept up to date and not counted for each request. */
+/** Job statistics of the whole cluster. They are maintained incrementally, not counted for each request. */
 export type StatsView = Wire<typeof statsView>;
 
 /** @param appliedIndex the log index of the state */

@@ -91,7 +91,7 @@ export function parsePosition(text: string): EventPosition | null {
   return { index: Number(index), ordinal: ordinal === undefined ? Infinity : Number(ordinal) };
 }
 
-export function isBehind(one: EventPosition, other: EventPosition): boolean {
+export function isAfter(one: EventPosition, other: EventPosition): boolean {
   return one.index > other.index || (one.index === other.index && one.ordinal > other.ordinal);
 }
 

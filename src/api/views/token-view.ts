@@ -28,7 +28,7 @@ const images = listOf(
     .refine((name) => !/:[^/]*$/.test(name), 'must have no tag'),
 );
 const secretNames = listOf(
-  z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,126}\*?$/, 'must be the name of a secret, or its beginning and "*"'),
+  z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,126}\*?$/, 'must be the name of a secret, or a prefix followed by "*"'),
 );
 const pool = z
   .string()
@@ -36,25 +36,24 @@ const pool = z
   .regex(/^[A-Za-z0-9._/:+@-]+$/, 'must be a value of the label "pool"');
 
 const limits = {
-  queues: names.meta({ description: 'The queues that its jobs may use; all when left out.' }),
+  queues: names.meta({ description: 'The queues that its jobs may use. Default: all.' }),
   priority: z
     .int()
     .min(0)
     .max(LIMITS.priorityMax)
-    .meta({ description: 'The highest priority of its jobs; any when left out.' }),
+    .meta({ description: 'The highest priority of its jobs. Default: no limit.' }),
   isolation: z.array(z.enum(ISOLATIONS)).min(1).max(ISOLATIONS.length).meta({
     description:
-      'How its jobs may be isolated; `sandbox` and `image` when left out. A `process` can reach other jobs and the data of the node.',
+      'How its jobs may be isolated. Default: `sandbox` and `image`. A `process` can reach other jobs and the data of the node.',
   }),
   images: images.meta({
-    description:
-      'The images that its jobs may use, such as `team-a/*` or `docker.io/library/debian`; all when left out.',
+    description: 'The images that its jobs may use, such as `team-a/*` or `docker.io/library/debian`. Default: all.',
   }),
   secrets: secretNames.meta({
-    description: 'The secrets of the projects that its jobs may use, such as `CI_*`; all when left out.',
+    description: 'The secrets of the projects that its jobs may use, such as `CI_*`. Default: all.',
   }),
   pools: listOf(pool).meta({
-    description: 'Its jobs run only on runners whose label `pool` has one of these values; on all when left out.',
+    description: 'Its jobs run only on runners whose label `pool` has one of these values. Default: all runners.',
   }),
 } satisfies { readonly [Name in keyof Required<JobLimits>]: z.ZodType };
 
@@ -65,9 +64,9 @@ export const grant = z.strictObject({
   ...z.strictObject(limits).exactPartial().shape,
 });
 
-/** For runners that are no members of the cluster. */
+/** For runners that are not members of the cluster. */
 export const runnerTerms = z.strictObject({
-  protocol: z.literal('gitlab').meta({ description: 'That of gitlab-runner.' }),
+  protocol: z.literal('gitlab').meta({ description: 'The protocol of gitlab-runner.' }),
   labels: z
     .record(identifier, z.string().max(LIMITS.nameLength))
     .refine((labels) => Object.keys(labels).length <= LIMITS.labels, `at most ${LIMITS.labels} labels`)
@@ -82,7 +81,7 @@ export const runnerTerms = z.strictObject({
     .min(1)
     .max(LIMITS.hostedRunnerJobs)
     .default(LIMITS.hostedRunnerJobs)
-    .meta({ description: 'Jobs that each of them runs at the same time.' }),
+    .meta({ description: 'The maximum number of concurrent jobs of each runner.' }),
   waitMs: z
     .int()
     .min(0)
@@ -96,14 +95,14 @@ export const tokenView = z
     id: z.string(),
     name: z.string(),
     scopes: z.array(scope),
-    grants: z.exactOptional(z.array(grant)).meta({ description: 'Rights in some projects only; none when left out.' }),
+    grants: z.exactOptional(z.array(grant)).meta({ description: 'Permissions in specific projects. Absent: none.' }),
     expiresAt: time.nullable(),
-    runners: z.exactOptional(runnerTerms).meta({ description: 'It is for runners only; for clients when left out.' }),
+    runners: z.exactOptional(runnerTerms).meta({ description: 'Present if the token is for hosted runners only.' }),
   })
   .meta({ id: 'Token' });
 export type TokenView = Wire<typeof tokenView>;
 
-const secret = z.string().meta({ description: 'Shown this once.' });
+const secret = z.string().meta({ description: 'The value of the token. It is returned only once.' });
 
 export const createdToken = z.object({ ...tokenView.shape, token: secret }).meta({ id: 'CreatedToken' });
 export type CreatedToken = Wire<typeof createdToken>;
@@ -114,7 +113,10 @@ export const createdJoinToken = z
 export type CreatedJoinToken = Wire<typeof createdJoinToken>;
 
 export const invitation = z
-  .object({ ...createdJoinToken.shape, command: z.string().meta({ description: 'To be run on the new machine.' }) })
+  .object({
+    ...createdJoinToken.shape,
+    command: z.string().meta({ description: 'The command to run on the new machine.' }),
+  })
   .meta({ id: 'Invitation' });
 /** How another machine becomes a member. */
 export type InvitationView = Wire<typeof invitation>;

@@ -8,7 +8,6 @@ export type { ExplanationView } from './explanation-view.ts';
 export type { Page } from '../fields/fields.ts';
 export type { GroupView } from './group-view.ts';
 export type { AttemptView, JobView, WaitView } from './job-view.ts';
-export type { LogEvent, LogPosition } from './log-event.ts';
 export type { OutputItem, OutputsView } from './outputs-view.ts';
 export type { BatchLine, Problem } from './problem.ts';
 export type { ProjectView } from './project-view.ts';
@@ -16,6 +15,25 @@ export type { QueueLimitsView, QueueView } from './queue-view.ts';
 export type { RunnerView } from './runner-view.ts';
 export type { StatsView } from './stats-view.ts';
 export type { CreatedJoinToken, CreatedToken, InvitationView, TokenView } from './token-view.ts';
+
+/** Part of a job's output. */
+export interface LogEvent {
+  readonly stream: 'stdout' | 'stderr';
+  /** When it was written, to a quarter of a second. */
+  readonly at: string;
+  readonly data: Uint8Array;
+  /** Where the log continues after it. */
+  readonly next?: LogPosition;
+  /** Comes without data, after the whole attempt: this output was longer than what is kept. */
+  readonly truncated?: true;
+}
+
+/** The position of a reader: the attempt, and how many bytes of each output it has read. */
+export interface LogPosition {
+  readonly attempt: number;
+  readonly stdout: number;
+  readonly stderr: number;
+}
 
 /** The client uses this function, and its bundle must not contain the schemas: so it is not beside them. */
 export function isFinalView(job: JobView): job is JobView & { readonly state: FinalState } {

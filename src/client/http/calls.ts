@@ -14,7 +14,7 @@ export interface ReadOptions extends CallOptions {
 }
 
 export interface WaitOptions extends CallOptions {
-  /** When it has passed, the answer is the current state. Without it the call waits for ever. */
+  /** When it has passed, the answer is the current state. Without it the call waits indefinitely. */
   readonly timeoutMs?: number;
 }
 
@@ -42,14 +42,14 @@ export type QueryOf<Name extends keyof Endpoints> = Endpoints[Name] extends { re
   : never;
 
 export interface RequestOptions {
-  /** Repetitions under one key are done once. For endpoints that read the header `Idempotency-Key`. */
+  /** Requests with the same key take effect once. For endpoints that read the header `Idempotency-Key`. */
   readonly idempotencyKey?: string | undefined;
   /**
-   * `always`: a repetition does no harm. `unsent`: the request is sent again only when it is certain that no node has
+   * `always`: the request is safe to repeat. `unsent`: the request is sent again only when it is certain that no node has
    * received it. When left out, POST and DELETE without an idempotency key are `unsent`.
    */
   readonly repeat?: ApiRequest['repeat'];
-  /** How long the node may take to answer, beyond the usual. */
+  /** How long the node may take to respond, in addition to the usual timeout. */
   readonly waitsMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -72,7 +72,7 @@ interface AnyRequest extends RequestOptions {
 type Query = Readonly<Record<string, string | number | readonly string[] | null | undefined>>;
 
 export interface CallsOptions {
-  /** How long a wait or a followed log goes on while no node is reachable. */
+  /** How long a wait or a followed log keeps retrying while no node is reachable. */
   readonly reconnectMs: number;
 }
 

@@ -29,7 +29,7 @@ export class ApiError extends Error {
 
 export interface FailedAddress {
   readonly url: string;
-  /** A sentence for people, as "connection refused". */
+  /** A human-readable cause, such as "connection refused". */
   readonly reason: string;
   /** What to do about it, if that is certain. */
   readonly next?: string;
@@ -57,12 +57,15 @@ export class OutcomeUnknownError extends Error {
   readonly url: string;
 
   constructor(url: string, reason: string, options?: ErrorOptions) {
-    super(`${url} was lost before it answered (${reason}); what was asked may have been done or not`, options);
+    super(
+      `lost the connection to ${url} before it responded (${reason}); the request may or may not have taken effect`,
+      options,
+    );
     this.url = url;
   }
 }
 
-/** What answered is not a node. */
+/** The response does not come from a Quorate node. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError';
   readonly code = 'badAnswer';

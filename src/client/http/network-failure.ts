@@ -10,19 +10,19 @@ export interface NetworkFailure {
 /** The codes with which Node's fetch fails before it writes a byte of the request. */
 const UNSENT: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
-  ENOTFOUND: 'the name is not known',
-  EAI_AGAIN: 'the name could not be resolved',
-  EHOSTUNREACH: 'no route to the host',
-  ENETUNREACH: 'no route to the network',
+  ENOTFOUND: 'host not found',
+  EAI_AGAIN: 'temporary failure in name resolution',
+  EHOSTUNREACH: 'no route to host',
+  ENETUNREACH: 'network is unreachable',
   EADDRNOTAVAIL: 'no local address to connect from',
-  UND_ERR_CONNECT_TIMEOUT: 'no connection in time',
+  UND_ERR_CONNECT_TIMEOUT: 'connection timed out',
 };
 
 const UNKNOWN_AUTHORITY = {
   reason: 'its certificate is signed by an authority that this machine does not trust',
   next: 'set NODE_EXTRA_CA_CERTS to a file with the certificate of that authority, or NODE_USE_SYSTEM_CA=1 if the system trusts it',
 };
-const NO_HTTPS = { reason: 'it does not speak HTTPS', next: 'begin its address with http:// instead of https://' };
+const NO_HTTPS = { reason: 'it does not serve HTTPS', next: 'use http:// instead of https:// in its address' };
 
 /** The codes with which Node's fetch fails during the TLS handshake, also before it writes a byte of the request. */
 const HANDSHAKE: Readonly<Record<string, { readonly reason: string; readonly next: string }>> = {
@@ -37,7 +37,7 @@ const HANDSHAKE: Readonly<Record<string, { readonly reason: string; readonly nex
   },
   CERT_NOT_YET_VALID: { reason: 'its certificate is not valid yet', next: 'compare the clocks of both machines' },
   ERR_TLS_CERT_ALTNAME_INVALID: {
-    reason: 'its certificate is for other names than this one',
+    reason: 'its certificate is not valid for this host name',
     next: 'use a name that is in the certificate, or add this one to the certificate',
   },
   ERR_SSL_WRONG_VERSION_NUMBER: NO_HTTPS,
@@ -45,17 +45,17 @@ const HANDSHAKE: Readonly<Record<string, { readonly reason: string; readonly nex
 };
 
 const LOST: Readonly<Record<string, string>> = {
-  ECONNRESET: 'the connection was cut',
-  EPIPE: 'the connection was cut',
-  UND_ERR_SOCKET: 'the connection was cut',
-  UND_ERR_HEADERS_TIMEOUT: 'no answer in time',
-  UND_ERR_BODY_TIMEOUT: 'the answer stopped',
+  ECONNRESET: 'the connection was closed',
+  EPIPE: 'the connection was closed',
+  UND_ERR_SOCKET: 'the connection was closed',
+  UND_ERR_HEADERS_TIMEOUT: 'timed out waiting for a response',
+  UND_ERR_BODY_TIMEOUT: 'the response stalled',
 };
 
 /** Browsers do not say why a fetch failed; that counts as lost. */
 export function failureOf(error: unknown): NetworkFailure {
   if (error instanceof Error && error.name === 'TimeoutError') {
-    return { kind: 'lost', reason: 'no answer in time', cause: error };
+    return { kind: 'lost', reason: 'timed out waiting for a response', cause: error };
   }
   const code = codeOf(error);
   const unsent = UNSENT[code];
@@ -75,6 +75,6 @@ function codeOf(error: unknown): string {
 }
 
 function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return 'no answer';
+  if (!(error instanceof Error)) return 'no response';
   return error.cause instanceof Error && error.cause.message !== '' ? error.cause.message : error.message;
 }

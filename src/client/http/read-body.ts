@@ -6,7 +6,7 @@ export async function readJson<Value>(response: Response): Promise<Value> {
   try {
     return JSON.parse(text) as Value;
   } catch (error) {
-    throw new ProtocolError(`${response.url} answered with something that is no JSON`, { cause: error });
+    throw new ProtocolError(`the response of ${response.url} is not JSON`, { cause: error });
   }
 }
 

@@ -29,7 +29,7 @@ export interface ApiRequest {
   readonly body?: () => RequestBody;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
-  /** `always`: a repetition does no harm. `unsent`: only when it is certain that no node has received it. */
+  /** `always`: the request is safe to repeat. `unsent`: only when it is certain that no node has received it. */
   readonly repeat: 'always' | 'unsent';
   /** How long the server was asked to wait; the time for the answer starts after it. */
   readonly waitsMs?: number;
@@ -86,14 +86,14 @@ export class Transport {
       this.#current = (this.#current + 1) % this.#urls.length;
       if (result.kind === 'busy') busy = result.error;
       else failed.set(url, failedAddress(url, result));
-      if (tries >= this.#urls.length && performance.now() - startedAt > this.#patienceMs(request, busy)) {
+      if (tries >= this.#urls.length && performance.now() - startedAt > this.#retryForMs(request, busy)) {
         throw busy ?? new UnreachableError([...failed.values()]);
       }
-      if (tries % this.#urls.length === 0) await pause(tries / this.#urls.length, request.signal);
+      if (tries % this.#urls.length === 0) await sleepBeforeRetry(tries / this.#urls.length, request.signal);
     }
   }
 
-  #patienceMs(request: ApiRequest, busy: ApiError | null): number {
+  #retryForMs(request: ApiRequest, busy: ApiError | null): number {
     const unreachableMs = request.unreachableMs ?? this.#options.unreachableMs;
     return busy === null ? unreachableMs : Math.max(unreachableMs, this.#options.busyMs);
   }
@@ -106,7 +106,7 @@ export class Transport {
     request.signal?.throwIfAborted();
     const deadline = new AbortController();
     const timer = setTimeout(
-      () => deadline.abort(new DOMException('no answer in time', 'TimeoutError')),
+      () => deadline.abort(new DOMException('timed out waiting for a response', 'TimeoutError')),
       (request.waitsMs ?? 0) + this.#options.answerTimeoutMs,
     );
     const signals = request.signal === undefined ? [deadline.signal] : [deadline.signal, request.signal];
@@ -160,9 +160,9 @@ function refuseRepetition(result: Unanswered, url: string): void {
 /** `HOST:PORT` means `http://HOST:PORT`. @throws TypeError */
 export function baseUrl(text: string): string {
   const url = new URL(/^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? text : `http://${text}`);
-  if (url.protocol !== 'http:' && url.protocol !== 'https:') throw new TypeError(`${text} is not an http address`);
+  if (url.protocol !== 'http:' && url.protocol !== 'https:') throw new TypeError(`${text} is not an http or https URL`);
   if (url.username !== '' || url.search !== '' || url.hash !== '') {
-    throw new TypeError(`${text} must be no more than scheme, host, port and path`);
+    throw new TypeError(`${text} must consist only of scheme, host, port and path`);
   }
   return `${url.origin}${url.pathname.replace(/\/+$/, '')}`;
 }
@@ -189,7 +189,7 @@ async function readProblem(response: Response, method: ApiRequest['method']): Pr
     title: problem?.title ?? fallback,
     status,
     code: code ?? 'badAnswer',
-    detail: problem?.detail ?? (code === undefined ? `${fallback}, and no problem details` : fallback),
+    detail: problem?.detail ?? (code === undefined ? `${fallback} (the response has no problem details)` : fallback),
   };
 }
 
@@ -207,8 +207,8 @@ function failedAddress(url: string, { reason, next }: NetworkFailure): FailedAdd
   return { url, reason, ...(next === undefined ? {} : { next }) };
 }
 
-/** The pause grows with each round and has jitter, so that not all clients return to a restarted node at once. */
-export async function pause(round: number, signal: AbortSignal | undefined): Promise<void> {
+/** The delay grows with each round and has jitter, so that not all clients return to a restarted node at once. */
+export async function sleepBeforeRetry(round: number, signal: AbortSignal | undefined): Promise<void> {
   const ms = backoffMs(round - 1, { minMs: FIRST_PAUSE_MS, maxMs: LAST_PAUSE_MS });
   await sleep(withJitter(ms, Math.random), { signal });
 }

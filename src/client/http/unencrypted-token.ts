@@ -1,7 +1,7 @@
 import { splitAddresses } from './find-cluster.ts';
 import { baseUrl, type TransportOptions } from './transport.ts';
 
-interface Surroundings {
+interface Globals {
   readonly process?: {
     readonly env?: Readonly<Record<string, string | undefined>>;
     emitWarning?(message: string, options: { readonly type: string; readonly code: string }): void;
@@ -14,7 +14,7 @@ interface Surroundings {
  */
 export function unencryptedToken(
   { urls, token = null }: Pick<TransportOptions, 'urls' | 'token'>,
-  { process }: Surroundings = globalThis,
+  { process }: Globals = globalThis,
 ): string | null {
   if (token === null) return null;
   const url = urls.map(baseUrl).find((each) => each.startsWith('http:') && !isThisMachine(new URL(each).hostname));
@@ -26,7 +26,7 @@ export function unencryptedToken(
 export function printWarning(message: string): void {
   if (printed) return;
   printed = true;
-  const { process }: Surroundings = globalThis;
+  const { process }: Globals = globalThis;
   process?.emitWarning?.(message, { type: 'QuorateWarning', code: 'QUORATE_UNENCRYPTED_TOKEN' });
 }
 

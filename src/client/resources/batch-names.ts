@@ -70,8 +70,8 @@ export class BatchNames {
 
 function dependencyRefused(ref: string, at: number, code: string): Problem {
   const field = `dependsOn[${at}].ref`;
-  const what = `${field}: the line with the ref ${JSON.stringify(ref)} was not taken (${code})`;
-  return refusal('dependencyRefused', 422, field, `${what}, so what depends on it is not either; submit both again`);
+  const what = `${field}: the line with the ref ${JSON.stringify(ref)} was not accepted (${code})`;
+  return refusal('dependencyRefused', 422, field, `${what}, so this line is refused too; submit both again`);
 }
 
 function refusal(code: string, status: number, field: string, detail: string): Problem {

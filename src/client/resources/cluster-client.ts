@@ -3,7 +3,7 @@ import type { BodyOf, CallOptions, Calls, ReadOptions } from '../http/calls.ts';
 
 interface RoleRequest {
   readonly id: string;
-  /** `voter` promotes a learner, `learner` demotes a voter for good, `automatic` lets the leader decide again. */
+  /** `voter` promotes a learner, `learner` demotes a voter permanently, `automatic` lets the leader decide again. */
   readonly role: 'voter' | 'learner' | 'automatic';
   /** Even when no majority of the voters would be alive. */
   readonly force?: boolean;
@@ -25,7 +25,7 @@ export class ClusterClient {
     return this.#calls.call('GET /v1/cluster', { query: { consistency }, signal });
   }
 
-  /** How many jobs are in which state, and what became of jobs so far. */
+  /** The number of jobs by state, and totals since the cluster was created. */
   stats({ consistency, signal }: ReadOptions = {}): Promise<StatsView> {
     return this.#calls.call('GET /v1/stats', { query: { consistency }, signal });
   }
@@ -41,7 +41,7 @@ export class ClusterClient {
     return this.#calls.call('POST /v1/cluster/members', { body: request, signal }) as Promise<InvitationView>;
   }
 
-  /** Removes a member for good. `force`: even when no majority of the voters would be alive. */
+  /** Removes a member permanently. `force`: even when no majority of the voters would be alive. */
   remove(id: string, { force = false, signal }: CallOptions & { readonly force?: boolean } = {}): Promise<ClusterView> {
     return this.#calls.call('DELETE /v1/cluster/members/:id', {
       params: { id },
@@ -58,16 +58,13 @@ export class ClusterClient {
     return this.#calls.call('POST /v1/cluster/transfer', { body: { to }, ...options });
   }
 
-  /**
-   * Lets the members use everything that their version brings, once all are upgraded. After that, no member can be
-   * downgraded any more.
-   */
+  /** Raises the cluster to the highest level that all members support. After that, no member can be downgraded. */
   upgrade({ signal }: CallOptions = {}): Promise<ClusterView> {
     return this.#calls.call('POST /v1/cluster/upgrade', { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal });
   }
 
   /**
-   * @param settings what is left out stays. `replaceDeadAfter` is a duration, `automatic` or `never`; `upgradeAfter` a
+   * @param settings omitted fields are unchanged. `replaceDeadAfter` is a duration, `automatic` or `never`; `upgradeAfter` a
    *   duration or `never`
    */
   set(
@@ -75,7 +72,7 @@ export class ClusterClient {
       readonly voters?: number;
       readonly replaceDeadAfter?: string;
       readonly upgradeAfter?: string;
-      /** Null: jobs have no identity towards other systems. */
+      /** Null disables identity tokens of jobs. */
       readonly issuerUrl?: string | null;
     },
     { signal }: CallOptions = {},
@@ -84,7 +81,10 @@ export class ClusterClient {
     return this.#calls.call('PUT /v1/cluster/settings', { body, signal });
   }
 
-  /** The whole state at one moment. The caller has to check it. UnreachableError when the connection breaks. */
+  /**
+   * A consistent backup of the replicated state. The caller must verify it. UnreachableError when the connection
+   * breaks.
+   */
   backup({ signal }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
     return this.#calls.bytes('GET /v1/cluster/backup', { signal });
   }

@@ -32,7 +32,7 @@ export class GroupsClient {
     });
   }
 
-  /** With its jobs counted by state. */
+  /** Returns the group with the number of its jobs in each state. */
   get(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
     return this.#calls.call('GET /v1/groups/:id', { params: { id }, signal });
   }
@@ -42,12 +42,12 @@ export class GroupsClient {
     return this.#calls.call('GET /v1/groups', { query, signal });
   }
 
-  /** It accepts no more jobs. */
+  /** Closes the group, so that it accepts no more jobs. */
   close(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
     return this.#calls.call('POST /v1/groups/:id/close', { params: { id }, repeat: 'always', signal });
   }
 
-  /** It accepts no more jobs, and those that it has are cancelled. */
+  /** Closes the group and cancels its jobs. */
   cancel(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
     return this.#calls.call('POST /v1/groups/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
@@ -70,6 +70,6 @@ export class GroupsClient {
     toSpec: (item: Item, index: number) => JobSpec | Promise<JobSpec>,
     options: MapOptions = {},
   ): AsyncGenerator<MappedJob<Item>, void> {
-    return mapJobs({ ...this.#others, groups: this, patienceMs: this.#calls.reconnectMs }, items, toSpec, options);
+    return mapJobs({ ...this.#others, groups: this, retryForMs: this.#calls.reconnectMs }, items, toSpec, options);
   }
 }

@@ -19,7 +19,7 @@ export class InvocationsClient {
     return this.#calls.call('GET /v1/invocations/:id', { params: { id }, signal });
   }
 
-  /** As far as they have come, as Bazel writes them to a file. UnreachableError when the connection breaks. */
+  /** The events so far, in the format of Bazel's binary event file. UnreachableError when the connection breaks. */
   events(id: string, { signal }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
     return this.#calls.bytes('GET /v1/invocations/:id/events', { params: { id }, signal });
   }

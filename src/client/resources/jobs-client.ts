@@ -19,7 +19,8 @@ import { type BatchOptions, submitLines } from './submit-batch.ts';
 
 export interface SubmitOptions extends CallOptions {
   /**
-   * Repetitions under one key create one job. When left out, the client generates one, so that it can repeat the call.
+   * Submissions with the same key create one job. By default the client generates a key, so that it can repeat the
+   * call.
    */
   readonly idempotencyKey?: string;
 }
@@ -32,7 +33,7 @@ export interface JobSubmitOptions extends SubmitOptions {
   readonly keyScope?: 'token' | 'group';
 }
 
-/** Which jobs a list shows: all that is given must match. */
+/** The filters of a list. A job must match all that are given. */
 export interface JobQuery extends Omit<QueryOf<'GET /v1/jobs'>, 'label' | 'limit' | 'cursor'>, PageQuery {
   readonly labels?: Readonly<Record<string, string>>;
 }
@@ -98,7 +99,7 @@ export class JobsClient {
     return this.#calls.call('GET /v1/jobs', { query: { ...query, label: labelsIn(labels) }, signal });
   }
 
-  /** Page after page; `limit` is the size of each. */
+  /** Iterates over all pages; `limit` is the size of each. */
   async *all(query: JobQuery = {}, options: CallOptions = {}): AsyncGenerator<JobView, void> {
     let cursor: string | null = query.cursor ?? null;
     do {
@@ -114,7 +115,7 @@ export class JobsClient {
   }
 
   /**
-   * `queued` cancels only what does not run yet. A job that runs is final some time after the answer.
+   * `queued` cancels the job only if it is still waiting or queued. A job that runs is final some time after the answer.
    * ApiError `alreadyFinal` when it has ended.
    */
   cancel(
@@ -129,17 +130,17 @@ export class JobsClient {
     return this.#calls.call('POST /v1/jobs/:id/retry', { params: { id }, signal });
   }
 
-  /** Why a job is where it is, in numbers. */
+  /** Explains why a job is in its current state. */
   explain(id: string, { signal }: CallOptions = {}): Promise<ExplanationView> {
     return this.#calls.call('GET /v1/jobs/:id/explain', { params: { id }, signal });
   }
 
-  /** One page of what a job left. */
+  /** One page of the output files of a job. */
   outputs(id: string, query: OutputQuery = {}, { signal }: CallOptions = {}): Promise<OutputsView> {
     return this.#calls.call('GET /v1/jobs/:id/outputs', { params: { id }, query, signal });
   }
 
-  /** Everything that a job left, each folder before its contents. */
+  /** All output files of a job, each folder before its contents. */
   async *allOutputs(
     id: string,
     { attempt }: Pick<OutputQuery, 'attempt'> = {},
@@ -154,7 +155,7 @@ export class JobsClient {
     } while (cursor !== null);
   }
 
-  /** The bytes of one file that a job left. UnreachableError when the connection breaks. */
+  /** The content of one output file. UnreachableError when the connection breaks. */
   output(
     id: string,
     path: string,

@@ -8,7 +8,7 @@ import type { GroupRequest, GroupsClient } from './groups-client.ts';
 import type { JobsClient } from './jobs-client.ts';
 import { Mapping, type MappingOptions } from './mapping.ts';
 import { randomKey } from '../http/portable.ts';
-import { pause } from '../http/transport.ts';
+import { sleepBeforeRetry } from '../http/transport.ts';
 
 export interface MapOptions extends GroupRequest, Partial<MappingOptions> {
   /**
@@ -42,14 +42,14 @@ export interface MapDependencies {
   readonly jobs: JobsClient;
   readonly events: EventsClient;
   /** How long a submission is repeated that nodes cannot accept now. */
-  readonly patienceMs: number;
+  readonly retryForMs: number;
 }
 
 /** Jobs of one request. */
 const CHUNK_JOBS = 500;
 /** The most lines under one key of a batch: LIMITS.batchJobs. */
 const KEY_LINES = 1_000_000;
-const AHEAD = 1000;
+const DEFAULT_AHEAD = 1000;
 
 type Items<Item> = Iterable<Item> | AsyncIterable<Item>;
 type ToSpec<Item> = (item: Item, index: number) => JobSpec | Promise<JobSpec>;
@@ -59,7 +59,7 @@ export async function* mapJobs<Item>(
   dependencies: MapDependencies,
   items: Items<Item>,
   toSpec: ToSpec<Item>,
-  { idempotencyKey: key = randomKey(), signal, ahead = AHEAD, order = 'finished', ...request }: MapOptions,
+  { idempotencyKey: key = randomKey(), signal, ahead = DEFAULT_AHEAD, order = 'finished', ...request }: MapOptions,
 ): AsyncGenerator<MappedJob<Item>, void> {
   const { groups } = dependencies;
   const group = await groups.create(request, { idempotencyKey: key, ...(signal && { signal }) });
@@ -107,7 +107,7 @@ class MapRun<Item> {
     const group = this.#options.group.id;
     let index = 0;
     for await (const item of items) {
-      if (this.#mapping.takesNoMore) return;
+      if (this.#mapping.isClosed) return;
       const line = JSON.stringify({ ...(await toSpec(item, index)), group });
       await this.#mapping.add({ item, index, line });
       index += 1;
@@ -174,16 +174,16 @@ class MapRun<Item> {
     const part = { idempotencyKey: `${key}.${Math.floor(first / KEY_LINES)}`, from: (first % KEY_LINES) + 1, signal };
     const startedAt = performance.now();
     for (let tries = 1; ; tries += 1) {
-      const isLast = performance.now() - startedAt > this.#dependencies.patienceMs;
+      const isLast = performance.now() - startedAt > this.#dependencies.retryForMs;
       const answers: BatchLine[] = [];
       try {
         for await (const answer of this.#dependencies.jobs.submitLines(toAsync(lines), part)) answers.push(answer);
-        if (isLast || !answers.some(mayGoWellLater)) return answers;
+        if (isLast || !answers.some(isRetryable)) return answers;
       } catch (error) {
-        const isHopeless = !isClientError(error) || (error instanceof ApiError && !error.retryable);
-        if (isLast || isHopeless) throw error;
+        const isPermanent = !isClientError(error) || (error instanceof ApiError && !error.retryable);
+        if (isLast || isPermanent) throw error;
       }
-      await pause(tries, signal);
+      await sleepBeforeRetry(tries, signal);
     }
   }
 
@@ -195,7 +195,7 @@ class MapRun<Item> {
 }
 
 /** Status 0: it is unknown whether the job was accepted. */
-function mayGoWellLater(answer: BatchLine): boolean {
+function isRetryable(answer: BatchLine): boolean {
   return 'error' in answer && [0, 429, 502, 503, 504].includes(answer.error.status);
 }
 

@@ -22,8 +22,8 @@ export class Mapping<Item> {
   readonly #endedEarly = new Map<string, EndedJob>();
   /** By the index of the item. */
   readonly #results = new Map<number, MappedJob<Item>>();
-  #inside = 0;
-  #given = 0;
+  #pending = 0;
+  #yielded = 0;
   #state: 'reading' | 'submitting' | 'submitted' | 'stopped' = 'reading';
   #failure: { readonly error: unknown } | null = null;
   #waiting: (() => void)[] = [];
@@ -32,16 +32,16 @@ export class Mapping<Item> {
     this.#options = options;
   }
 
-  get takesNoMore(): boolean {
+  get isClosed(): boolean {
     return this.#state !== 'reading';
   }
 
   /** Resolves once another item may be read. */
   async add(line: Line<Item>): Promise<void> {
     this.#unsent.push(line);
-    this.#inside += 1;
+    this.#pending += 1;
     this.#wake();
-    while (this.#inside >= this.#options.ahead && !this.takesNoMore) await this.#change();
+    while (this.#pending >= this.#options.ahead && !this.isClosed) await this.#change();
   }
 
   endItems(): void {
@@ -106,11 +106,11 @@ export class Mapping<Item> {
 
   #takeResult(): MappedJob<Item> | undefined {
     const [first] = this.#results.values();
-    const result = this.#options.order === 'items' ? this.#results.get(this.#given) : first;
+    const result = this.#options.order === 'items' ? this.#results.get(this.#yielded) : first;
     if (result === undefined) return undefined;
     this.#results.delete(result.index);
-    this.#given += 1;
-    this.#inside -= 1;
+    this.#yielded += 1;
+    this.#pending -= 1;
     this.#wake();
     return result;
   }

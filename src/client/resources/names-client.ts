@@ -26,7 +26,7 @@ export class NamesClient {
     } while (cursor !== undefined);
   }
 
-  /** The name itself, or else the newest that begins with the first fallback that any begins with. ApiError `notFound`. */
+  /** Finds the exact name, or else the newest one with the first fallback prefix that matches. ApiError `notFound`. */
   find(search: NameSearch, { consistency, signal }: ReadOptions = {}): Promise<ContentNameView> {
     return this.#calls.call('GET /v1/names/find', { query: { ...search, consistency }, signal });
   }

@@ -1,7 +1,7 @@
 import type { Page, ProjectView } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, PageQuery, ReadOptions } from '../http/calls.ts';
 
-/** What is left out stays as it is; null lifts a limit. */
+/** Omitted fields are unchanged; null lifts a limit. */
 export type ProjectRequest = BodyOf<'PUT /v1/projects/:name'>;
 
 /** Projects: how teams share the cluster, and how much of it each may use. */

@@ -1,7 +1,7 @@
 import type { Page, QueueView } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, PageQuery, ReadOptions } from '../http/calls.ts';
 
-/** What is left out stays as it is. */
+/** Omitted fields are unchanged. */
 export type QueueRequest = BodyOf<'PUT /v1/queues/:name'>;
 /** Null lifts a limit. */
 export type QueueLimitsRequest = NonNullable<QueueRequest['limits']>;
@@ -14,12 +14,12 @@ export class QueuesClient {
     this.#calls = calls;
   }
 
-  /** One page, by name: queues that are set, hold a queued job or run one. */
+  /** One page, by name: queues that have settings, or queued or running jobs. */
   list(query: PageQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<Page<QueueView>> {
     return this.#calls.call('GET /v1/queues', { query: { ...query, consistency }, signal });
   }
 
-  /** A queue that nobody has set has the default settings. */
+  /** A queue that was never configured has the default settings. */
   get(name: string, { signal }: CallOptions = {}): Promise<QueueView> {
     return this.#calls.call('GET /v1/queues/:name', { params: { name }, signal });
   }

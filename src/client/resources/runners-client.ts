@@ -9,17 +9,17 @@ export class RunnersClient {
     this.#calls = calls;
   }
 
-  /** All of them, with what they have and what is free. */
+  /** Lists all runners with their total and free resources. */
   async list({ consistency, signal }: ReadOptions = {}): Promise<readonly RunnerView[]> {
     return (await this.#calls.call('GET /v1/runners', { query: { consistency }, signal })).items;
   }
 
-  /** It gets no further jobs. */
+  /** Stops assigning new jobs to the runner. */
   drain(id: string, { signal }: CallOptions = {}): Promise<RunnerView> {
     return this.#calls.call('POST /v1/runners/:id/drain', { params: { id }, repeat: 'always', signal });
   }
 
-  /** It gets jobs again. */
+  /** Resumes assigning jobs to the runner. */
   undrain(id: string, { signal }: CallOptions = {}): Promise<RunnerView> {
     return this.#calls.call('POST /v1/runners/:id/undrain', { params: { id }, repeat: 'always', signal });
   }

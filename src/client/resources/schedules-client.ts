@@ -4,12 +4,12 @@ import type { BodyOf, CallOptions, Calls, PageQuery } from '../http/calls.ts';
 import type { SubmitOptions } from './jobs-client.ts';
 import { randomKey } from '../http/portable.ts';
 
-/** What is left out stays as it is. */
+/** Omitted fields are unchanged. */
 export type ScheduleChange = BodyOf<'PUT /v1/schedules/:name'>;
 /** The defaults are UTC, `skip`, an hour, and not paused. */
 export type ScheduleRequest = BodyOf<'POST /v1/schedules'>;
 
-/** Schedules: jobs that are submitted at the times of a cron line. */
+/** Schedules: jobs that are submitted at the times of a cron expression. */
 export class SchedulesClient {
   readonly #calls: Calls;
 
@@ -37,7 +37,7 @@ export class SchedulesClient {
     return this.#calls.call('PUT /v1/schedules/:name', { params: { name }, body: change, signal });
   }
 
-  /** Fires it at once. */
+  /** Fires the schedule immediately. */
   trigger(name: string, { idempotencyKey, signal }: SubmitOptions = {}): Promise<FiringView> {
     return this.#calls.call('POST /v1/schedules/:name/trigger', {
       params: { name },
@@ -46,7 +46,7 @@ export class SchedulesClient {
     });
   }
 
-  /** Its jobs stay. */
+  /** Deletes the schedule; its jobs are kept. */
   async delete(name: string, { signal }: CallOptions = {}): Promise<void> {
     await this.#calls.call('DELETE /v1/schedules/:name', { params: { name }, signal });
   }

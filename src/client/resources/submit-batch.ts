@@ -6,7 +6,7 @@ import { readLines } from '../streams/event-stream.ts';
 import { failureOf } from '../http/network-failure.ts';
 import { randomKey } from '../http/portable.ts';
 import { readChunks } from '../http/read-body.ts';
-import { pause, type Transport } from '../http/transport.ts';
+import { sleepBeforeRetry, type Transport } from '../http/transport.ts';
 
 export interface BatchOptions {
   /**
@@ -70,13 +70,13 @@ async function* submitNamed(
   names: BatchNames,
 ): AsyncGenerator<BatchLine, void> {
   let prepared = texts.map((text) => names.prepare(text));
-  const linesBehind = (answered: number): string[] => {
+  const linesAfter = (answered: number): string[] => {
     // The node that gets the rest does not know the names of the lines that were already answered.
     if (answered > 0) prepared = prepared.map((line, i) => (i < answered ? line : names.prepareAgain(line)));
     return prepared.slice(answered).map((line) => (line.kind === 'send' ? line.text : NO_JOB));
   };
   let at = 0;
-  for await (const answer of submitRequest(transport, request, { count: texts.length, linesBehind })) {
+  for await (const answer of submitRequest(transport, request, { count: texts.length, linesAfter })) {
     const line = prepared[at];
     at += 1;
     if (line?.kind === 'send' && line.ref !== null) names.note(line.ref, answer);
@@ -85,34 +85,34 @@ async function* submitNamed(
 }
 
 /** How often the rest of a request is sent again without getting a further answer. */
-const FRUITLESS_MAX = 3;
+const STALLED_RETRIES_MAX = 3;
 
 async function* submitRequest(
   transport: Transport,
   { from, key, signal }: BatchRequest,
-  { count, linesBehind }: { readonly count: number; readonly linesBehind: (answered: number) => readonly string[] },
+  { count, linesAfter }: { readonly count: number; readonly linesAfter: (answered: number) => readonly string[] },
 ): AsyncGenerator<BatchLine, void> {
   let answered = 0;
   let lost: Problem | null = null;
-  for (let fruitless = 0; answered < count && fruitless <= FRUITLESS_MAX;) {
-    if (fruitless > 0) await pause(fruitless, signal);
+  for (let stalledRetries = 0; answered < count && stalledRetries <= STALLED_RETRIES_MAX;) {
+    if (stalledRetries > 0) await sleepBeforeRetry(stalledRetries, signal);
     const before = answered;
     try {
       const left = { from: from + answered, key, signal };
-      for await (const answer of sendLines(transport, linesBehind(answered), left)) {
+      for await (const answer of sendLines(transport, linesAfter(answered), left)) {
         yield answer;
         answered += 1;
       }
-      if (answered < count) lost = outcomeUnknown('the answer ended early');
+      if (answered < count) lost = outcomeUnknown('the response ended early');
     } catch (error) {
       signal?.throwIfAborted();
       if (error instanceof ApiError || error instanceof ProtocolError) throw error;
       if (error instanceof UnreachableError && lost === null) throw error;
       lost = outcomeUnknown(isClientError(error) ? error.message : failureOf(error).reason);
     }
-    fruitless = answered > before ? 0 : fruitless + 1;
+    stalledRetries = answered > before ? 0 : stalledRetries + 1;
   }
-  for (; answered < count; answered += 1) yield { error: lost ?? outcomeUnknown('no answer came') };
+  for (; answered < count; answered += 1) yield { error: lost ?? outcomeUnknown('no response was received') };
 }
 
 async function* sendLines(
@@ -134,14 +134,15 @@ async function* sendLines(
   );
   let answered = 0;
   for await (const line of readLines(readChunks(response), ANSWER_LINE_CHARACTERS, 'ndjson')) {
-    if (answered === lines.length) throw new ProtocolError('a batch was answered with more lines than it has jobs');
+    if (answered === lines.length)
+      throw new ProtocolError('the response to a batch has more lines than the batch has jobs');
     yield parseAnswer(line);
     answered += 1;
   }
 }
 
 function outcomeUnknown(why: string): Problem {
-  const detail = `${why}; the job may have been taken or not`;
+  const detail = `${why}; the job may or may not have been accepted`;
   return { type: 'about:blank', title: 'Outcome unknown', status: 0, code: 'outcomeUnknown', detail };
 }
 
@@ -152,7 +153,7 @@ function parseAnswer(text: string): BatchLine {
   } catch (error) {
     if (isClientError(error)) throw error;
   }
-  throw new ProtocolError('a line of the answer to a batch is malformed');
+  throw new ProtocolError('a line of the response to a batch is malformed');
 }
 
 /** Reads ahead, up to the size of one request, and skips empty lines. */

@@ -15,7 +15,7 @@ export class TokensClient {
     return (await this.#calls.call('GET /v1/tokens', { signal })).items;
   }
 
-  /** @param request `ttl` is a duration such as `12h`; for ever when left out */
+  /** @param request `ttl` is a duration such as `12h`; by default the token does not expire */
   create(request: BodyOf<'POST /v1/tokens'>, { signal }: CallOptions = {}): Promise<CreatedToken> {
     return this.#calls.call('POST /v1/tokens', { body: request, signal });
   }

@@ -48,7 +48,7 @@ export async function* readConnection(
     },
     (answer) => answer,
   );
-  const events = readEvents(noticingSilence(readChunks(response), source.silentMs, stalled));
+  const events = readEvents(withIdleTimeout(readChunks(response), source.silentMs, stalled));
   try {
     for (;;) {
       const next = await events.next().catch((error: unknown) => {
@@ -82,12 +82,12 @@ function throwProblem(event: StreamEvent, url: string): never {
   throw error;
 }
 
-async function* noticingSilence(
+async function* withIdleTimeout(
   chunks: AsyncIterable<Uint8Array>,
   silentMs: number,
   stalled: AbortController,
 ): AsyncGenerator<Uint8Array, void> {
-  const giveUp = () => stalled.abort(new DOMException('nothing came any more', 'TimeoutError'));
+  const giveUp = () => stalled.abort(new DOMException('the stream stalled', 'TimeoutError'));
   let timer = setTimeout(giveUp, silentMs);
   try {
     for await (const chunk of chunks) {

@@ -35,7 +35,7 @@ export interface ExecSession {
   readonly output: AsyncGenerator<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }, ExecEnd>;
   /** Resolves when more can be written. */
   write(data: Uint8Array): Promise<void>;
-  /** Ends standard input. A terminal has no end: it is for the program to understand ctrl-D. */
+  /** Closes standard input. With a terminal, send Ctrl-D instead. */
   endInput(): void;
   resize(size: TerminalSize): void;
   /** Ends the command. */
@@ -59,10 +59,10 @@ const TOO_LONG = {
   title: 'Content Too Large',
   status: 413,
   code: 'tooLarge',
-  detail: 'the command is longer than a node accepts: pass long text through its input',
+  detail: 'the command is too long: pass long text through standard input',
 } as const;
 
-/** Output that may be on its way, and input that the command has not accepted. */
+/** The limits of unacknowledged output, and of input that the command has not accepted. */
 const WINDOW_BYTES = 1024 * 1024;
 const UNREAD_BYTES_MAX = 256 * 1024;
 const MESSAGE_BYTES = 64 * 1024;
@@ -115,7 +115,9 @@ async function openSocket(transport: Transport, path: string, signal: AbortSigna
         if (!(error instanceof ApiError) || error.code !== 'invalidRequest') throw error;
       });
     if (transport.address.url === url)
-      throw new ProtocolError(`${url} does not pass on WebSockets: a proxy before it may have to allow them`);
+      throw new ProtocolError(
+        `${url} did not accept the WebSocket: check that proxies in front of it allow WebSockets`,
+      );
   }
 }
 
@@ -136,10 +138,10 @@ class Connection {
   constructor(socket: WebSocket) {
     this.#socket = socket;
     this.started = this.#start.promise;
-    // Not by the clock, which goes on while this program is stopped.
+    // This counts timer ticks, because the clock also advances while this program is suspended.
     this.#silenceCheck = setInterval(() => {
       this.#silentTimes += 1;
-      if (this.#silentTimes > SILENT_TIMES_MAX) this.#lost('the node is silent');
+      if (this.#silentTimes > SILENT_TIMES_MAX) this.#lost('the node stopped responding');
     }, ALIVE_MS);
     socket.addEventListener('message', (event) => {
       this.#silentTimes = 0;
@@ -149,7 +151,7 @@ class Connection {
     });
     socket.addEventListener('close', ({ code }) => {
       if (code === TOO_LARGE) this.#finish(new ApiError(TOO_LONG, socket.url));
-      else this.#lost('the connection was cut');
+      else this.#lost('the connection was closed');
     });
   }
 

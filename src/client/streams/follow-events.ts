@@ -5,7 +5,7 @@ import { type EventSource, parseObject } from './event-connection.ts';
 import { followStream } from './follow-stream.ts';
 
 export interface EventOptions {
-  /** All that the token may read when left out. */
+  /** By default, all kinds that the token may read. */
   readonly kinds?: readonly EventKind[];
   /** Only changes of jobs to one of these states. */
   readonly states?: readonly JobState[];

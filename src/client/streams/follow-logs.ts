@@ -4,15 +4,15 @@ import { toRequest } from '../http/calls.ts';
 import { ApiError, OutcomeUnknownError, ProtocolError } from '../http/client-error.ts';
 import { CONNECTION_TRIES, type EventSource, LostConnection, parseObject, readConnection } from './event-connection.ts';
 import { decodeBase64 } from '../http/portable.ts';
-import { pause } from '../http/transport.ts';
+import { sleepBeforeRetry } from '../http/transport.ts';
 
 export interface LogOptions {
   readonly stream?: 'stdout' | 'stderr' | 'both';
-  /** Goes on until the job is final, through its retries unless `attempt` names one. */
+  /** Keeps streaming until the job is final, through its retries unless `attempt` names one. */
   readonly follow?: boolean;
   /** Only the last lines. */
   readonly tail?: number;
-  /** The last one when left out. */
+  /** By default, the last attempt. */
   readonly attempt?: number;
   readonly signal?: AbortSignal;
 }
@@ -32,7 +32,7 @@ export interface LogSource extends EventSource {
  */
 export async function* followLogs(source: LogSource, id: string, options: LogOptions): AsyncGenerator<LogChunk, void> {
   const first = options.attempt ?? Math.max(1, (await source.job()).attempts.length);
-  const goesOn = options.follow === true && options.attempt === undefined;
+  const followsRetries = options.follow === true && options.attempt === undefined;
   let missing: { readonly attempt: number; readonly error: ApiError } | null = null;
   for (let attempt = first; ; attempt += 1) {
     // `tail` is for the first attempt only: everything that a retry writes is new.
@@ -45,10 +45,10 @@ export async function* followLogs(source: LogSource, id: string, options: LogOpt
       const isOver = attempt > first && error.code === 'notFound';
       if (isOver && missing?.attempt === attempt - 1) throw missing.error;
       if (isOver) return;
-      if (error.code !== 'logUnavailable' || !goesOn) throw error;
+      if (error.code !== 'logUnavailable' || !followsRetries) throw error;
       missing = { attempt, error };
     }
-    if (!goesOn) return;
+    if (!followsRetries) return;
     const job = await source.job();
     if (!isFinalView(job) || job.attempts.length > attempt) continue;
     if (missing?.attempt === job.attempts.length) throw missing.error;
@@ -92,7 +92,7 @@ async function* followAttempt(
       if (!resumable || idleTries > CONNECTION_TRIES) {
         throw new OutcomeUnknownError('the log', error.message, { cause: error });
       }
-      await pause(Math.max(1, idleTries), options.signal);
+      await sleepBeforeRetry(Math.max(1, idleTries), options.signal);
     }
   }
 }

@@ -1,7 +1,7 @@
 import { OutcomeUnknownError } from '../http/client-error.ts';
 import { CONNECTION_TRIES, type EventSource, LostConnection, readConnection } from './event-connection.ts';
 import type { StreamEvent } from './event-stream.ts';
-import { pause } from '../http/transport.ts';
+import { sleepBeforeRetry } from '../http/transport.ts';
 
 export interface FollowedStream {
   readonly path: string;
@@ -35,7 +35,7 @@ export async function* followStream(
       signal?.throwIfAborted();
       idleTries += 1;
       if (idleTries > CONNECTION_TRIES) throw new OutcomeUnknownError(name, error.message, { cause: error });
-      await pause(idleTries, signal);
+      await sleepBeforeRetry(idleTries, signal);
     }
   }
 }

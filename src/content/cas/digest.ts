@@ -58,7 +58,7 @@ export function isWanted({ size: wanted }: WantedBlob, size: number | null): boo
 export function blobName(digestFunction: DigestFunction, hash: string): BlobName {
   if (isHash(digestFunction, hash)) return { function: digestFunction, hash };
   const digits = DIGEST_FUNCTIONS[digestFunction].hashBytes * 2;
-  throw new Rejection('invalidRequest', `a hash by ${digestFunction} is ${digits} hexadecimal digits in lower case`);
+  throw new Rejection('invalidRequest', `a ${digestFunction} hash must be ${digits} lower-case hexadecimal digits`);
 }
 
 export function isHash(digestFunction: DigestFunction, hash: string): boolean {
@@ -79,16 +79,19 @@ export function formatDigest(digest: Digest): string {
 export function parseName(text: string): BlobName {
   const [name = '', hash = '', ...rest] = text.split(':');
   if (!isFunctionName(name) || rest.length > 0) {
-    throw new Rejection('invalidRequest', 'a blob is named FUNCTION:HASH, as sha256:… in lower-case hex');
+    throw new Rejection(
+      'invalidRequest',
+      'the name of a blob must be FUNCTION:HASH, such as sha256:… in lower-case hex',
+    );
   }
   return blobName(name, hash);
 }
 
-/** As `parseName`, for what is no part of an image. @throws Rejection `invalidRequest` */
+/** As `parseName`, for a blob that is not part of an image. @throws Rejection `invalidRequest` */
 export function parseFileName(text: string): BlobName {
   const name = parseName(text);
   if (FILE_FUNCTIONS.includes(name.function)) return name;
-  throw new Rejection('invalidRequest', `only images have names by ${name.function}: use ${FILE_FUNCTIONS[0]}:…`);
+  throw new Rejection('invalidRequest', `${name.function} is supported only for images: use ${FILE_FUNCTIONS[0]}:…`);
 }
 
 /** @throws Rejection `invalidRequest` */
@@ -96,7 +99,7 @@ export function parseDigest(text: string): Digest {
   const [name = '', digits = '', ...rest] = text.split('/');
   const size = /^\d{1,16}$/.test(digits) ? Number(digits) : Number.NaN;
   if (!Number.isSafeInteger(size) || rest.length > 0) {
-    throw new Rejection('invalidRequest', 'a digest is FUNCTION:HASH/SIZE, with the size in bytes');
+    throw new Rejection('invalidRequest', 'a digest must be FUNCTION:HASH/SIZE, with the size in bytes');
   }
   return { ...parseFileName(name), size };
 }

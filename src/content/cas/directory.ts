@@ -96,7 +96,7 @@ export function decodeDirectory(bytes: Uint8Array, digestFunction: DigestFunctio
 export function checkName(name: string): void {
   const isPart = name !== '' && name !== '.' && name !== '..' && !/[/\0]/.test(name);
   if (isPart && name.isWellFormed() && utf8.encode(name).length <= LIMITS.treeNameBytes) return;
-  throw invalid(`${JSON.stringify(name.slice(0, 80))} cannot be a name in a folder`);
+  throw invalid(`${JSON.stringify(name.slice(0, 80))} is not a valid file name`);
 }
 
 /** Compares by code points, which is also the order of the UTF-8 bytes. */
@@ -175,7 +175,7 @@ function readSymlink(bytes: Uint8Array): SymlinkNode {
   });
   checkName(name);
   if (target === '' || target.includes('\0') || utf8.encode(target).length > LIMITS.treeTargetBytes) {
-    throw invalid(`the symbolic link ${name} has no target that a system takes`);
+    throw invalid(`the symbolic link ${name} has an invalid target`);
   }
   return { name, target };
 }
@@ -221,7 +221,7 @@ function readFields(bytes: Uint8Array, take: (field: number, reader: BinaryReade
     }
   } catch (error) {
     if (error instanceof Rejection) throw error;
-    throw invalid('a folder of the tree is not the message Directory');
+    throw invalid('a folder of the tree is not a valid Directory message');
   }
 }
 
@@ -234,14 +234,14 @@ function expectOrder(nodes: readonly { readonly name: string }[]): void {
   for (let at = 1; at < nodes.length; at += 1) {
     const [before, node] = [nodes[at - 1], nodes[at]];
     if (before === undefined || node === undefined || compareNames(before.name, node.name) < 0) continue;
-    throw invalid(`the names of a folder are not in order: ${before.name}, ${node.name}`);
+    throw invalid(`the entries of a folder are not sorted: ${before.name}, ${node.name}`);
   }
 }
 
 function expectUnique(nodes: readonly { readonly name: string }[]): void {
   const names = new Set<string>();
   for (const { name } of nodes) {
-    if (names.has(name)) throw invalid(`a folder has two things of the name ${name}`);
+    if (names.has(name)) throw invalid(`a folder has two entries named ${name}`);
     names.add(name);
   }
 }

@@ -59,7 +59,7 @@ export function buildTree(entries: Iterable<TreeEntry>, digestOf: (bytes: Uint8A
   return { root: seal(root), directories };
 }
 
-/** Reads and decodes folders of trees, with a cache of the `REMEMBERED` folders that were used last. */
+/** Reads and decodes folders of trees, with a cache of the `CACHED_FOLDERS` folders that were used last. */
 export class TreeFolders {
   readonly #read: (name: BlobName) => Promise<Uint8Array>;
   readonly #known = new Map<string, { readonly directory: Directory; readonly size: number }>();
@@ -75,13 +75,13 @@ export class TreeFolders {
     const found = this.#known.get(folder.hash) ?? (await this.#decode(folder));
     if ('size' in folder && folder.size !== found.size) {
       throw invalid(
-        `the folder ${formatName(folder)} has ${found.size} bytes, not ${folder.size} as the one above says`,
+        `the folder ${formatName(folder)} has ${found.size} bytes, not ${folder.size} as its parent declares`,
       );
     }
     if (!this.#known.delete(folder.hash)) this.#bytes += found.size;
     this.#known.set(folder.hash, found);
     for (const [oldest, { size }] of this.#known) {
-      if (this.#known.size <= REMEMBERED && this.#bytes <= REMEMBERED_BYTES) break;
+      if (this.#known.size <= CACHED_FOLDERS && this.#bytes <= CACHED_BYTES) break;
       this.#known.delete(oldest);
       this.#bytes -= size;
     }
@@ -95,9 +95,9 @@ export class TreeFolders {
 }
 
 /** The maximum number of decoded folders in the cache. */
-const REMEMBERED = 1_000;
+const CACHED_FOLDERS = 1_000;
 /** The maximum total size of these folders in encoded form. Decoded ones use several times as much memory. */
-const REMEMBERED_BYTES = 48 * 1024 * 1024;
+const CACHED_BYTES = 48 * 1024 * 1024;
 
 export interface TreeSize {
   readonly entries: number;
@@ -190,7 +190,7 @@ function place(root: Folder, entry: TreeEntry): void {
     return;
   }
   checkName(name);
-  if (folder.taken.has(name)) throw invalid(`${entry.path} is there twice`);
+  if (folder.taken.has(name)) throw invalid(`${entry.path} occurs twice`);
   folder.taken.add(name);
   if (entry.kind === 'symlink') folder.symlinks.push({ name, target: entry.target });
   else folder.files.push({ name, digest: entry.digest, executable: entry.executable, mode: entry.mode });
@@ -200,7 +200,7 @@ function folderIn(parent: Folder, name: string): Folder {
   const known = parent.folders.get(name);
   if (known !== undefined) return known;
   checkName(name);
-  if (parent.taken.has(name)) throw invalid(`${name} is a folder and something else`);
+  if (parent.taken.has(name)) throw invalid(`${name} is both a folder and a file or symbolic link`);
   const made = emptyFolder();
   parent.folders.set(name, made);
   parent.taken.add(name);
@@ -214,7 +214,7 @@ function emptyFolder(): Folder {
 export function expectWithin(name: Extract<LimitName, `tree${string}`>, value: number): void {
   const limit = LIMITS[name];
   if (value <= limit) return;
-  throw new Rejection('tooLarge', `the tree is beyond the limit ${name} of ${limit}`, {
+  throw new Rejection('tooLarge', `the tree exceeds the limit ${name} of ${limit}`, {
     limit: { name, value: limit },
   });
 }

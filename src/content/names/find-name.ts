@@ -2,12 +2,12 @@ import type { ContentName } from './content-name.ts';
 
 export interface WantedName {
   readonly name: string;
-  /** Beginnings of names, the best first, for when there is none with the name itself. */
+  /** Prefixes to try, in order, if the exact name does not exist. */
   readonly fallbacks: readonly string[];
 }
 
 /**
- * The name itself, or else the one that was set last of those that begin with the first fallback that any begins with.
+ * The exact name, or else the most recently set one with the first fallback prefix that matches.
  * @param names of one space and project, by name
  */
 export function findName(names: ReadonlyMap<string, ContentName>, { name, fallbacks }: WantedName): ContentName | null {

@@ -40,9 +40,9 @@ async function expectGoesOn(): Promise<void> {
 
 describe('a tree that somebody made to do harm fails the job that names it, and no other', () => {
   it.each<[string, () => Promise<Digest>, RegExp]>([
-    ['with a name that leads out', async () => folder(await fileAt('../../escaped')), /cannot be a name/],
-    ['with an absolute name', async () => folder(await fileAt('/tmp/escaped')), /cannot be a name/],
-    ['with the name of its parent', async () => folder(await fileAt('..')), /cannot be a name/],
+    ['with a name that leads out', async () => folder(await fileAt('../../escaped')), /is not a valid file name/],
+    ['with an absolute name', async () => folder(await fileAt('/tmp/escaped')), /is not a valid file name/],
+    ['with the name of its parent', async () => folder(await fileAt('..')), /is not a valid file name/],
     ['with a file of another size', async () => folder(await fileAt('in', 3)), /has 7 bytes, not 3/],
     [
       'with a folder of another size',
@@ -52,7 +52,7 @@ describe('a tree that somebody made to do harm fails the job that names it, and 
       },
       /has \d+ bytes, not 1/,
     ],
-    ['that is no folder', async () => put(new Uint8Array(content)), /not the message Directory/],
+    ['that is no folder', async () => put(new Uint8Array(content)), /not a valid Directory message/],
     ['of more things than any machine holds', doubling, /treeEntries/],
   ])('%s', async (_, make, reason) => {
     const { api } = cluster().node(0);

@@ -49,7 +49,7 @@ const REFUSALS: readonly Refusal[] = [
     'a dependency named twice',
     () => ({ ...IDLE, dependsOn: [{ job: known.job }, { job: known.job, on: 'failed' }] }),
     { status: 400, code: 'invalidRequest', field: 'dependsOn' },
-    /names a job twice/,
+    /must not list a job twice/,
   ],
   [
     'a dependency that is no id',

@@ -170,7 +170,7 @@ describe('quorate submit', () => {
 
   it('names a quotation mark that JSON does not have', async () => {
     const { stderr } = await cli.quorate(['submit', '--file', '-'], '{“command”: ["a"]}');
-    expect(stderr).toContain('(line 1, column 2): “ stands where " is needed');
+    expect(stderr).toContain('(line 1, column 2): expected " but found “');
   });
 
   it.each([

@@ -36,7 +36,7 @@ describe('a text saved as', () => {
     ['UTF-8 that is cut', Buffer.from('Zü').subarray(0, 2), /byte 0xC3 in line 1, column 2/],
     ['UTF-16 without a mark', LITTLE, /UTF-16 without a byte-order mark/],
     ['UTF-16 in big endian without a mark', BIG, /UTF-16 without a byte-order mark/],
-    ['UTF-16 that is cut', Buffer.from('\uFEFFab', 'utf16le').subarray(0, 5), /damaged UTF-16/],
+    ['UTF-16 that is cut', Buffer.from('\uFEFFab', 'utf16le').subarray(0, 5), /not valid UTF-16/],
     ['UTF-32', Buffer.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0), /UTF-32/],
   ])('%s is refused with the cause', (_how, bytes, message) => {
     expect(() => decodeText(bytes, 'it')).toThrow(

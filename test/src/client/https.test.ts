@@ -52,7 +52,7 @@ it('a client says what is wrong with a certificate, and what to do', async () =>
     next: expect.stringContaining('renew') as string,
   });
   expect(await failureAt(await secureServer({ hosts: ['node-1.test'] }))).toMatchObject({
-    reason: 'its certificate is for other names than this one',
+    reason: 'its certificate is not valid for this host name',
     next: expect.stringContaining('a name that is in the certificate') as string,
   });
 });
@@ -61,7 +61,7 @@ it('a client says that a node speaks no HTTPS', async () => {
   const api = await FakeApi.start((_request, response) => answerJson(response, jobView()));
   onTestFinished(() => api.close());
   expect(await failureAt(api.url.replace('http:', 'https:'))).toMatchObject({
-    reason: 'it does not speak HTTPS',
+    reason: 'it does not serve HTTPS',
     next: expect.stringContaining('http://') as string,
   });
 });

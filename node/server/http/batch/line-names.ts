@@ -97,8 +97,8 @@ function unknownRef(name: string, at: number): Rejection {
 
 function dependencyRefused(name: string, at: number, { refusedAs }: NamedLine): Rejection {
   const field = `dependsOn[${at}].ref`;
-  const what = `${field}: the line with the ref ${quoted(name)} was not taken (${refusedAs ?? 'unknown'})`;
-  return new Rejection('dependencyRefused', `${what}, so what depends on it is not either; submit both again`, {
+  const what = `${field}: the line with the ref ${quoted(name)} was not accepted (${refusedAs ?? 'unknown'})`;
+  return new Rejection('dependencyRefused', `${what}, so this line is refused too; submit both again`, {
     field,
   });
 }

@@ -4,7 +4,7 @@ import type { FeedItem } from '../../../../src/api/views/event-view.ts';
 import {
   type EventPosition,
   formatPosition,
-  isBehind,
+  isAfter,
   keptChange,
   type KeptEvent,
   toEventView,
@@ -132,7 +132,7 @@ export class EventFeed {
 
   #collect(reader: Reader, filter: EventFilter): FeedItem[] {
     const items: FeedItem[] = [];
-    if (isBehind(this.#since, reader.place)) {
+    if (isAfter(this.#since, reader.place)) {
       const gap = { after: formatPosition(reader.place), resumed: formatPosition(this.#since) };
       items.push({ kind: 'gap', gap });
       reader.place = this.#since;
@@ -143,7 +143,7 @@ export class EventFeed {
       if (event === undefined) break;
       reader.number += 1;
       // A reader that comes from another node may be ahead of this one.
-      if (!isBehind(event, reader.place)) continue;
+      if (!isAfter(event, reader.place)) continue;
       reader.place = event;
       if (matchesEvent(event.change, filter)) items.push({ kind: 'event', event: toEventView(event) });
     }
@@ -152,7 +152,7 @@ export class EventFeed {
 
   #aliveFor(reader: Reader): FeedItem {
     const isAtEnd = reader.number === this.#forgotten + this.#size;
-    if (isAtEnd && isBehind(this.#last, reader.place)) reader.place = this.#last;
+    if (isAtEnd && isAfter(this.#last, reader.place)) reader.place = this.#last;
     return { kind: 'alive', id: formatPosition(reader.place) };
   }
 
@@ -179,7 +179,7 @@ export class EventFeed {
     while (low < high) {
       const middle = (low + high) >> 1;
       const event = this.#events[middle];
-      if (event !== undefined && !isBehind(event, place)) low = middle + 1;
+      if (event !== undefined && !isAfter(event, place)) low = middle + 1;
       else high = middle;
     }
     return this.#forgotten + low - this.#head;

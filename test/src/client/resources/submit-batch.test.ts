@@ -129,7 +129,7 @@ describe('a batch', () => {
       inputs: { outputsOf: [{ job: 'job-a', at: 'x' }] },
     });
     expect(answers[3]).toMatchObject({
-      error: { field: 'dependsOn[0].ref', detail: expect.stringContaining('"bad" was not taken (groupClosed)') },
+      error: { field: 'dependsOn[0].ref', detail: expect.stringContaining('"bad" was not accepted (groupClosed)') },
     });
   });
 

@@ -30,7 +30,7 @@ test('a command in a job ends when nothing comes from the node any more, though 
   const { output } = await connectTo(() => ({ type: 'started' }));
   const next = output.next();
   vi.advanceTimersByTime(4 * EXEC_ALIVE_MS);
-  await expect(next).rejects.toThrow('the node is silent, which ends the command');
+  await expect(next).rejects.toThrow('the node stopped responding, which ends the command');
   expect(vi.getTimerCount()).toBe(0);
 });
 

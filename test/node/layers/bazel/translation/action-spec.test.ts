@@ -111,7 +111,7 @@ describe('an action with a container image', () => {
 
   it('needs no sandbox in addition', () => {
     expect(imageWith({ isolation: 'sandbox' }).isolation).toBeUndefined();
-    expect(() => imageWith({ isolation: 'process' })).toThrow('an image isolates the job');
+    expect(() => imageWith({ isolation: 'process' })).toThrow('an image already isolates the job');
   });
 });
 
