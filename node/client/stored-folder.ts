@@ -6,8 +6,7 @@ import type { QuorateClient } from '../../src/client/client.ts';
 import { assert, Rejection } from '../../src/base/errors.ts';
 import { namesOfPath } from '../../src/jobs/caches.ts';
 import { LIMITS, type LimitName } from '../../src/base/limits.ts';
-import { checked } from '../cli/commands/blobs/blob.ts';
-import { readBlob } from './stored-content.ts';
+import { checked, readBlob } from './stored-content.ts';
 import { permissionsOf, writeTree } from './write-tree.ts';
 
 /** A folder of a tree in the cluster. */

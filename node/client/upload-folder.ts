@@ -1,17 +1,12 @@
 import { openAsBlob } from 'node:fs';
-import { readFile, stat } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { type Digest, formatName } from '../../src/content/cas/digest.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
-import { type ScannedEntry, scanFolder, type ScanOptions } from '../blobs/trees/scan-folder.ts';
-import { type FolderFile, type FolderTree, treeOf } from '../blobs/trees/tree-of-folder.ts';
-import type { CommandContext } from '../cli/terminal/command-context.ts';
-import { undoneByInterrupt } from '../cli/terminal/interrupt.ts';
-import { Progress } from '../cli/terminal/progress.ts';
-import { UsageError } from './usage-error.ts';
+import type { FolderFile, FolderTree } from '../blobs/trees/tree-of-folder.ts';
 
 /** Requests at the same time. */
 const SENT_AT_ONCE = 16;
@@ -26,49 +21,6 @@ interface Sent {
   readonly bytes: () => Promise<Uint8Array>;
   /** For a blob that goes alone. */
   readonly whole: () => Promise<Blob>;
-}
-
-/**
- * Puts what of a folder the cluster does not have. @returns the name of the tree's root, as `sha256:…`
- * @param left what a user reads who interrupts it
- * @throws UsageError when it is no folder; Rejection `invalidTree`, `tooLarge`
- */
-export async function uploadFolder(
-  context: CommandContext,
-  client: QuorateClient,
-  folder: string,
-  { ignore, left }: { readonly ignore: 'nothing' | 'git'; readonly left: string },
-): Promise<string> {
-  const isFolder = (await stat(folder).catch(() => null))?.isDirectory() ?? false;
-  if (!isFolder) throw new UsageError(`${folder} is no folder`);
-  return undoneByInterrupt(context, left, async (signal) => {
-    const tree = await readFolder(context, folder, { ignore, signal });
-    const progress = new Progress(context, { what: 'blobs sent', total: null });
-    try {
-      await sendMissing(client, tree, { signal, onSent: (sent, total) => progress.set(sent, { total }) });
-    } finally {
-      progress.stop();
-    }
-    signal.throwIfAborted();
-    return formatName(tree.root);
-  });
-}
-
-async function readFolder(context: CommandContext, folder: string, options: ScanOptions): Promise<FolderTree> {
-  const progress = new Progress(context, { what: 'files and folders read', total: null });
-  async function* counted(): AsyncGenerator<ScannedEntry, void> {
-    let found = 0;
-    for await (const entry of scanFolder(folder, options)) {
-      options.signal?.throwIfAborted();
-      progress.set((found += 1));
-      yield entry;
-    }
-  }
-  try {
-    return await treeOf(counted());
-  } finally {
-    progress.stop();
-  }
 }
 
 export interface SendOptions extends CallOptions {

@@ -2,8 +2,8 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
+import { uploadWithProgress } from '../terminal/upload-with-progress.ts';
 import type { FileOptions } from './options.ts';
-import { uploadFolder } from '../../client/upload-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { jobIdOf } from './resolve-id.ts';
 
@@ -21,7 +21,7 @@ export async function filesFromFlags(
     throw new UsageError('--writable needs --input DIR or --outputs-of ID');
   }
   const upload = { ignore: gitIgnore === true ? 'git' : 'nothing', left: 'no job was submitted' } as const;
-  const rootDigest = input === undefined ? undefined : await uploadFolder(context, client, input, upload);
+  const rootDigest = input === undefined ? undefined : await uploadWithProgress(context, client, input, upload);
   const left: { job: JobId; at?: string }[] = [];
   for (const text of outputsOf) left.push(await outputsOfOne(client, text));
   return {

@@ -3,7 +3,7 @@ import { createReadStream, openAsBlob } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { checked } from '../../../client/stored-content.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { connect } from '../../flags/connect.ts';
 import { EXIT } from '../../../client/exit-codes.ts';
@@ -120,17 +120,6 @@ export async function* watched(
     progress.set(inMiB((received += chunk.length)));
     yield chunk;
   }
-}
-
-/** The same bytes, which end only when they are those of the hash. */
-export async function* checked(chunks: AsyncIterable<Uint8Array>, hash: string): AsyncGenerator<Uint8Array, void> {
-  const hasher = createHash('sha256');
-  for await (const chunk of chunks) {
-    hasher.update(chunk);
-    yield chunk;
-  }
-  if (hasher.digest('hex') !== hash)
-    throw new Rejection('hashMismatch', 'the bytes that came are not those of the hash');
 }
 
 export async function hashOf(path: string): Promise<string> {

@@ -17,8 +17,8 @@ import { Progress } from '../../terminal/progress.ts';
 import { errorFormat, printReport } from '../../terminal/report-error.ts';
 import { StoredFolder } from '../../../client/stored-folder.ts';
 import { table } from '../../terminal/table.ts';
-import { uploadFolder } from '../../../client/upload-folder.ts';
 import { makeWhole } from '../../../client/write-whole.ts';
+import { uploadWithProgress } from '../../terminal/upload-with-progress.ts';
 
 export interface CacheOptions extends ConnectionOptions {
   readonly project?: string;
@@ -40,7 +40,7 @@ export async function cachePut(
 ): Promise<number> {
   durationOf('--ttl', ttl);
   const client = connect(context, options);
-  const digest = await uploadFolder(context, client, folder, { ignore: 'nothing', left: 'nothing was stored' });
+  const digest = await uploadWithProgress(context, client, folder, { ignore: 'nothing', left: 'nothing was stored' });
   const stored = await client.names.set({ space, project, name, digest, content: 'tree', ttl });
   if (options.json === true) await context.stdout.json(stored);
   else await context.stdout.line(`${plain(name)} stored, ${formatSize(stored.bytes)}`);
