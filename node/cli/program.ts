@@ -1,8 +1,7 @@
 import { Command, CommanderError, Option } from 'commander';
-import { declareClientCommands } from './client-commands.ts';
+import { COMMANDS } from './command-list.ts';
 import type { CommandContext } from './terminal/command-context.ts';
-import { declareRecoveryCommands } from './commands/node/recovery-commands.ts';
-import { declareNodeCommands } from './commands/node/node-commands.ts';
+import { addCommand } from './flags/add-command.ts';
 import { connectionOptions } from './flags/options.ts';
 import type { Output } from './terminal/output.ts';
 
@@ -43,10 +42,14 @@ Exit codes: 0 done, 1 the job failed (with run: its own code), 2 usage, 3 no nod
 
 Start here:  quorate dev   then, in another terminal:   quorate run -- echo hi`,
   );
-  const declare = { program, context, onEnd };
-  declareNodeCommands(declare);
-  declareClientCommands(declare);
-  declareRecoveryCommands(declare);
+  const host = { program, context, onEnd };
+  for (const [heading, commands] of Object.entries(COMMANDS)) {
+    program.commandsGroup(heading);
+    for (const command of commands) {
+      if (typeof command === 'function') command(host);
+      else addCommand(host, command);
+    }
+  }
   showHelpAfterErrors(program, 'quorate');
   return program;
 }

@@ -1,30 +1,29 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { defineFlags, type FlagValues } from './define-flags.ts';
 
-/** What every command that asks a cluster takes. */
-export interface ConnectionOptions {
-  readonly url?: readonly string[];
-  readonly token?: string;
-  readonly json?: true;
-}
+export const JSON_FLAG = defineFlags({ '--json': 'print the output as JSON' });
 
-/** Of commands that show their progress. */
-export interface QuietOption {
-  readonly quiet?: true;
-}
+export const CONNECTION_FLAGS = defineFlags({
+  '--url <URL>': { help: 'address of a node; repeat it to fail over to the next one', parse: commaSeparated },
+  '--token <TOKEN>': 'access token; prefer QUORATE_TOKEN, which other users cannot see',
+  ...JSON_FLAG,
+});
+
+export type ConnectionOptions = FlagValues<typeof CONNECTION_FLAGS>;
+
+export const QUIET_FLAG = defineFlags({ '-q, --quiet': 'do not show progress' });
+
+export type QuietOption = FlagValues<typeof QUIET_FLAG>;
 
 export function quietOption(command: Command): Command {
-  return command.option('-q, --quiet', 'show no progress');
+  return command.option('-q, --quiet', QUIET_FLAG['-q, --quiet']);
 }
 
 export function connectionOptions(command: Command): Command {
   return command
-    .addOption(
-      new Option('--url <URL>', 'address of a node; may be repeated, the next is asked when one is away').argParser(
-        listed,
-      ),
-    )
-    .option('--token <TOKEN>', 'the token to send; better in QUORATE_TOKEN, where others do not see it')
-    .option('--json', 'answer in JSON, for programs');
+    .option('--url <URL>', CONNECTION_FLAGS['--url <URL>'].help, commaSeparated)
+    .option('--token <TOKEN>', CONNECTION_FLAGS['--token <TOKEN>'])
+    .option('--json', JSON_FLAG['--json']);
 }
 
 /** The flags that describe a job, in `run` and `submit`. */
@@ -136,7 +135,7 @@ export function repeated(value: string, before: readonly string[] | undefined): 
   return [...(before ?? []), value];
 }
 
-function listed(value: string, before: readonly string[] | undefined): readonly string[] {
+function commaSeparated(value: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), ...value.split(',').map((item) => item.trim())];
 }
 

@@ -1,65 +1,41 @@
 import type { QueueView } from '../../../../src/api/views/views.ts';
-import type { QuorateClient } from '../../../../src/client/client.ts';
-import type { Isolation } from '../../../../src/jobs/isolation.ts';
-import type { Strategy } from '../../../../src/jobs/queue-settings.ts';
 import type { QueueRequest } from '../../../../src/client/resources/queues-client.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { formatLimits, formatShare, limitsOf } from '../../flags/limits.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { fields } from '../../terminal/table.ts';
-import { printPage } from '../../terminal/print-page.ts';
+import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { formatLimits, formatShare, limitsOf } from '../../flags/limits.ts';
+import { pageResult } from '../../terminal/list-result.ts';
+import type { Result } from '../../terminal/result.ts';
+import { fields } from '../../terminal/table.ts';
+import type { QUEUES } from './queue-commands.ts';
 
-type Operand = readonly [name: string];
+const HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STRATEGY', 'LIMITS'];
 
-const LIST_HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STRATEGY', 'LIMITS'];
+export const queues: Action<typeof QUEUES> = {
+  async list(context, _, options) {
+    const page = await connect(context, options).queues.list({ limit: options.limit });
+    return pageResult(page, { heading: HEADING, rowOf, optional: ['STRATEGY', 'WEIGHT'] });
+  },
+  async show(context, { name }, options) {
+    return queueResult(await connect(context, options).queues.get(name));
+  },
+  async set(context, { name }, options) {
+    const request = requestOf(options);
+    return queueResult(await connect(context, options).queues.set(name, request));
+  },
+  async pause(context, { name }, options) {
+    return queueResult(await connect(context, options).queues.set(name, { paused: true }));
+  },
+  async resume(context, { name }, options) {
+    return queueResult(await connect(context, options).queues.set(name, { paused: false }));
+  },
+  async reset(context, { name }, options) {
+    return queueResult(await connect(context, options).queues.reset(name));
+  },
+};
 
-export interface QueueListOptions extends ConnectionOptions {
-  readonly limit?: number;
-}
-
-export async function queueList(
-  context: CommandContext,
-  _operands: readonly [],
-  { limit = 100, ...options }: QueueListOptions,
-): Promise<number> {
-  const page = await connect(context, options).queues.list({ limit });
-  return printPage(context, options, page, { heading: LIST_HEADING, rowOf, optional: ['STRATEGY', 'WEIGHT'] });
-}
-
-export function queueShow(context: CommandContext, [name]: Operand, options: ConnectionOptions): Promise<number> {
-  return show(context, options, (client) => client.queues.get(name));
-}
-
-export function queuePause(context: CommandContext, [name]: Operand, options: ConnectionOptions): Promise<number> {
-  return show(context, options, (client) => client.queues.set(name, { paused: true }));
-}
-
-export function queueResume(context: CommandContext, [name]: Operand, options: ConnectionOptions): Promise<number> {
-  return show(context, options, (client) => client.queues.set(name, { paused: false }));
-}
-
-export function queueReset(context: CommandContext, [name]: Operand, options: ConnectionOptions): Promise<number> {
-  return show(context, options, (client) => client.queues.reset(name));
-}
-
-export interface QueueSetOptions extends ConnectionOptions {
-  readonly weight?: number;
-  readonly strategy?: Strategy;
-  readonly preemption?: 'off' | 'requeue';
-  readonly maxRunning?: number | 'none';
-  readonly maxCpu?: number | 'none';
-  readonly maxMemory?: string;
-  readonly projectMaxRunning?: number | 'none';
-  readonly projectMaxCpu?: number | 'none';
-  readonly projectMaxMemory?: string;
-  readonly memory?: 'enforce' | 'reserve';
-  readonly isolation?: readonly string[];
-}
-
-export function queueSet(context: CommandContext, [name]: Operand, options: QueueSetOptions): Promise<number> {
+function requestOf(options: OptionsOf<typeof QUEUES.subcommands.set>): QueueRequest {
   const { weight, strategy, preemption, memory, isolation } = options;
   const limits = limitsOf(options.maxRunning, options.maxCpu, options.maxMemory);
   const projectLimits = limitsOf(options.projectMaxRunning, options.projectMaxCpu, options.projectMaxMemory);
@@ -72,19 +48,12 @@ export function queueSet(context: CommandContext, [name]: Operand, options: Queu
     ...(memory === undefined ? {} : { memory }),
     ...(isolation === undefined ? {} : { isolation: isolation.includes('any') ? null : (isolation as Isolation[]) }),
   };
-  if (Object.keys(request).length === 0)
-    throw new UsageError('no setting was given', 'see what there is: quorate queues set --help');
-  return show(context, options, (client) => client.queues.set(name, request));
+  if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate queues set --help');
+  return request;
 }
 
-async function show(
-  context: CommandContext,
-  options: ConnectionOptions,
-  ask: (client: QuorateClient) => Promise<QueueView>,
-): Promise<number> {
-  const queue = await ask(connect(context, options));
-  await (options.json === true ? context.stdout.json(queue) : context.stdout.line(describeQueue(queue)));
-  return EXIT.done;
+function queueResult(queue: QueueView): Result {
+  return { value: queue, text: () => describeQueue(queue) };
 }
 
 function describeQueue(queue: QueueView): string {

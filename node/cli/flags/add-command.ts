@@ -1,0 +1,103 @@
+import { Argument, type Command, Option } from 'commander';
+import { EXIT } from '../../client/exit-codes.ts';
+import type { CommandContext } from '../terminal/command-context.ts';
+import { type ActionContext, actionContext, type Result } from '../terminal/result.ts';
+import type { LazyCommand, LeafAction, LeafDeclaration } from './define-command.ts';
+import { type Flag, type Flags, toFlag } from './define-flags.ts';
+import { CONNECTION_FLAGS } from './options.ts';
+
+type Values = Readonly<Record<string, unknown>>;
+type AnyAction = LeafAction<Values, Values>;
+
+export interface Host {
+  readonly program: Command;
+  readonly context: CommandContext;
+  /** Receives the exit code of the command. */
+  readonly onEnd: (exitCode: number) => void;
+}
+
+/** Adds a command with its subcommands to the parser. Its action is loaded when it runs. */
+export function addCommand(host: Host, { declaration, loadAction }: LazyCommand): void {
+  if (!('subcommands' in declaration)) {
+    addLeaf(host, host.program, declaration, loadAction as () => Promise<AnyAction>);
+    return;
+  }
+  const parent = host.program.command(declaration.name).description(declaration.description);
+  for (const [name, leaf] of Object.entries(declaration.subcommands)) {
+    addLeaf(host, parent, { name, ...leaf }, async () => ((await loadAction()) as Values)[name] as AnyAction);
+  }
+}
+
+export function addFlags(command: Command, flags: Flags): Command {
+  for (const [syntax, flag] of Object.entries(flags)) command.addOption(toOption(syntax, toFlag(flag)));
+  return command;
+}
+
+function addLeaf(
+  { program, context, onEnd }: Host,
+  parent: Command,
+  leaf: LeafDeclaration & { readonly name: string },
+  loadAction: () => Promise<AnyAction>,
+): void {
+  const command = parent.command(leaf.name, { isDefault: leaf.isDefault === true }).description(leaf.description);
+  if (leaf.summary !== undefined) command.summary(leaf.summary);
+  if (leaf.usage !== undefined) command.usage(leaf.usage);
+  if (leaf.epilog !== undefined) command.addHelpText('after', leaf.epilog);
+  if (leaf.passThrough) command.passThroughOptions();
+  for (const [syntax, operand] of Object.entries(leaf.operands ?? {})) {
+    const { help, choices } = toFlag(operand);
+    const argument = new Argument(syntax, help);
+    command.addArgument(choices === undefined ? argument : argument.choices(choices));
+  }
+  addFlags(command, { ...(leaf.connectionFlags !== false && CONNECTION_FLAGS), ...leaf.flags });
+  command.action(async () => {
+    const action = await loadAction();
+    const options = { ...program.opts(), ...optionsOf(command) };
+    const own = actionContext(context, options['json'] === true ? 'json' : 'text');
+    const name = (parent === program ? command : parent).name();
+    onEnd(await runAction(own, name, () => action(own, operandsOf(command), options, program)));
+  });
+}
+
+function toOption(syntax: string, flag: Flag): Option {
+  const option = new Option(syntax, flag.repeatable ? `${flag.help} (repeatable)` : flag.help);
+  const parse = flag.parse as ((text: string, previous?: unknown) => unknown) | undefined;
+  if (flag.choices !== undefined) option.choices(flag.choices);
+  if (flag.repeatable) option.argParser((text, previous: unknown[] = []) => [...previous, parse?.(text) ?? text]);
+  else if (parse !== undefined) option.argParser(parse);
+  if (flag.required) option.makeOptionMandatory();
+  if (flag.default !== undefined) option.default(flag.default, String(flag.default));
+  if (flag.conflicts !== undefined) option.conflicts([...flag.conflicts]);
+  if (flag.group !== undefined) option.helpGroup(flag.group);
+  return option;
+}
+
+function operandsOf({ registeredArguments, processedArgs }: Command): Values {
+  return Object.fromEntries(
+    registeredArguments.map((operand, at) => [operand.name().toLowerCase(), processedArgs[at]]),
+  );
+}
+
+/** Omits the `true` that commander implies for an absent `--no-` flag, which would override a configuration file. */
+function optionsOf(command: Command): Values {
+  const isImplied = (name: string, value: unknown) => value === true && command.getOptionValueSource(name) !== 'cli';
+  return Object.fromEntries(Object.entries(command.opts()).filter(([name, value]) => !isImplied(name, value)));
+}
+
+/** Prints the result or the error, and returns the exit code. @param command the first word after `quorate` */
+async function runAction(
+  context: ActionContext,
+  command: string,
+  action: () => Promise<Result | number>,
+): Promise<number> {
+  try {
+    const outcome = await action();
+    const result = typeof outcome === 'number' ? { exitCode: outcome } : outcome;
+    await context.print(result);
+    await context.stdout.flush();
+    return result.exitCode ?? EXIT.done;
+  } catch (error) {
+    const { reportError } = await import('../terminal/report-error.ts');
+    return reportError(context.stderr, error, { format: context.format, command });
+  }
+}

@@ -1,0 +1,95 @@
+import type { Command } from 'commander';
+import type { ActionContext, Result } from '../terminal/result.ts';
+import type { CamelCase, Exact, ExactFlags, Flag, Flags, FlagValues, SingleValue } from './define-flags.ts';
+import type { ConnectionOptions } from './options.ts';
+
+/** The syntax and the help of a command that has an action. */
+export interface LeafDeclaration {
+  readonly description: string;
+  /** Replaces the description in the list of commands. */
+  readonly summary?: string;
+  /** Replaces the generated usage line. */
+  readonly usage?: string;
+  /** In order, by their syntax: `<REQUIRED>`, `[OPTIONAL]`, `<REPEATED...>`. */
+  readonly operands?: Readonly<Record<`<${string}>` | `[${string}]`, string | Pick<Flag, 'help' | 'choices'>>>;
+  readonly flags?: Flags;
+  /** Omits --url, --token and --json, which every other command accepts. */
+  readonly connectionFlags?: false;
+  /** Flags after the first operand are operands too, because they belong to another program. */
+  readonly passThrough?: true;
+  /** This subcommand runs if none is named. */
+  readonly isDefault?: true;
+  /** Ends the help. It starts with a newline. */
+  readonly epilog?: string;
+}
+
+export interface ParentDeclaration {
+  readonly description: string;
+  readonly subcommands: Readonly<Record<string, LeafDeclaration>>;
+}
+
+export type Declaration = { readonly name: string } & (LeafDeclaration | ParentDeclaration);
+
+/**
+ * Declares a command. The types of its operands and options follow from the declaration: see `Action`. All declarations
+ * are loaded at every start, so their files must import little.
+ */
+export function defineCommand<const D extends Declaration>(declaration: D & NoInfer<ExactDeclaration<D>>): D {
+  return declaration;
+}
+
+/**
+ * What a command does: a function, or an object with a function for each subcommand. It returns the result to print, or
+ * only the exit code if it has printed everything itself. An error that it throws is reported to the user.
+ */
+export type Action<D> = D extends { readonly subcommands: infer Subcommands }
+  ? { readonly [Name in keyof Subcommands]: Action<Subcommands[Name]> }
+  : LeafAction<OperandsOf<D>, OptionsOf<D>>;
+
+export type LeafAction<Operands, Options> = (
+  context: ActionContext,
+  operands: Operands,
+  options: Options,
+  program: Command,
+) => Promise<Result | number>;
+
+/** The operands of a command, by their names in lower case. */
+export type OperandsOf<D> = D extends { readonly operands: infer O }
+  ? { readonly [Syntax in keyof O as OperandName<Syntax>]: OperandValue<Syntax, SingleValue<O[Syntax]>> }
+  : unknown;
+
+export type OptionsOf<D> = (D extends { readonly flags: infer F } ? FlagValues<F> : unknown) &
+  (D extends { readonly connectionFlags: false } ? unknown : ConnectionOptions);
+
+/** An entry of the list of commands. */
+export interface LazyCommand {
+  readonly declaration: Declaration;
+  /** Returns an `Action` of the declaration. */
+  readonly loadAction: () => Promise<unknown>;
+}
+
+/** @param load imports the module that exports the action under the command's name, in camel case */
+export function withAction<D extends Declaration>(
+  declaration: D,
+  load: () => Promise<NoInfer<Record<CamelCase<D['name']>, Action<D>>>>,
+): LazyCommand {
+  const name = declaration.name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+  return { declaration, loadAction: async () => (await load())[name as CamelCase<D['name']>] };
+}
+
+type OperandName<Syntax> = Syntax extends `${'<' | '['}${infer Name}${'>' | ']'}`
+  ? Lowercase<Name extends `${infer Single}...` ? Single : Name>
+  : never;
+
+type OperandValue<Syntax, Value> = Syntax extends `${string}...${string}`
+  ? readonly Value[]
+  : Syntax extends `[${string}`
+    ? Value | undefined
+    : Value;
+
+type ExactDeclaration<D> = D extends { readonly subcommands: infer Subcommands }
+  ? { readonly subcommands: { readonly [Name in keyof Subcommands]: ExactLeaf<Subcommands[Name]> } }
+  : ExactLeaf<D>;
+
+type ExactLeaf<D> = Exact<Omit<D, 'name'>, LeafDeclaration> &
+  (D extends { readonly flags: infer F } ? { readonly flags: ExactFlags<F> } : unknown);

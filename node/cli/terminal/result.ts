@@ -1,0 +1,35 @@
+import type { CommandContext } from './command-context.ts';
+
+export type OutputFormat = 'text' | 'json';
+
+/** Something that a command prints, in both formats. A part that is absent prints nothing. */
+export interface Result {
+  /** With --json, printed as one line. */
+  readonly value?: unknown;
+  /** With --json, printed one per line. */
+  readonly items?: readonly unknown[];
+  /** Without --json, printed with a newline. A function receives the width of the terminal, or null if there is none. */
+  readonly text?: string | ((columns: number | null) => string) | undefined;
+  /** Without --json, printed to standard error after the text. */
+  readonly note?: string | undefined;
+  /** Applies to the result that an action returns. The default is 0. */
+  readonly exitCode?: number;
+}
+
+export interface ActionContext extends CommandContext {
+  readonly format: OutputFormat;
+  /** Prints a result before the action ends, such as an item of a stream. */
+  readonly print: (result: Result) => Promise<void>;
+}
+
+export function actionContext(context: CommandContext, format: OutputFormat): ActionContext {
+  const { stdout, stderr } = context;
+  async function printJson({ value, items = [] }: Result): Promise<void> {
+    for (const item of value === undefined ? items : [value]) await stdout.line(JSON.stringify(item));
+  }
+  async function printText({ text, note }: Result): Promise<void> {
+    if (text !== undefined) await stdout.line(typeof text === 'string' ? text : text(stdout.columns));
+    if (note !== undefined) await stderr.line(note);
+  }
+  return { ...context, format, print: format === 'json' ? printJson : printText };
+}
