@@ -1,11 +1,36 @@
 import { UsageError } from '../client/usage-error.ts';
+import { planPipeline } from './plan/plan-pipeline.ts';
 import type { Planned, PlannedJob } from './plan/plan.ts';
+import type { Project } from './project/open-project.ts';
 
 /** What `parallel` adds to the name of a job. */
 const INSTANCE_SUFFIX = / \d+\/\d+|: \[.*\]/;
 
+export interface JobSelection {
+  /** Run only these jobs and those that they wait for. Empty: all jobs. */
+  readonly jobs?: readonly string[] | undefined;
+  /** Manual jobs to start automatically. Those of child pipelines are written as `TRIGGER > JOB`. */
+  readonly play?: readonly string[] | undefined;
+}
+
+export interface PlannedRun extends Planned {
+  /** The manual jobs that start automatically. */
+  readonly played: readonly string[];
+}
+
+/**
+ * Determines the jobs of a new pipeline. It needs no cluster.
+ * @throws InvalidConfig; UsageError for a job that the pipeline does not have
+ */
+export async function planRun({ request }: Project, { jobs = [], play = [] }: JobSelection = {}): Promise<PlannedRun> {
+  const planned = selectJobs(await planPipeline(request), jobs);
+  // The jobs of child pipelines are not known yet.
+  for (const name of play) if (!name.includes(' > ')) findJobs(planned, name);
+  return { ...planned, played: [...jobs, ...play] };
+}
+
 /** Keeps the named jobs and all that they wait for. @throws UsageError for a job that the pipeline does not have */
-export function selectJobs(planned: Planned, names: readonly string[]): Planned {
+function selectJobs(planned: Planned, names: readonly string[]): Planned {
   const kept = new Set(names.flatMap((name) => findJobs(planned, name)));
   const { plan } = planned;
   if (plan === null || kept.size === 0) return planned;
@@ -28,7 +53,7 @@ export function selectJobs(planned: Planned, names: readonly string[]): Planned 
 }
 
 /** The job with this name, or all instances of a `parallel`. @throws UsageError if there is none */
-export function findJobs({ plan, excluded, reason }: Planned, name: string): readonly PlannedJob[] {
+function findJobs({ plan, excluded, reason }: Planned, name: string): readonly PlannedJob[] {
   const found = plan?.jobs.filter((job) => job.name === name || job.definition === name) ?? [];
   if (found.length > 0) return found;
   const pattern = new RegExp(`^${RegExp.escape(name)}(?:${INSTANCE_SUFFIX.source})?$`);

@@ -9,8 +9,11 @@ import { DEFAULT_NAME } from '../../src/jobs/plan.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { treeOf } from '../blobs/trees/tree-of-folder.ts';
 import { sendMissing } from '../client/upload-folder.ts';
-import type { Project } from '../cli/commands/pipelines/open-project.ts';
 import type { Plan } from './plan/plan.ts';
+import type { Project } from './project/open-project.ts';
+import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
+import type { PipelineOptions } from './run/pipeline-event.ts';
+import { cancelSuperseded } from './run/supersede.ts';
 import { Variables } from './variables/variables.ts';
 import { FOLDERS } from './run/job-script.ts';
 import { deleteSecrets, packPrivate, storeSecrets } from './variables/private-variables.ts';
@@ -20,15 +23,34 @@ import { StoredRun } from './run/stored-run.ts';
 /** That of a new project at GitLab. */
 const DEFAULT_GIT_DEPTH = 20;
 
-export interface RunRequest extends Pick<RunRecord, 'plan' | 'played' | 'settings'> {
-  /** They are not uploaded with the project if they have private variables. */
-  readonly variablesFiles: readonly string[];
-  readonly signal: AbortSignal;
+export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings'>;
+
+/**
+ * Uploads a project, stores its pipeline, and cancels the pipelines that it supersedes. No job starts until
+ * `followPipeline` is called. The project must stay open until that returns.
+ * @throws the reason of the signal, after cancelling the pipeline if it already exists
+ */
+export async function startPipeline(
+  client: QuorateClient,
+  source: Project,
+  request: RunRequest,
+  { signal, onEvent }: PipelineOptions,
+): Promise<ActivePipeline> {
+  const run = await createRun(client, source, request, signal);
+  await cancelSuperseded(run, onEvent);
+  if (signal.aborted) await run.end('cancel');
+  signal.throwIfAborted();
+  const { others, changes: changesSince } = source.request;
+  return { run, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };
 }
 
-/** Stores all that a pipeline needs in the cluster. The group comes last, so that a pipeline is never incomplete. */
-export async function createRun(client: QuorateClient, source: Project, request: RunRequest): Promise<StoredRun> {
-  const { plan, played, settings, signal } = request;
+/** The group is created last, so that a pipeline is never incomplete. */
+async function createRun(
+  client: QuorateClient,
+  source: Project,
+  { plan, played, settings }: RunRequest,
+  signal: AbortSignal,
+): Promise<StoredRun> {
   const { project = DEFAULT_NAME } = settings.template;
   const packed = packPrivate(source.variables.files);
   const record: RunRecord = {
@@ -38,7 +60,7 @@ export async function createRun(client: QuorateClient, source: Project, request:
     variables: { ...source.request.variables, project: [...packed.variables, ...source.variables.secrets] },
     secrets: [...packed.secrets.keys()],
     changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,
-    ...(await uploadSources(client, source, request)),
+    ...(await uploadSources(client, source, plan, signal)),
   };
   const [digest] = await Promise.all([
     storeRecord(client, project, record),
@@ -88,7 +110,8 @@ export function originOf(folder: string): string {
 async function uploadSources(
   client: QuorateClient,
   source: Project,
-  { plan, variablesFiles, signal }: RunRequest,
+  plan: Plan,
+  signal: AbortSignal,
 ): Promise<Pick<RunRecord, 'sources' | 'revision'>> {
   const { checkout, remote } = source;
   const origin = remote === null ? null : `${remote.web}/${remote.path}.git`;
@@ -96,10 +119,7 @@ async function uploadSources(
     checkout.files.entries(),
     checkout.history(depthOf(plan, source), origin),
   ]);
-  const hasPrivate = source.withheld.length > 0 || source.variables.files.some((one) => one.private);
-  const hidden = hasPrivate
-    ? variablesFiles.filter(existsSync).map((file) => relative(checkout.folder, realpathSync(file)))
-    : [];
+  const hidden = source.privateFiles.filter(existsSync).map((file) => relative(checkout.folder, realpathSync(file)));
   const entries = [...files.filter(({ path }) => !hidden.includes(path)), ...history];
   const inProject = entries.map((entry) => ({ ...entry, path: `${FOLDERS.project}/${entry.path}` }));
   const tree = await treeOf(Readable.from([{ kind: 'directory', path: FOLDERS.project }, ...inProject]));

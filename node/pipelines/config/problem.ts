@@ -24,3 +24,13 @@ export class InvalidConfig extends Error {
 export function formatProblem({ file, line, column, message }: Problem): string {
   return `${file}:${line}:${column}: ${message}`;
 }
+
+/** @throws any error that is not about the configuration */
+export function problemsOf(error: unknown): readonly Problem[] {
+  if (error instanceof InvalidConfig) return error.problems;
+  throw error;
+}
+
+export function distinctProblems(problems: readonly Problem[]): Problem[] {
+  return [...new Map(problems.map((problem) => [formatProblem(problem), problem])).values()];
+}

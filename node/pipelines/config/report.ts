@@ -1,5 +1,5 @@
 import { Rejection } from '../../../src/base/errors.ts';
-import { formatProblem, InvalidConfig, type Position, type Problem } from './problem.ts';
+import { distinctProblems, InvalidConfig, type Position, type Problem } from './problem.ts';
 
 export function fail(at: Position, message: string): never {
   throw new InvalidConfig([{ ...at, message }]);
@@ -8,7 +8,7 @@ export function fail(at: Position, message: string): never {
 /** @throws InvalidConfig with each problem once, if there are any */
 export function failOn(problems: readonly Problem[]): void {
   if (problems.length === 0) return;
-  throw new InvalidConfig([...new Map(problems.map((one) => [formatProblem(one), one])).values()]);
+  throw new InvalidConfig(distinctProblems(problems));
 }
 
 /** Like `map`, but it continues after a problem, so that all are reported together. */

@@ -7,7 +7,7 @@ import { type Decision, includedWithoutRule, type RuleContext } from './rules.ts
 import type { Variables } from '../variables/variables.ts';
 
 /** What `refs` can select. */
-export interface PipelineEvent {
+export interface TriggerEvent {
   readonly kind: 'branch' | 'tag' | 'merge request';
   readonly ref: string;
   readonly source: string;
@@ -16,13 +16,13 @@ export interface PipelineEvent {
 
 export interface PolicyContext extends RuleContext {
   readonly globals: GlobalKeywords;
-  readonly event: PipelineEvent;
+  readonly event: TriggerEvent;
 }
 
 const DEFAULT_REFS = ['branches', 'tags'];
 const KEYS = ['refs', 'variables', 'changes', 'kubernetes'] as const;
 
-export function eventOf(variables: Variables): PipelineEvent {
+export function eventOf(variables: Variables): TriggerEvent {
   const value = (key: string): string => variables.get(key)?.value ?? '';
   const source = value('CI_PIPELINE_SOURCE').replace(/_event$/, '');
   // The source of a child pipeline does not show whether it belongs to a merge request.
@@ -86,7 +86,7 @@ async function matchesKey(
   }
 }
 
-function matchesRef({ kind, ref, source, project }: PipelineEvent, written: string): boolean {
+function matchesRef({ kind, ref, source, project }: TriggerEvent, written: string): boolean {
   const [pattern = '', path = project] = written.split('@');
   if (path !== project) return false;
   if (pattern === source || pattern === plural(source)) return true;

@@ -11,7 +11,7 @@ import { askGit, git, gitPaths } from '../../client/git.ts';
 export const CONFIG_FILE = '.gitlab-ci.yml';
 
 /** The folder itself if it has the configuration, or else the root of its repository. */
-export async function findProject(directory = '.', file = CONFIG_FILE): Promise<string> {
+export async function findProject(directory: string, file = CONFIG_FILE): Promise<string> {
   const folder = await realpath(directory);
   return existsSync(join(folder, file)) ? folder : ((await askGit(folder, ['rev-parse', '--show-toplevel'])) ?? folder);
 }

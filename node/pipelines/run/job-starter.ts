@@ -24,6 +24,12 @@ export interface LocalSources {
   readonly variables: readonly Variable[];
 }
 
+/** A pipeline whose jobs this process can start. */
+export interface ActivePipeline {
+  readonly run: StoredRun;
+  readonly starter: JobStarter;
+}
+
 /** Submits the jobs of a run. Doing that twice has the same effect as doing it once. */
 export class JobStarter {
   readonly #run: StoredRun;

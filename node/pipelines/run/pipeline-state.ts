@@ -22,6 +22,12 @@ export interface JobState extends Outcome {
   readonly child: PipelineState | null;
 }
 
+/** A job, and the pipeline or child pipeline that contains it. */
+export interface LocatedJob {
+  readonly pipeline: PipelineState;
+  readonly job: JobState;
+}
+
 export interface Submitted {
   readonly view: JobView;
   readonly child: PipelineRecord | null;
@@ -113,6 +119,11 @@ export function allPipelines(pipeline: PipelineState): readonly PipelineState[] 
 /** Each trigger job is followed by the jobs of its child. */
 export function allJobs({ jobs }: PipelineState): readonly JobState[] {
   return jobs.flatMap((job) => (job.child === null ? [job] : [job, ...allJobs(job.child)]));
+}
+
+/** The jobs of a pipeline, then those of its children. */
+export function locateJobs(state: PipelineState): readonly LocatedJob[] {
+  return allPipelines(state).flatMap((pipeline) => pipeline.jobs.map((job) => ({ pipeline, job })));
 }
 
 export function isPlayable({ status, view }: JobState): boolean {

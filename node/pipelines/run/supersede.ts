@@ -2,6 +2,7 @@ import { type GroupView, isFinalView } from '../../../src/api/views/views.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { PipelineListener } from './pipeline-event.ts';
 import { allJobs, hasStarted } from './pipeline-state.ts';
 import { LABELS } from './record.ts';
 import { StoredRun } from './stored-run.ts';
@@ -9,24 +10,22 @@ import { StoredRun } from './stored-run.ts';
 /**
  * Does what a new push does at GitLab: cancels the interruptible work of running pipelines that came from the same
  * working copy and ref with other files. A failure is only reported, because the new pipeline can run regardless.
- * @returns messages for the user
  */
-export async function cancelSuperseded({ client, group, record }: StoredRun): Promise<readonly string[]> {
-  const cancel = async ({ id }: GroupView): Promise<readonly string[]> => {
+export async function cancelSuperseded({ client, group, record }: StoredRun, onEvent: PipelineListener): Promise<void> {
+  const cancel = async ({ id }: GroupView): Promise<void> => {
     try {
       const earlier = await StoredRun.open(client, id);
-      const isCancelled = earlier.record.revision !== record.revision && (await interrupt(earlier));
-      return isCancelled ? [`interrupted the earlier pipeline ${id}`] : [];
+      if (earlier.record.revision !== record.revision && (await interrupt(earlier)))
+        onEvent({ kind: 'superseded', pipeline: id });
     } catch (error) {
-      return [`cannot interrupt the earlier pipeline ${id}: ${reasonOf(error)}`];
+      onEvent({ kind: 'supersedeFailed', pipeline: id, reason: reasonOf(error) });
     }
   };
   try {
     const { items } = await client.groups.list({ limit: LIMITS.listMax });
-    const earlier = items.filter((other) => isEarlier(other, group) && isRunning(other));
-    return (await Array.fromAsync(earlier, cancel)).flat();
+    for (const other of items) if (isEarlier(other, group) && isRunning(other)) await cancel(other);
   } catch (error) {
-    return [`cannot list earlier pipelines: ${reasonOf(error)}`];
+    onEvent({ kind: 'supersedeFailed', pipeline: null, reason: reasonOf(error) });
   }
 }
 

@@ -12,6 +12,11 @@ export interface ProjectVariable extends Variable {
   readonly protected?: true;
 }
 
+export interface VariablesFile {
+  readonly path: string;
+  readonly variables: readonly ProjectVariable[];
+}
+
 const NAME_RULE = 'a name has only letters, digits and _';
 const key = z.string().regex(/^\w+$/, NAME_RULE);
 const flag = z.union([z.boolean(), z.stringbool()]).nullish();

@@ -1,7 +1,7 @@
 import { open, readdir } from 'node:fs/promises';
 import { join, normalize } from 'node:path';
-import { formatCount } from '../../client/format.ts';
 import type { StepResult } from '../frameworks/common/framework.ts';
+import type { CoverageEvent } from '../results/test-run-event.ts';
 import { coberturaXml } from './cobertura-xml.ts';
 import { GoProfile } from './go-profile.ts';
 import { lcovText, readLcov } from './lcov.ts';
@@ -28,23 +28,18 @@ export class CoverageMerger {
     }
   }
 
-  /** @returns notes for the user; none if no batch had coverage */
-  async write(folder: string): Promise<readonly string[]> {
+  /** @returns no events if no batch had coverage */
+  async write(folder: string): Promise<readonly CoverageEvent[]> {
     const lines = tally(Array.from(this.#lines.values(), (file) => file.lines));
     const lineFiles = {
       [REPORT_FILES.lcov]: lcovText(this.#lines),
       [REPORT_FILES.cobertura]: coberturaXml(this.#lines),
     };
-    const notes = [
+    return [
       ...(await publish(folder, lineFiles, lines, 'line')),
       ...(await publish(folder, { [REPORT_FILES.goProfile]: this.#go.text() }, this.#go.statements(), 'statement')),
+      ...(this.#problems.length > 0 ? [{ kind: 'coverageIncomplete', problems: this.#problems } as const] : []),
     ];
-    const [problem] = this.#problems;
-    if (problem !== undefined)
-      notes.push(
-        `the coverage lacks ${formatCount(this.#problems.length, 'file')} that could not be read (${problem})`,
-      );
-    return notes;
   }
 
   async #addFile(path: string, root: string): Promise<void> {
@@ -70,16 +65,15 @@ async function publish(
   folder: string,
   files: Readonly<Record<string, Iterable<string>>>,
   { covered, total }: Tally,
-  unit: string,
-): Promise<readonly string[]> {
+  unit: 'line' | 'statement',
+): Promise<readonly CoverageEvent[]> {
   if (total === 0) return [];
   try {
     for (const [name, pieces] of Object.entries(files)) await writePieces(join(folder, name), pieces);
   } catch (error) {
-    return [`the coverage was not written: ${(error as Error).message}`];
+    return [{ kind: 'coverageFailed', reason: (error as Error).message }];
   }
-  // Rounded down, so that 100% means all.
-  const percent = (Math.floor((1000 * covered) / total) / 10).toFixed(1);
-  const paths = Object.keys(files).map((name) => join(folder, name));
-  return [`coverage: ${percent}% of ${formatCount(total, unit)}, in ${paths.join(' and ')}`];
+  return [
+    { kind: 'coverageWritten', unit, covered, total, files: Object.keys(files).map((name) => join(folder, name)) },
+  ];
 }

@@ -1,7 +1,8 @@
 import { addAbortListener, setMaxListeners } from 'node:events';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
-import type { CaseResult, Test } from '../../../src/testing/test.ts';
+import type { Test } from '../../../src/testing/test.ts';
+import type { TestRunListener } from '../results/test-run-event.ts';
 import type { Steps } from './steps.ts';
 import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
 
@@ -19,8 +20,7 @@ export interface DispatcherDependencies {
   readonly schedule: (tests: readonly Test[]) => Scheduler;
   /** Milliseconds since the start of the run. */
   readonly now: () => number;
-  readonly onBatch: (batch: Batch, failures: readonly CaseResult[], scheduler: Scheduler) => void;
-  readonly notice: (text: string) => void;
+  readonly onEvent: TestRunListener;
 }
 
 /** Keeps a worker in each slot, lets the first one list the tests, and gives a batch to each that is free. */
@@ -85,13 +85,13 @@ export class Dispatcher {
   }
 
   async #runWorker(slot: Slot, id: string, onBatch: () => void): Promise<WorkerLost['next'] | 'done'> {
-    const { site, steps, notice } = this.#dependencies;
+    const { site, steps, onEvent } = this.#dependencies;
     const { signal } = this.#end;
-    let name = `worker ${id}`;
+    let machine: string | null = null;
     try {
       await using workspace = await slot.open(signal, () => this.#starting.add(slot));
-      const { machine, pool } = workspace;
-      name += ` on ${machine}`;
+      const { pool } = workspace;
+      machine = workspace.machine;
       if (!site.pools.includes(pool)) throw new WorkerLost(`the run has no pool ${pool}`, 'giveUp');
       await steps.setUp(workspace, signal);
       const scheduler = await this.#listed(workspace);
@@ -104,7 +104,7 @@ export class Dispatcher {
     } catch (error) {
       if (!(error instanceof WorkerLost)) throw error;
       this.#lastLoss = error;
-      if (!signal.aborted) notice(`${name} is lost: ${error.message}`);
+      if (!signal.aborted) onEvent({ kind: 'workerLost', worker: id, machine, reason: error.message });
       return error.next;
     } finally {
       this.#starting.delete(slot);
@@ -153,7 +153,7 @@ export class Dispatcher {
   }
 
   async #runBatch(scheduler: Scheduler, workspace: Workspace, batch: Batch): Promise<void> {
-    const { steps, now, onBatch, notice } = this.#dependencies;
+    const { steps, now, onEvent } = this.#dependencies;
     const outcome = await steps.batch(workspace, batch.tests, this.#end.signal).catch((error: unknown) => {
       scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
       throw error;
@@ -163,12 +163,10 @@ export class Dispatcher {
       batch.tests.length === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
     const error = givesUp ? { error: 'giving up, because the command reports no results at all' } : {};
     const failures = scheduler.finish(batch, { ...outcome, ...error }, now());
-    onBatch(batch, failures, scheduler);
+    onEvent({ kind: 'batchEnded', batch, failures, open: scheduler.open() });
     const missing = batch.tests.length - outcome.results.size;
     if (missing > 0 && batch.tests.length > 1 && outcome.end !== 'stopped') {
-      notice(
-        `dividing a batch, because ${missing} of its ${batch.tests.length} tests have no result: ${outcome.problem}`,
-      );
+      onEvent({ kind: 'batchSplit', batch, missing, reason: outcome.problem });
     }
     if (givesUp) this.#finish();
     this.#notify();

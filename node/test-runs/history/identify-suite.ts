@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { basename, posix, resolve } from 'node:path';
-import type { CommandContext } from '../../cli/terminal/command-context.ts';
 import { askGit } from '../../client/git.ts';
 import { parseRemote } from '../../client/git-remote.ts';
 
@@ -8,8 +7,6 @@ export interface SuiteIdentity {
   readonly suite: string;
   readonly branch: string;
 }
-
-type Env = CommandContext['env'];
 
 const SUITE_LENGTH = 128;
 /** CI checks out a commit, so git knows no branch there. The source of a merge request comes first. */
@@ -23,7 +20,7 @@ const BRANCH_VARIABLES = {
 /** Under which names the history of a folder is kept. The defaults are the same in every clone and in CI. */
 export async function identifySuite(
   folder: string,
-  env: Env,
+  env: NodeJS.ProcessEnv,
   given: { readonly suite?: string | undefined; readonly branch?: string | undefined },
 ): Promise<SuiteIdentity> {
   const [suite, branch] = await Promise.all([given.suite || suiteOf(folder), given.branch || branchOf(folder, env)]);
@@ -31,7 +28,7 @@ export async function identifySuite(
 }
 
 /** What the default branch may be called, the most likely name first. */
-export function defaultBranches(env: Env): readonly string[] {
+export function defaultBranches(env: NodeJS.ProcessEnv): readonly string[] {
   const named = env['CI_DEFAULT_BRANCH'] || env['BUILDKITE_PIPELINE_DEFAULT_BRANCH'];
   return [...(named ? [named] : []), 'main', 'master'];
 }
@@ -45,7 +42,7 @@ async function suiteOf(folder: string): Promise<string> {
   return remote === null ? basename(resolve(folder)) || '/' : posix.join(remote.path, subfolder ?? '', '.');
 }
 
-async function branchOf(folder: string, env: Env): Promise<string> {
+async function branchOf(folder: string, env: NodeJS.ProcessEnv): Promise<string> {
   const values = Object.values(BRANCH_VARIABLES).flatMap((names) => names.map((name) => env[name]));
   const named = values.find(Boolean)?.replace(/^(?:refs\/heads|(?:refs\/remotes\/)?origin)\//, '');
   return named ?? (await askGit(folder, ['branch', '--show-current'])) ?? 'HEAD';

@@ -3,9 +3,8 @@ import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { Report } from '../../../src/testing/report.ts';
 import type { CaseResult, History, Sample } from '../../../src/testing/test.ts';
-import type { CommandContext } from '../../cli/terminal/command-context.ts';
-import { plain } from '../../client/plain-text.ts';
 import type { RunReport } from '../results/run-report.ts';
+import type { TestRunListener } from '../results/test-run-event.ts';
 import { BranchHistory, caseKey, testKey } from './branch-history.ts';
 import { defaultBranches, type SuiteIdentity } from './identify-suite.ts';
 import { clusterStore, localStore } from './segment-store.ts';
@@ -17,7 +16,6 @@ type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 export interface SuiteHistory {
   /** For a test that this branch has not run, those of the default or the most recent branch. */
   readonly samplesOf: History;
-  /** @throws the error of the client or the file system */
   record(report: Results): Promise<void>;
 }
 
@@ -25,16 +23,25 @@ export interface HistoryPlace extends SuiteIdentity {
   readonly project?: string | undefined;
 }
 
-/** A history that cannot be read is empty, with a warning. @param client null: the history of this machine */
+interface HistoryDependencies {
+  /** Null: the history of this machine. */
+  readonly client: QuorateClient | null;
+  readonly env: NodeJS.ProcessEnv;
+  readonly onEvent: TestRunListener;
+}
+
+/** The history does not decide the result of a run, so failures to read or write it are only reported as events. */
 export async function openHistory(
-  { env, stderr }: Pick<CommandContext, 'env' | 'stderr'>,
-  client: QuorateClient | null,
+  { client, env, onEvent }: HistoryDependencies,
   place: HistoryPlace,
 ): Promise<SuiteHistory> {
   const stored = locateHistory(env, client, place);
-  const [own, fallback] = await Promise.all([stored.read(), stored.readFallback()]).catch(async (error: unknown) => {
+  const report = (operation: 'read' | 'write', error: unknown): void => {
     if (!isClientError(error) && !(error instanceof Error && 'code' in error)) throw error;
-    await stderr.line(`quorate: the history was not read: ${plain(error.message)}`);
+    onEvent({ kind: 'historyFailed', operation, reason: error.message });
+  };
+  const [own, fallback] = await Promise.all([stored.read(), stored.readFallback()]).catch((error: unknown) => {
+    report('read', error);
     return [];
   });
   return {
@@ -42,12 +49,12 @@ export async function openHistory(
       const samples = own?.samplesOf(test) ?? [];
       return samples.length > 0 ? samples : (fallback?.samplesOf(test) ?? []);
     },
-    record: (report) => stored.append(segmentOfReport(report)),
+    record: (results) => stored.append(segmentOfReport(results)).catch((error: unknown) => report('write', error)),
   };
 }
 
 export function locateHistory(
-  env: CommandContext['env'],
+  env: NodeJS.ProcessEnv,
   client: QuorateClient | null,
   { suite, branch, project }: HistoryPlace,
 ): StoredHistory {

@@ -7,7 +7,6 @@ import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
-import type { CommandContext } from '../../cli/terminal/command-context.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
 import { FORMAT } from './segment-codec.ts';
 
@@ -59,7 +58,7 @@ export function clusterStore(client: QuorateClient, suite: string, project: stri
 }
 
 /** In the cache folder of the user. */
-export function localStore(env: CommandContext['env'], suite: string): SegmentStore {
+export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore {
   const cache = env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache');
   const folder = join(cache, 'quorate', SPACE, FORMAT, shortHash(suite));
   const remove = (name: string): Promise<void> => rm(join(folder, name), { force: true });

@@ -4,7 +4,6 @@ import { UsageError } from '../../client/usage-error.ts';
 import { readLines } from '../settings/read-lines.ts';
 import { UNSUPPORTED_FILTERS, UNSUPPORTED_OPTIONS } from './unsupported.ts';
 
-export type Environment = Readonly<Record<string, string | undefined>>;
 type Path = readonly PropertyKey[];
 
 interface Problem {
@@ -19,7 +18,7 @@ const NULL = /^(~|null|)$/i;
 /** @throws UsageError with all problems, each with its line */
 export async function parseMarathonfile<Value>(
   file: string,
-  env: Environment,
+  env: NodeJS.ProcessEnv,
   schema: z.ZodType<Value>,
 ): Promise<Value> {
   const { source, unset } = substitute((await readLines(file)).join('\n'), env);
@@ -44,7 +43,7 @@ export async function parseMarathonfile<Value>(
 }
 
 /** Marathon replaces variables before it parses, so one can hold a whole list. */
-function substitute(text: string, env: Environment): { source: string; unset: ReadonlySet<string> } {
+function substitute(text: string, env: NodeJS.ProcessEnv): { source: string; unset: ReadonlySet<string> } {
   const unset = new Set<string>();
   const source = text.replaceAll(VARIABLE, (reference, escape: string, name: string, fallback: string | undefined) => {
     const value = escape === '' ? (env[name] ?? fallback) : reference.slice(1);

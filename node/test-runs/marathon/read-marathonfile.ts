@@ -4,7 +4,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Settings } from '../settings/settings.ts';
 import { flag, text, whole } from './fields.ts';
 import { filteringSchema } from './filters.ts';
-import { type Environment, parseMarathonfile } from './parse-marathonfile.ts';
+import { parseMarathonfile } from './parse-marathonfile.ts';
 import {
   batchingSchema,
   executionSchema,
@@ -15,8 +15,8 @@ import {
   sortingSchema,
 } from './strategies.ts';
 
-interface Surroundings {
-  readonly env: Environment;
+interface ReadOptions {
+  readonly env: NodeJS.ProcessEnv;
   /** In milliseconds since 1970. */
   readonly now: number;
 }
@@ -26,7 +26,7 @@ type Marathonfile = z.output<ReturnType<typeof fileSchema>>;
 const MINUTE_MS = 60_000;
 
 /** What the file leaves out has the default of Marathon. @throws UsageError with all problems of the file */
-export async function readMarathonfile(file: string, { env, now }: Surroundings): Promise<Settings> {
+export async function readMarathonfile(file: string, { env, now }: ReadOptions): Promise<Settings> {
   const folder = dirname(file);
   const read = await parseMarathonfile(file, env, fileSchema(folder, now));
   return {

@@ -1,6 +1,6 @@
-import type { Conclusion, Report } from '../../../src/testing/report.ts';
+import { type BatchReport, type Conclusion, lowerBoundMs, type Report } from '../../../src/testing/report.ts';
 
-/** All that is known about a run of `quorate test`. */
+/** The results of a test run. */
 export interface RunReport extends Report {
   /** The name under which its history is kept. */
   readonly suite: string;
@@ -9,10 +9,33 @@ export interface RunReport extends Report {
   readonly framework: string;
   /** RFC 3339. */
   readonly startedAt: string;
-  /** With uploading, preparing and listing. */
+  /** Includes uploading, preparing and listing. */
   readonly totalMs: number;
-  /** For the measured durations of all tests on the workers that were there at the same time. */
+  /** The shortest possible time for the measured durations, given the most workers that ran at once. */
   readonly lowerBoundMs: number;
   /** `incomplete`: tests could not run because of the cluster. */
   readonly result: Conclusion | 'interrupted';
+}
+
+/** The highest of the lower bounds of the pools. */
+export function lowerBoundOf({ tests, batches }: Report): number {
+  const bounds = Array.from(
+    Map.groupBy(tests, ({ pool }) => pool),
+    ([pool, own]) => {
+      const durations = own.flatMap(({ runs }) => runs.map(({ ms }) => ms));
+      return lowerBoundMs(durations, mostAtOnce(batches.filter((batch) => batch.pool === pool)));
+    },
+  );
+  return Math.max(0, ...bounds);
+}
+
+function mostAtOnce(batches: readonly BatchReport[]): number {
+  const changes = batches.flatMap(({ startMs, endMs }) => [
+    { at: startMs, by: 1 },
+    { at: endMs, by: -1 },
+  ]);
+  let running = 0;
+  return changes
+    .sort((a, b) => a.at - b.at || a.by - b.by)
+    .reduce((most, { by }) => Math.max(most, (running += by)), 0);
 }

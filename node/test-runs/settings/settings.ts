@@ -1,18 +1,70 @@
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { Strategies } from '../../../src/testing/strategies.ts';
 import type { Test } from '../../../src/testing/test.ts';
 
-/** What a Marathonfile and the flags can both set. */
+/** The settings that a Marathonfile can contain. */
 export interface Settings {
   readonly strategies: Partial<Strategies>;
-  /** Keeps the tests that are to run. @throws UsageError if the tests lack what it selects by */
+  /** Selects the tests to run. @throws UsageError if the listing lacks the property that it selects by */
   readonly filter?: (tests: readonly Test[]) => readonly Test[];
-  /** `test` if the filter needs the names of single tests. */
-  readonly split?: 'test';
+  /** Whether files and classes stay whole. Absent: the framework decides. */
+  readonly split?: 'file' | 'test';
   /** Labels of runners or devices. Each combination of their values is a pool. */
   readonly poolBy?: readonly string[];
+  /** The name under which the history is stored. Absent: derived from the repository and the folder. */
   readonly suite?: string;
+  /** The folder for the reports. Absent: `.quorate-test` in the project. */
   readonly outputFolder?: string;
   readonly batchTimeoutMs?: number;
   readonly outputTimeoutMs?: number;
   readonly ignoreFailures?: boolean;
+}
+
+export interface TestRunSettings extends Settings {
+  /** The folder of the project. */
+  readonly directory: string;
+  /** The command that would run all tests on one machine. */
+  readonly command: readonly string[];
+  /** Absent: detected from the command. */
+  readonly framework?: string | undefined;
+  /** A shell command that prints one test per line, for a framework without built-in support. */
+  readonly list?: string | undefined;
+  /** Lists the tests whose failures do not fail the run. */
+  readonly quarantineFile?: string | undefined;
+  /** The project of the cluster, for the jobs and the history. */
+  readonly project?: string | undefined;
+  /** Absent: from the variables of CI, or from git. */
+  readonly branch?: string | undefined;
+  readonly history: 'use' | 'ignore';
+  /** Where to write a copy of the JUnit report. */
+  readonly junitFile?: string | undefined;
+  /** Also write results for Allure. */
+  readonly allure?: boolean | undefined;
+  readonly workers: WorkerSettings;
+}
+
+type JobFields = 'queue' | 'priority' | 'queueTimeout' | 'env' | 'secrets' | 'isolation' | 'constraints';
+
+export interface WorkerSettings extends Pick<JobSpec, JobFields> {
+  /** For each pool. Absent: as many as fit. */
+  readonly count?: number | undefined;
+  readonly cpu?: number | undefined;
+  /** A size, such as `2GiB`. */
+  readonly memory?: string | undefined;
+  readonly image?: string | undefined;
+  /** The kind of device that each worker gets. */
+  readonly device?: string | undefined;
+  /** Paths to upload although git ignores them. */
+  readonly include?: readonly string[] | undefined;
+  readonly prepare?: Preparation | undefined;
+  /** A shell command that each worker runs first. */
+  readonly setup?: string | undefined;
+}
+
+/** Installs the dependencies once for all workers. The result is cached until a lock file changes. */
+export interface Preparation {
+  readonly script: string;
+  /** In addition to the usual ones, such as `package-lock.json`. */
+  readonly lockFiles: readonly string[];
+  readonly cache: 'use' | 'refresh';
 }

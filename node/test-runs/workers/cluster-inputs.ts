@@ -16,6 +16,8 @@ import { retryRequest } from '../../client/retry-request.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
+import type { BuildStep } from '../results/test-run-event.ts';
+import type { Preparation } from '../settings/settings.ts';
 import { CACHE, KEPT, OUTSIDE_PROJECT, PROJECT, RELOCATE, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { addedTo, overlay } from './tree-edits.ts';
@@ -41,11 +43,11 @@ export class ClusterInputs {
   }
 
   static async upload(client: QuorateClient, request: SiteRequest): Promise<ClusterInputs> {
-    const { folder, framework, options, signal } = request;
+    const { folder, framework, workers, signal } = request;
     const installed =
-      options.prepare === undefined ? (framework.installed ?? []).filter((path) => existsSync(join(folder, path))) : [];
+      workers.prepare === undefined ? (framework.installed ?? []).filter((path) => existsSync(join(folder, path))) : [];
     const files = await folderRepository(folder).entries();
-    const ignored = await Array.fromAsync([...installed, ...(options.include ?? [])], (path) =>
+    const ignored = await Array.fromAsync([...installed, ...(workers.include ?? [])], (path) =>
       entriesAt(folder, path, signal),
     );
     const all = new Map(
@@ -58,8 +60,8 @@ export class ClusterInputs {
 
   /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
   async readyFor(template: JobTemplate): Promise<string> {
-    const { framework, suite, options, signal } = this.#request;
-    const prepared = options.prepare === undefined ? this.#sources : await this.#prepared(options.prepare, template);
+    const { framework, suite, workers, signal } = this.#request;
+    const prepared = workers.prepare === undefined ? this.#sources : await this.#prepared(workers.prepare, template);
     if (framework.build === undefined) return prepared;
     const place = hash('sha256', JSON.stringify([suite, template.constraints, template.image])).slice(0, 32);
     const built = await this.#run('compiling', framework.build, prepared, {
@@ -71,19 +73,23 @@ export class ClusterInputs {
   }
 
   /** Only the files that the command has added are cached, so that they can be combined with newer sources. */
-  async #prepared(script: string, template: JobTemplate): Promise<string> {
-    const [client, { options, signal }] = [this.#client, this.#request];
-    const key = await keyOfPreparation(this.#request, this.#files, [
+  async #prepared(preparation: Preparation, template: JobTemplate): Promise<string> {
+    const [client, { signal }] = [this.#client, this.#request];
+    const key = await keyOfPreparation(this.#request, preparation, this.#files, [
       template.constraints,
       template.image,
       template.isolation,
     ]);
     const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}` };
-    const cached = options.prepareAgain
-      ? null
-      : await retryRequest(() => client.names.find(name).catch(nullIfMissing), signal);
+    const cached =
+      preparation.cache === 'refresh'
+        ? null
+        : await retryRequest(() => client.names.find(name).catch(nullIfMissing), signal);
     if (cached !== null) return retryRequest(() => overlay(client, cached.digest, this.#sources), signal);
-    const whole = await this.#run('preparing', { script }, this.#sources, { ...template, outputs: KEPT });
+    const whole = await this.#run('preparing', { script: preparation.script }, this.#sources, {
+      ...template,
+      outputs: KEPT,
+    });
     return retryRequest(async () => {
       const digest = await addedTo(client, this.#sources, whole);
       await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
@@ -91,8 +97,8 @@ export class ClusterInputs {
     }, signal);
   }
 
-  async #run(what: string, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
-    const [{ jobs }, { signal, notice, suite }] = [this.#client, this.#request];
+  async #run(what: BuildStep, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
+    const [{ jobs }, { signal, onEvent, suite }] = [this.#client, this.#request];
     const cache = `export QUORATE_TEST_CACHE="$_work/${CACHE}"\nmkdir -p ${CACHE}`;
     const stdin = [RELOCATE, ...(template.caches ? [cache] : []), scriptInJob(step, 0, template)].join('\n');
     const spec = {
@@ -104,7 +110,7 @@ export class ClusterInputs {
     };
     const idempotencyKey = randomUUID();
     const { id } = await retryRequest(() => jobs.submit(spec, { idempotencyKey, signal }), signal);
-    notice(`${what}; to watch: quorate logs -f ${id}`);
+    onEvent({ kind: 'stepStarted', step: what, job: id });
     const job = await retryRequest(() => jobs.wait(id, { signal }), signal);
     const result = job.attempts.at(-1)?.outputs?.rootDigest;
     if (job.state === 'succeeded' && result !== undefined) return result;

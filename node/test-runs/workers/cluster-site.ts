@@ -1,14 +1,12 @@
 import { isFinalView } from '../../../src/api/views/views.ts';
+import { expandSizeUnit } from '../../../src/base/units.ts';
 import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
-import type { CommandContext } from '../../cli/terminal/command-context.ts';
 import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { isTemporary } from '../../client/retry-request.ts';
-import { specFromFlags } from '../../cli/flags/spec-from-flags.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
-import { explainWaits } from './explain-waits.ts';
 import { JobWorkspace, type Naming } from './job-workspace.ts';
 import { layOut, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
 import type { SiteRequest } from './site-request.ts';
@@ -19,52 +17,72 @@ const QUEUE_TIMEOUT = '30m';
 const RETENTION = '1d';
 /** How long workers may take to end by themselves, so that they count as succeeded. */
 const END_MS = 300;
+const EXPLAIN_EVERY_MS = 5_000;
 
 /** Runs tests in the jobs of one group. Each worker is a job that holds its room and its files for many batches. */
-export async function openClusterSite(
-  context: CommandContext,
-  client: QuorateClient,
-  request: SiteRequest,
-): Promise<Site> {
-  const { suite, options, poolBy, cleanup, signal } = request;
-  const flags = await templateOf(context, client, request);
+export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site> {
+  const { suite, project, workers, poolBy, cleanup, signal, onEvent } = request;
+  const common = templateOf(request);
   const runners = await client.runners.list({ signal }).catch(nullIfForbidden);
   const { pools, sets } = layOut(runners, request);
   const inputs = await ClusterInputs.upload(client, request);
-  const { id: group } = await client.groups.create({ name: `test ${suite}`, project: flags.project });
+  const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   cleanup.defer(() => endGroup(client, group));
   cleanup.use(explainWaits(client, group, request));
-  request.notice(`the jobs of this run: quorate jobs --group ${group}`);
-  const slotsOf = async ({ pool, constraints, workers }: WorkerSet): Promise<readonly Slot[]> => {
-    const template = { ...flags, group, constraints: [...(flags.constraints ?? []), ...constraints] };
-    const custom = options.device === undefined ? {} : { [options.device]: 1 };
+  onEvent({ kind: 'groupCreated', group });
+  const slotsOf = async ({ pool, constraints, workers: length }: WorkerSet): Promise<readonly Slot[]> => {
+    const template = { ...common, group, constraints: [...(common.constraints ?? []), ...constraints] };
+    const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
     const worker = {
       ...template,
       name: `testing ${suite}`,
-      resources: { ...flags.resources, cpu: processorsOf(options), custom },
+      resources: { ...common.resources, cpu: processorsOf(workers), custom },
       inputs: { rootDigest: await inputs.readyFor(template), writable: true },
     };
     const naming: Naming = (runner, device) => ({
       machine: machineNames(runners ?? [])(runner),
       pool: pool ?? poolOf({ ...runners?.find(({ id }) => id === runner)?.labels, ...device }, poolBy),
     });
-    return Array.from({ length: workers }, () => ({ pool, open: openerOf(client, worker, naming) }));
+    return Array.from({ length }, () => ({ pool, open: openerOf(client, worker, naming) }));
   };
   return { pools, slots: (await Promise.all(sets.map(slotsOf))).flat() };
 }
 
-/** @throws Rejection for a flag with an invalid value */
-async function templateOf(
-  context: CommandContext,
-  client: QuorateClient,
-  { options }: SiteRequest,
-): Promise<JobTemplate> {
-  const { command: _, ...flags } = checkJobSpec(await specFromFlags(context, client, ['sh'], options));
-  const image = options.image === undefined ? {} : { image: { name: options.image, entrypoint: [] } };
-  // Without it, frameworks accept `.only` and write missing snapshots, so that a build passes that should not.
-  const { CI } = context.env;
-  const env = { ...(CI !== undefined && { CI }), ...flags.env };
-  return { queueTimeout: QUEUE_TIMEOUT, retention: RETENTION, infeasible: 'refuse', ...flags, ...image, env };
+/** @throws Rejection for an invalid setting */
+function templateOf({ project, workers, env: { CI } }: SiteRequest): JobTemplate {
+  const { queue, priority, queueTimeout = QUEUE_TIMEOUT, secrets, isolation, constraints, image, cpu } = workers;
+  // Nodes of earlier releases refuse the short units.
+  const memory = workers.memory && expandSizeUnit(workers.memory);
+  const { command: _, ...checked } = checkJobSpec({
+    command: ['sh'],
+    project,
+    queue,
+    priority,
+    queueTimeout,
+    secrets,
+    isolation,
+    constraints,
+    image,
+    ...((cpu !== undefined || memory !== undefined) && { resources: { cpu, memory } }),
+    // Without CI, frameworks accept `.only` and write missing snapshots, so that a build passes that should not.
+    env: { ...(CI !== undefined && { CI }), ...workers.env },
+  });
+  const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
+  return { ...checked, ...container, retention: RETENTION, infeasible: 'refuse' };
+}
+
+/** While no job of the group is running, reports why one of them waits. */
+function explainWaits({ groups, jobs }: QuorateClient, group: string, { onEvent, signal }: SiteRequest): Disposable {
+  const explained = new Set<string>();
+  const poll = async (): Promise<void> => {
+    if ((await groups.get(group, { signal })).counts.running > 0) return;
+    const job = (await jobs.list({ group }, { signal })).items.findLast((one) => !isFinalView(one));
+    if (job === undefined || explained.has(job.id)) return;
+    explained.add(job.id);
+    onEvent({ kind: 'waiting', explanation: await jobs.explain(job.id, { signal }) });
+  };
+  // This is only a hint. The run itself reports the errors.
+  return setInterval(() => void poll().catch(() => undefined), EXPLAIN_EVERY_MS);
 }
 
 function openerOf(client: QuorateClient, worker: JobTemplate, naming: Naming): Slot['open'] {

@@ -6,7 +6,8 @@ import { formatConstraint, matches, parseConstraint } from '../../../src/resourc
 import { devicesOf } from '../../../src/resources/devices.ts';
 import { expandSizeUnit, parseSize } from '../../../src/base/units.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import type { SiteRequest, WorkerOptions } from './site-request.ts';
+import type { WorkerSettings } from '../settings/settings.ts';
+import type { SiteRequest } from './site-request.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -24,37 +25,37 @@ export interface Layout {
 }
 
 /** For a token that may not list the runners. */
-const WORKERS_UNSEEN = 8;
+const FALLBACK_WORKERS = 8;
 const PLATFORM = ['os', 'arch'];
 
 /** Decides which pools there are, and how many workers each gets. @param known null if the token may not list them */
 export function layOut(
   known: readonly RunnerView[] | null,
-  { poolBy, options }: Pick<SiteRequest, 'poolBy' | 'options'>,
+  { poolBy, workers: settings }: Pick<SiteRequest, 'poolBy' | 'workers'>,
 ): Layout {
-  const { device, workers } = options;
+  const { device, count } = settings;
   if (known === null) {
     if (poolBy.length > 0) throw new UsageError('pools need a token with the scope runners:read');
-    return { pools: [''], sets: [{ pool: '', constraints: [], workers: workers ?? WORKERS_UNSEEN }] };
+    return { pools: [''], sets: [{ pool: '', constraints: [], workers: count ?? FALLBACK_WORKERS }] };
   }
-  const able = known.filter((runner) => roomOf([runner], options) > 0);
+  const eligible = known.filter((runner) => capacityOf([runner], settings) > 0);
   if (device !== undefined && poolBy.length > 0) {
-    if (workers === undefined) return layOutDevices(mainPlatform(able, options), device, poolBy);
+    if (count === undefined) return layOutDevices(mainPlatform(eligible, settings), device, poolBy);
     throw new UsageError(
       '--workers cannot be used with pools of devices, where each device gets a worker',
       'remove it, or choose machines with --constraint',
     );
   }
-  const labelled = able.filter(({ labels }) => poolBy.every((label) => label in labels));
+  const labelled = eligible.filter(({ labels }) => poolBy.every((label) => label in labels));
   if (labelled.length === 0) throw noRunner(poolBy);
   const sets = Array.from(
     Map.groupBy(labelled, ({ labels }) => poolOf(labels, poolBy)),
     ([pool, all]) => {
-      const runners = mainPlatform(all, options);
+      const runners = mainPlatform(all, settings);
       return {
         pool,
         constraints: sameAs(runners, poolBy),
-        workers: workers ?? Math.min(roomOf(runners, options), LIMITS.testWorkers),
+        workers: count ?? Math.min(capacityOf(runners, settings), LIMITS.testWorkers),
       };
     },
   );
@@ -77,14 +78,14 @@ export function poolOf(labels: Labels, poolBy: readonly string[]): string {
 }
 
 /** A worker with a device mostly waits for it, so it needs no processor unless the user says so. */
-export function processorsOf({ cpu, device }: WorkerOptions): number {
+export function processorsOf({ cpu, device }: WorkerSettings): number {
   return cpu ?? (device === undefined ? 1 : 0);
 }
 
 /** What is installed or compiled on one platform does not run on another. */
-function mainPlatform(runners: readonly RunnerView[], options: WorkerOptions): readonly RunnerView[] {
+function mainPlatform(runners: readonly RunnerView[], settings: WorkerSettings): readonly RunnerView[] {
   const platforms = [...Map.groupBy(runners, ({ labels }) => poolOf(labels, PLATFORM)).values()];
-  return platforms.sort((a, b) => roomOf(b, options) - roomOf(a, options))[0] ?? [];
+  return platforms.sort((a, b) => capacityOf(b, settings) - capacityOf(a, settings))[0] ?? [];
 }
 
 function sameAs([first]: readonly RunnerView[], labels: readonly string[]): readonly string[] {
@@ -94,22 +95,22 @@ function sameAs([first]: readonly RunnerView[], labels: readonly string[]): read
 }
 
 /** The number of workers that these runners hold when they are idle. */
-function roomOf(runners: readonly RunnerView[], options: WorkerOptions): number {
-  const { constraint = [], memory, device } = options;
-  const isolation = isolationOf(options);
+function capacityOf(runners: readonly RunnerView[], settings: WorkerSettings): number {
+  const { constraints: written = [], memory, device } = settings;
+  const isolation = isolationOf(settings);
   const constraints = [
-    ...constraint.map(parseConstraint),
+    ...written.map(parseConstraint),
     ...(isolation === null ? [] : [isolationConstraint(isolation)]),
   ];
-  const cpu = processorsOf(options);
+  const cpu = processorsOf(settings);
   return runners.reduce((sum, { state, paused, hosted, labels, total }) => {
     if (state !== 'ready' || paused || hosted || !constraints.every((one) => matches(one, labels))) return sum;
-    const rooms = [
+    const capacities = [
       cpu === 0 && device !== undefined ? Infinity : total.cpu / (cpu || 1),
       memory === undefined ? Infinity : total.memory / parseSize(expandSizeUnit(memory)),
       device === undefined ? Infinity : (total.custom[device] ?? 0),
     ];
-    return sum + Math.floor(Math.min(...rooms));
+    return sum + Math.floor(Math.min(...capacities));
   }, 0);
 }
 

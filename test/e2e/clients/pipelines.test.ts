@@ -3,7 +3,14 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { findPlayable, playJobs, resumePipeline } from '../../../node/pipelines/existing-pipeline.ts';
+import { followPipeline, hasPassed } from '../../../node/pipelines/follow-pipeline.ts';
+import { planRun } from '../../../node/pipelines/plan-run.ts';
+import { openProject } from '../../../node/pipelines/project/open-project.ts';
 import { flatten, type PipelineView } from '../../../node/pipelines/results/pipeline-view.ts';
+import type { PipelineEvent } from '../../../node/pipelines/run/pipeline-event.ts';
+import { StoredRun } from '../../../node/pipelines/run/stored-run.ts';
+import { startPipeline } from '../../../node/pipelines/start-pipeline.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES, type ExpectedJob } from '../../support/workloads/example-pipelines.ts';
@@ -199,7 +206,7 @@ describe('a pipeline', () => {
     expect((await run().ended).stdout).toMatch(/a \| id=\*{3} own=\*{3}\n.*\na \| 3\n/);
   });
 
-  it('runs a manual job once although two people play it, and continues', async () => {
+  it('runs a manual job once although two users play it, and continues', async () => {
     const { run, path } = await project(`
       deploy: {script: echo $TARGET >> $HERE/deployed, rules: [when: manual], manual_confirmation: Really?}
       announce: {stage: deploy, script: echo done}`);
@@ -313,7 +320,7 @@ describe('a pipeline', () => {
     expect(readFileSync(join(path, 'runs'), 'utf8')).toBe('ran\n');
   });
 
-  it('finishes although the machine dies that leads, serves the command and runs jobs', async () => {
+  it('finishes although the machine dies that is the leader, serves the command and runs jobs', async () => {
     const victim = cluster().node(0);
     await cluster().transferTo(victim);
     const { nodeId } = await victim.requireFile();
@@ -332,5 +339,69 @@ describe('a pipeline', () => {
     expect([code, stdout]).toEqual([0, expect.stringContaining('| 36 lines\n')]);
     expect((await client.jobs.get(lost.id)).attempts.map(({ state }) => state)).toEqual(['lost', 'succeeded']);
     expect((await client.groups.get(idIn(stdout))).counts.succeeded).toBe(16);
+  });
+});
+
+describe('the library', () => {
+  const settings = {
+    template: { resources: { cpu: 0.1 } },
+    images: 'use',
+    defaultImage: null,
+    infeasible: 'refuse',
+  } as const;
+
+  /** Collects events. `states` lists the statuses of the jobs after each change. */
+  function listener() {
+    const events: PipelineEvent[] = [];
+    const abort = new AbortController();
+    const states = () => [
+      ...new Set(
+        events.flatMap((event) =>
+          event.kind === 'state' ? event.state.jobs.map(({ status }) => status).join(' ') : [],
+        ),
+      ),
+    ];
+    return { events, abort, states, signal: abort.signal, onEvent: (event: PipelineEvent) => void events.push(event) };
+  }
+
+  async function start(directory: string, options: ReturnType<typeof listener>) {
+    const source = await openProject({ directory }, {});
+    onTestFinished(() => source[Symbol.asyncDispose]());
+    const { plan, played } = await planRun(source);
+    return startPipeline(client, source, { plan: plan!, played, settings }, options);
+  }
+
+  it('reports each state until a manual job, and continues after it is played', async () => {
+    const { path } = await project('a: {script: echo}\nb: {stage: deploy, script: test $GO, when: manual}');
+    const first = listener();
+    const started = await start(path, first);
+    await followPipeline(started, first);
+    expect(first.states()).toEqual(['ready blocked', 'running blocked', 'success manual']);
+
+    const second = listener();
+    const run = await StoredRun.open(client, started.run.group.id);
+    await using resumed = await resumePipeline(run, { directory: path }, {});
+    await playJobs(resumed, findPlayable(run, 'b'), [{ key: 'GO', value: 'yes' }]);
+    expect(hasPassed(resumed, await followPipeline(resumed, second), ['b'])).toBe(true);
+    expect(second.states().at(-1)).toBe('success success');
+  });
+
+  it('reports a superseded pipeline, and cancels when the signal aborts', async () => {
+    const { path, write } = await project('a: {script: sleep 600, interruptible: true}');
+    const [first, second] = [listener(), listener()];
+    const earlier = await start(path, first);
+    const earlierEnd = followPipeline(earlier, first);
+    await waitUntil('the first job', () => first.states().includes('running') || null);
+    write({ changed: '' });
+    const later = await start(path, second);
+    expect(second.events).toEqual([{ kind: 'superseded', pipeline: earlier.run.group.id }]);
+    expect((await earlierEnd).status).toBe('canceled');
+
+    const laterEnd = followPipeline(later, second);
+    await waitUntil('the second job', () => second.states().includes('running') || null);
+    second.abort.abort();
+    expect(hasPassed(later, await laterEnd, [])).toBe(false);
+    expect(second.events).toContainEqual({ kind: 'cancelling' });
+    expect(second.states()).toEqual(['ready', 'running', 'canceled']);
   });
 });

@@ -1,32 +1,25 @@
-import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
 import { EXIT } from '../../../client/exit-codes.ts';
-import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import type { SpecOptions } from '../../flags/options.ts';
 import { plain } from '../../../client/plain-text.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
-import { attend, type AttendOptions } from './attend.ts';
-import { printProblems, problemsOf } from './check.ts';
-import { createRun } from '../../../pipelines/start-pipeline.ts';
-import { dryRun } from './dry-run.ts';
-import { openProject, type Project, type ProjectOptions } from './open-project.ts';
-import { planPipeline } from '../../../pipelines/plan/plan-pipeline.ts';
-import type { Plan, Planned } from '../../../pipelines/plan/plan.ts';
-import { JobStarter } from '../../../pipelines/run/job-starter.ts';
-import type { JobSettings } from '../../../pipelines/run/record.ts';
-import { cancelSuperseded } from '../../../pipelines/run/supersede.ts';
-import { findJobs, selectJobs } from '../../../pipelines/plan-run.ts';
+import { problemsOf } from '../../../pipelines/config/problem.ts';
+import { type PlannedRun, planRun } from '../../../pipelines/plan-run.ts';
+import type { Planned } from '../../../pipelines/plan/plan.ts';
+import { openProject, type Project } from '../../../pipelines/project/open-project.ts';
+import { forecastRun } from '../../../pipelines/results/forecast.ts';
+import { flatten, type PipelineJobView, type PipelineView } from '../../../pipelines/results/pipeline-view.ts';
+import { startPipeline } from '../../../pipelines/start-pipeline.ts';
+import { connect } from '../../flags/connect.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+import { undoneByInterrupt } from '../../terminal/interrupt.ts';
+import { table } from '../../terminal/table.ts';
+import { printProblems } from './check.ts';
+import { follow, type FollowOptions, printEvent } from './follow.ts';
+import { type JobOptions, jobSettingsOf, type ProjectOptions, readProjectSettings } from './read-settings.ts';
 
-type JobOptions = Pick<SpecOptions, 'project' | 'queue' | 'priority' | 'cpu' | 'memory' | 'constraint' | 'isolation'>;
-
-export interface RunPipelineOptions extends ProjectOptions, AttendOptions, JobOptions {
+export interface RunPipelineOptions extends ProjectOptions, FollowOptions, JobOptions {
   readonly dryRun?: true;
   readonly job?: readonly string[];
   readonly play?: readonly string[];
-  readonly defaultImage?: string;
-  readonly images?: false;
-  readonly waitForRunners?: true;
 }
 
 export async function runPipeline(
@@ -34,11 +27,10 @@ export async function runPipeline(
   _operands: readonly [],
   options: RunPipelineOptions,
 ): Promise<number> {
-  await using cleanup = new AsyncDisposableStack();
-  const project = await openProject(context, cleanup, options);
-  let planned: Planned;
+  await using project = await openProject(await readProjectSettings(context, options), context.env);
+  let planned: PlannedRun;
   try {
-    planned = selectJobs(await planPipeline(project.request), options.job ?? []);
+    planned = await planRun(project, { jobs: options.job, play: options.play });
   } catch (error) {
     const errors = problemsOf(error);
     await (options.json
@@ -46,13 +38,20 @@ export async function runPipeline(
       : printProblems(context.stderr, 'error', errors));
     return EXIT.failed;
   }
-  // The jobs of child pipelines are not known yet.
-  for (const name of options.play ?? []) if (!name.includes(' > ')) findJobs(planned, name);
   if (!options.json) await warn(context, project, planned);
-  const played = [...(options.job ?? []), ...(options.play ?? [])];
-  if (options.dryRun || planned.plan === null)
-    return await dryRun(context, project.request, planned, { ...options, played });
-  return await start(context, project, { plan: planned.plan, played }, options);
+  const { plan, played } = planned;
+  if (options.dryRun || plan === null) {
+    const pipeline = await forecastRun(project.request, planned);
+    await (options.json ? context.stdout.json({ pipeline }) : printForecast(context, pipeline, planned));
+    return EXIT.done;
+  }
+  const client = connect(context, options);
+  const request = { plan, played, settings: jobSettingsOf(options) };
+  if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
+  const pipeline = await undoneByInterrupt(context, 'no job was started', (signal) =>
+    startPipeline(client, project, request, { signal, onEvent: (event) => printEvent(context, options, event) }),
+  );
+  return await follow(context, pipeline, options.job ?? [], options);
 }
 
 async function warn({ stderr }: CommandContext, { withheld }: Project, { warnings }: Planned): Promise<void> {
@@ -64,38 +63,26 @@ async function warn({ stderr }: CommandContext, { withheld }: Project, { warning
   await stderr.line('  next: if it should, add --variable CI_COMMIT_REF_PROTECTED=true');
 }
 
-async function start(
-  context: CommandContext,
-  project: Project,
-  wanted: { readonly plan: Plan; readonly played: readonly string[] },
-  options: RunPipelineOptions,
-): Promise<number> {
-  const client = connect(context, options);
-  const request = { ...wanted, settings: settingsOf(options), variablesFiles: options.variablesFile ?? [] };
-  if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
-  const run = await undoneByInterrupt(context, 'no job was started', async (signal) => {
-    const created = await createRun(client, project, { ...request, signal });
-    for (const message of await cancelSuperseded(created)) {
-      if (!options.json) await context.stderr.line(`quorate: ${plain(message)}`);
-    }
-    if (signal.aborted) await created.end('cancel');
-    signal.throwIfAborted();
-    return created;
-  });
-  const { others, changes: changesSince } = project.request;
-  const starter = new JobStarter(run, { others, changesSince, variables: project.variables.files });
-  return attend(context, run, starter, { ...options, required: options.job ?? [] });
+async function printForecast(
+  { stdout }: CommandContext,
+  pipeline: PipelineView | null,
+  { reason, excluded }: Planned,
+): Promise<void> {
+  await stdout.line(plain(pipeline === null ? `no pipeline: ${reason}` : `${pipeline.name ?? 'pipeline'}: ${reason}`));
+  const jobs = pipeline === null ? [] : flatten(pipeline);
+  const ofChildren = jobs.flatMap(({ name, child }) =>
+    (child?.excluded ?? []).map((job) => ({ ...job, name: `${name} > ${job.name}` })),
+  );
+  const others = [...excluded, ...ofChildren].map((job) => [job.name, job.stage, job.reason]);
+  if (jobs.length > 0) await stdout.line(`\n${table(['JOB', 'STAGE', 'WHEN', 'REASON'], jobs.map(rowOf))}`);
+  if (others.length > 0) await stdout.line(`\n${table(['EXCLUDED', 'STAGE', 'REASON'], others)}`);
 }
 
-/** @throws Rejection for a flag with an invalid value */
-function settingsOf(options: RunPipelineOptions): JobSettings {
-  const { project, queue, priority, isolation, cpu, memory, constraint: constraints } = options;
-  const flags = { project, queue, priority, isolation, constraints, resources: { cpu, memory } };
-  const { command: _, ...template } = checkJobSpec({ command: ['true'], ...flags });
-  return {
-    template,
-    images: options.images === false ? 'ignore' : 'use',
-    defaultImage: options.defaultImage ?? null,
-    infeasible: options.waitForRunners ? 'wait' : 'refuse',
-  };
+function rowOf({ name, stage, when = 'on_success', needs, reason, error }: PipelineJobView): readonly string[] {
+  const notes = [
+    reason,
+    ...(needs ? [`needs ${needs.join(', ') || 'nothing'}`] : []),
+    ...(error ? [`would fail: ${error}`] : []),
+  ];
+  return [name, stage, when, notes.join('; ')];
 }

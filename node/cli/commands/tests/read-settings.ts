@@ -2,15 +2,49 @@ import { LIMITS, type LimitName } from '../../../../src/base/limits.ts';
 import { fixedSize } from '../../../../src/testing/batching.ts';
 import { preventive, type Strategies, times } from '../../../../src/testing/strategies.ts';
 import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
+import type { QuietOption, SpecOptions } from '../../flags/options.ts';
+import { expectUtf8Variable } from '../../flags/raw-arguments.ts';
+import { pairs } from '../../flags/spec-from-flags.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { durationOf } from '../../flags/duration-flag.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import type { Settings } from '../../../test-runs/settings/settings.ts';
+import type { Settings, TestRunSettings, WorkerSettings } from '../../../test-runs/settings/settings.ts';
+import type { PlaceOptions } from './choose-cluster.ts';
 
 /** With `--preventive`, the probability with which one run of a flaky test is to pass. */
 const WANTED_SUCCESS_RATE = 0.999;
 
-export interface SettingOptions {
+type JobFlag =
+  | 'project'
+  | 'queue'
+  | 'priority'
+  | 'env'
+  | 'secret'
+  | 'image'
+  | 'isolation'
+  | 'cpu'
+  | 'memory'
+  | 'constraint'
+  | 'queueTimeout';
+
+export interface TestOptions extends PlaceOptions, QuietOption, Pick<SpecOptions, JobFlag> {
+  readonly directory?: string;
+  readonly framework?: string;
+  readonly list?: string;
+  readonly setup?: string;
+  readonly junit?: string;
+  readonly quarantine?: string;
+  readonly branch?: string;
+  readonly prepare?: string;
+  readonly device?: string;
+  readonly split?: 'file' | 'test';
+  readonly allowEmpty?: true;
+  readonly allure?: true;
+  readonly history?: false;
+  readonly prepareAgain?: true;
+  readonly lockFile?: readonly string[];
+  readonly include?: readonly string[];
+
   readonly file?: string;
   readonly filter?: readonly string[];
   readonly exclude?: readonly string[];
@@ -28,8 +62,72 @@ export interface SettingOptions {
   readonly workers?: number;
 }
 
-/** The settings of the Marathonfile, overridden by the flags. @throws UsageError */
-export async function readSettings({ env }: CommandContext, options: SettingOptions): Promise<Settings> {
+/** @throws UsageError */
+export async function readSettings(
+  context: CommandContext,
+  command: readonly string[],
+  options: TestOptions,
+  site: 'local' | 'cluster',
+): Promise<TestRunSettings> {
+  const { directory = '.', framework, list, split, project, branch, allure } = options;
+  const lookUp = (name: string): string | undefined => {
+    if (site === 'cluster') expectUtf8Variable(name, context.env[name]);
+    return context.env[name];
+  };
+  return {
+    ...(await overrideMarathonfile(context, options)),
+    ...(split !== undefined && { split }),
+    directory,
+    command,
+    framework,
+    list,
+    project,
+    branch,
+    allure,
+    junitFile: options.junit,
+    quarantineFile: options.quarantine,
+    history: options.history === false ? 'ignore' : 'use',
+    workers: { ...workersOf(options), env: pairs('--env', options.env ?? [], lookUp) },
+  };
+}
+
+function workersOf(options: TestOptions): WorkerSettings {
+  const {
+    workers: count,
+    queue,
+    priority,
+    queueTimeout,
+    image,
+    isolation,
+    cpu,
+    memory,
+    device,
+    include,
+    setup,
+  } = options;
+  const { prepare: script, lockFile: lockFiles = [], prepareAgain, secret, constraint } = options;
+  const prepare =
+    script === undefined ? undefined : ({ script, lockFiles, cache: prepareAgain ? 'refresh' : 'use' } as const);
+  const lists = { secrets: secret?.slice(), constraints: constraint?.slice() };
+  return {
+    count,
+    queue,
+    priority,
+    queueTimeout,
+    image,
+    isolation,
+    cpu,
+    memory,
+    device,
+    include,
+    setup,
+    prepare,
+    ...lists,
+  };
+}
+
+/** The settings of the Marathonfile, if there is one, overridden by the flags. */
+async function overrideMarathonfile({ env }: CommandContext, options: TestOptions): Promise<Settings> {
   const { file, filter = [], exclude = [], poolBy, suite, results, batchTimeout, outputTimeout } = options;
   for (const flag of ['retries', 'preventive', 'count'] as const) expectWithin(flag, options[flag], 'testRuns');
   expectWithin('workers', options.workers, 'testWorkers');
@@ -62,7 +160,7 @@ function strategiesOf({
   count,
   failedFirst,
   batchSize,
-}: SettingOptions): Partial<Strategies> {
+}: TestOptions): Partial<Strategies> {
   return {
     ...(retries !== undefined && { retries }),
     ...(totalRetries !== undefined && { totalRetries }),

@@ -1,6 +1,8 @@
 import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/testing/report.ts';
-import type { Batch, Scheduler } from '../../../../src/testing/scheduler.ts';
+import type { Batch } from '../../../../src/testing/scheduler.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
+import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
+import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
 import type { ConnectionOptions, QuietOption } from '../../flags/options.ts';
@@ -9,32 +11,59 @@ import { plain } from '../../../client/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { textOf, titleOf, VERDICT_WORDS } from '../../../test-runs/results/describe-case.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
+import { describeExplanation } from '../jobs/explain.ts';
 
-/** The report page has all. */
+/** The report page has the rest. */
 const SHOWN = { failures: 100, lines: 60, names: 50 };
 
-/** What a person sees of a run. With `--json` that is nothing. */
+/** Prints the events of a test run. With `--json` it prints only the final report. */
 export class TerminalReport implements Disposable {
   readonly #context: CommandContext;
   readonly #options: ConnectionOptions & QuietOption;
   readonly #shown = new Set<string>();
   #progress: Progress | null = null;
   #total = 0;
+  #written = Promise.resolve();
 
   constructor(context: CommandContext, options: ConnectionOptions & QuietOption) {
     this.#context = context;
     this.#options = options;
   }
 
-  notice(text: string): void {
-    this.#print(this.#context.stderr, [`quorate: ${plain(text)}`]);
+  show(event: TestRunEvent): void {
+    const { stdout, stderr } = this.#context;
+    if (event.kind === 'batchEnded') {
+      this.#progress?.set(this.#total - event.open);
+      this.#showFailures(event.batch, event.failures);
+    } else if (event.kind === 'finished') {
+      if (this.#options.json) this.#written = stdout.json(jsonOf(event.report));
+      // `flush` reports the error.
+      this.#written.catch(() => undefined);
+      if (event.report.cases.length > 0) this.#showSummary(event.report, event.page);
+    } else {
+      const line = `quorate: ${plain(describeEvent(event))}`;
+      // This warning is printed even with `--json`.
+      if (event.kind === 'historyFailed' && event.operation === 'read') stderr.line(line).catch(() => undefined);
+      else this.#print(stderr, [line]);
+      if (event.kind === 'listed') this.#startProgress(event.tests);
+    }
   }
 
-  output(text: string): void {
+  /** Shows the output of a step that failed. */
+  showOutput(text: string): void {
     this.#print(this.#context.stderr, linesOf(text));
   }
 
-  begin(total: number): void {
+  /** Waits until the JSON report is written. */
+  flush(): Promise<void> {
+    return this.#written;
+  }
+
+  [Symbol.dispose](): void {
+    this.#progress?.stop();
+  }
+
+  #startProgress(total: number): void {
     const { json, quiet } = this.#options;
     this.#total = total;
     this.#progress = new Progress(this.#context, {
@@ -45,9 +74,8 @@ export class TerminalReport implements Disposable {
   }
 
   /** Shows the output of a case when it fails for the first time. */
-  batch({ worker }: Batch, failures: readonly CaseResult[], scheduler: Scheduler): void {
+  #showFailures({ worker }: Batch, failures: readonly CaseResult[]): void {
     const { stdout } = this.#context;
-    this.#progress?.set(this.#total - scheduler.open());
     for (const one of failures) {
       const name = plain(titleOf({ ...one, pool: worker.pool }));
       if (this.#shown.has(name)) continue;
@@ -60,7 +88,7 @@ export class TerminalReport implements Disposable {
     }
   }
 
-  summary({ cases, batches, totalMs, lowerBoundMs, result }: RunReport, page: string): void {
+  #showSummary({ cases, batches, totalMs, lowerBoundMs, result }: RunReport, page: string): void {
     this.#progress?.stop();
     const counts = Object.entries(countVerdicts(cases)).filter(([verdict, count]) => count > 0 || verdict === 'passed');
     const distinct = (field: 'worker' | 'machine'): string =>
@@ -73,15 +101,39 @@ export class TerminalReport implements Disposable {
     ]);
   }
 
-  [Symbol.dispose](): void {
-    this.#progress?.stop();
-  }
-
   /** A failure of the stream is found when it is flushed. */
   #print(output: Output, lines: readonly string[]): void {
     if (this.#options.json || lines.length === 0) return;
     this.#progress?.clear();
     output.line(lines.join('\n')).catch(() => undefined);
+  }
+}
+
+export function describeEvent(event: Exclude<TestRunEvent, { readonly kind: 'batchEnded' | 'finished' }>): string {
+  switch (event.kind) {
+    case 'groupCreated':
+      return `the jobs of this run: quorate jobs --group ${event.group}`;
+    case 'stepStarted':
+      return event.job === null ? event.step : `${event.step}; to watch: quorate logs -f ${event.job}`;
+    case 'waiting':
+      return `no job is running; ${describeExplanation(event.explanation).join('; ')}`;
+    case 'listed':
+      return `${event.framework}: ${formatCount(event.tests, 'test')} to run on ${event.site === 'local' ? 'this machine' : 'the cluster'}`;
+    case 'batchSplit':
+      return `splitting a batch, because ${event.missing} of its ${event.batch.tests.length} tests have no result: ${event.reason}`;
+    case 'workerLost':
+      return `worker ${event.worker}${event.machine === null ? '' : ` on ${event.machine}`} is lost: ${event.reason}`;
+    case 'historyFailed':
+      return `the history was not ${event.operation === 'read' ? 'read' : 'stored'}: ${event.reason}`;
+    case 'coverageWritten': {
+      // Rounded down, so that 100% means all.
+      const percent = (Math.floor((1000 * event.covered) / event.total) / 10).toFixed(1);
+      return `coverage: ${percent}% of ${formatCount(event.total, event.unit)}, in ${event.files.join(' and ')}`;
+    }
+    case 'coverageFailed':
+      return `the coverage was not written: ${event.reason}`;
+    case 'coverageIncomplete':
+      return `the coverage omits ${formatCount(event.problems.length, 'file')} that could not be read (${event.problems[0]})`;
   }
 }
 

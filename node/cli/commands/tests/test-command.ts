@@ -6,7 +6,7 @@ export function declareTest(declare: Declare): void {
   const test = clientCommand(declare, 'test <COMMAND...>', 'run a test suite on all machines').passThroughOptions();
   quietOption(test).usage('[OPTIONS] -- COMMAND...').addHelpText('after', HELP);
   for (const add of [suiteOptions, strategyOptions, workerOptions, resultOptions]) add(test);
-  setAction(declare, test, async () => (await import('./run-tests.ts')).runTests);
+  setAction(declare, test, async () => (await import('./run-tests.ts')).test);
 }
 
 function suiteOptions(command: Command): void {

@@ -15,11 +15,11 @@ export function declareTests(declare: Declare): void {
     command(usage, description).option('--limit <N>', 'how many are shown (20; all with --json)', atLeastOne);
 
   const flaky = query('flaky', 'list the tests that sometimes fail, the worst first');
-  setAction(declare, flaky, async () => (await import('./show-history.ts')).showFlaky);
+  setAction(declare, flaky, async () => (await import('./history.ts')).showFlaky);
   const slowest = query('slowest', 'list the tests by their median duration');
-  setAction(declare, slowest, async () => (await import('./show-history.ts')).showSlowest);
+  setAction(declare, slowest, async () => (await import('./history.ts')).showSlowest);
   const history = query('history <NAME>', 'list the results of a test, the newest first; a part of its name is enough');
-  setAction(declare, history, async () => (await import('./show-history.ts')).showHistory);
+  setAction(declare, history, async () => (await import('./history.ts')).showHistory);
   const add = command('import <FILE...>', 'add JUnit XML files, or folders with them; each file counts once');
-  setAction(declare, add, async () => (await import('./import-results.ts')).importResults);
+  setAction(declare, add, async () => (await import('./history.ts')).importFiles);
 }

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { describeEvent } from '../../../../node/cli/commands/tests/terminal-report.ts';
 import { CoverageMerger } from '../../../../node/test-runs/coverage/coverage-merger.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
@@ -14,7 +15,7 @@ async function merge(...files: readonly string[]) {
     folders.map(({ path }, at) => merger.add({ exitCode: 0, output: '', folder: path, root: `/w${at}` })),
   );
   const { path } = await projectFolder({});
-  const notes = (await merger.write(path)).map((note) => note.replaceAll(`${path}/`, ''));
+  const notes = (await merger.write(path)).map((event) => describeEvent(event).replaceAll(`${path}/`, ''));
   return { merger, path, notes, read: (name: string): string => readFileSync(join(path, name), 'utf8') };
 }
 
@@ -76,7 +77,7 @@ it.each([
 ])('leaves out all of %j', async (file, why) => {
   expect((await merge(file, lcov('SF:a DA:1,0'))).notes).toEqual([
     'coverage: 0.0% of 1 line, in lcov.info and cobertura.xml',
-    `the coverage lacks 1 file that could not be read (coverage: ${why})`,
+    `the coverage omits 1 file that could not be read (coverage: ${why})`,
   ]);
 });
 
@@ -85,7 +86,9 @@ it('writes nothing without coverage', async () => {
   expect([notes, readdirSync(path)]).toEqual([[], []]);
 });
 
-it('returns a note if it cannot write', async () => {
+it('returns an event if it cannot write', async () => {
   const { merger, path } = await merge(lcov('SF:a DA:1,0'));
-  expect(await merger.write(join(path, 'missing'))).toEqual([expect.stringContaining('was not written: ENOENT')]);
+  expect(await merger.write(join(path, 'missing'))).toEqual([
+    { kind: 'coverageFailed', reason: expect.stringContaining('ENOENT') },
+  ]);
 });

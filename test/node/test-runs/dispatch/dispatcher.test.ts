@@ -65,8 +65,7 @@ async function dispatch(slots: readonly Slot[], { length = 1, setup, device, sig
     steps: new Steps(frameworkOf(length), new CoverageMerger(), { setup, device }),
     schedule: (tests) => new Scheduler({ tests, batching: isolate(), ...options }),
     now: () => 0,
-    onBatch: () => undefined,
-    notice: () => undefined,
+    onEvent: () => undefined,
   }).run(signal ?? new AbortController().signal);
   return [scheduler.conclusion(), ...scheduler.report().batches.map(({ end }) => end)];
 }
@@ -119,8 +118,6 @@ describe('Dispatcher', () => {
   });
 
   it('returns the results after an interrupt although a machine is frozen', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    onTestFinished(() => void vi.useRealTimers());
     const interrupt = new AbortController();
     const begun = Promise.withResolvers<void>();
     const slot = slotOf('a', async () => {
@@ -130,6 +127,8 @@ describe('Dispatcher', () => {
     const frozen: Slot = { pool: '', open: () => new Promise(() => undefined) };
     const ended = dispatch([slot, frozen], { length: 2, signal: interrupt.signal });
     await begun.promise;
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
     interrupt.abort();
     vi.runAllTimers();
     expect((await ended)[0]).toBe('incomplete');

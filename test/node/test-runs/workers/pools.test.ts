@@ -19,7 +19,7 @@ it.each([
   [[], {}, [['', 7]]],
   [[], { cpu: 2 }, [['', 3]]],
   [[], { memory: '3G' }, [['', 2]]],
-  [[], { constraint: ['arch == arm64'] }, [['', 2]]],
+  [[], { constraints: ['arch == arm64'] }, [['', 2]]],
   [
     ['arch'],
     {},
@@ -30,18 +30,20 @@ it.each([
   ],
   [
     ['db'],
-    { workers: 1 },
+    { count: 1 },
     [
       ['15', 1],
       ['16', 1],
     ],
   ],
 ])('pools by %j with %j have these workers: %j', (poolBy, options, expected) => {
-  expect(layOut(RUNNERS, { poolBy, options }).sets.map(({ pool, workers }) => [pool, workers])).toEqual(expected);
+  expect(layOut(RUNNERS, { poolBy, workers: options }).sets.map(({ pool, workers }) => [pool, workers])).toEqual(
+    expected,
+  );
 });
 
 it('keeps the workers of a pool on its runners and on one platform', () => {
-  expect(layOut(RUNNERS, { poolBy: ['db'], options: {} }).sets[1]!.constraints).toEqual([
+  expect(layOut(RUNNERS, { poolBy: ['db'], workers: {} }).sets[1]!.constraints).toEqual([
     'os == linux',
     'arch == amd64',
     'db == 16',
@@ -49,9 +51,9 @@ it('keeps the workers of a pool on its runners and on one platform', () => {
 });
 
 it('refuses a number of workers for pools of devices', () => {
-  expect(() => layOut(RUNNERS, { poolBy: ['abi'], options: { device: 'android', workers: 1 } })).toThrow('--workers');
+  expect(() => layOut(RUNNERS, { poolBy: ['abi'], workers: { device: 'android', count: 1 } })).toThrow('--workers');
 });
 
 it('refuses pools by a label that no runner has', () => {
-  expect(() => layOut(RUNNERS, { poolBy: ['gpu'], options: {} })).toThrow('the labels gpu');
+  expect(() => layOut(RUNNERS, { poolBy: ['gpu'], workers: {} })).toThrow('the labels gpu');
 });

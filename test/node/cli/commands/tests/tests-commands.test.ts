@@ -1,10 +1,9 @@
 import { globSync, readFileSync, utimesSync } from 'node:fs';
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { Output } from '../../../../../node/cli/terminal/output.ts';
 import { openHistory } from '../../../../../node/test-runs/history/open-history.ts';
+import type { TestRunEvent } from '../../../../../node/test-runs/results/test-run-event.ts';
 import { Scheduler } from '../../../../../src/testing/scheduler.ts';
 import type { CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { startHere } from '../../../../support/command-line/command-here.ts';
@@ -24,13 +23,14 @@ const junit = (number: number, a = '', ab = ''): string => `<testsuite name="K" 
 async function setUp(files: Readonly<Record<string, string>> = {}) {
   const { path } = await projectFolder(files);
   const env = { XDG_CACHE_HOME: join(path, 'cache') };
-  const warnings = new PassThrough({ encoding: 'utf8' });
+  const events: TestRunEvent[] = [];
   const tests = (...args: readonly string[]) =>
     startHere(['tests', ...args, '--local', '--suite', 's', '--branch', 'main'], env).ended;
   const json = async (...args: readonly string[]) =>
     ((await tests(...args, '--json')).stdout.match(/.+/g) ?? []).map((line) => JSON.parse(line) as unknown);
-  const open = (branch = 'main') => openHistory({ env, stderr: new Output(warnings) }, null, { suite: 's', branch });
-  return { path, warnings, tests, json, open };
+  const open = (branch = 'main') =>
+    openHistory({ client: null, env, onEvent: (event) => events.push(event) }, { suite: 's', branch });
+  return { path, events, tests, json, open };
 }
 
 /** @param statuses of the attempts in each pool. The case takes 10 ms of the time of the test */
@@ -148,8 +148,8 @@ describe('openHistory', () => {
   });
 
   it('warns and continues if the history cannot be read', async () => {
-    const { open, warnings } = await setUp({ cache: 'not a folder' });
+    const { open, events } = await setUp({ cache: 'not a folder' });
     expect((await open()).samplesOf(CASE)).toEqual([]);
-    expect(warnings.read()).toContain('the history was not read: ENOTDIR');
+    expect(events).toEqual([{ kind: 'historyFailed', operation: 'read', reason: expect.stringContaining('ENOTDIR') }]);
   });
 });

@@ -1,48 +1,40 @@
 import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { numberRepeated } from '../../../../src/testing/verdicts.ts';
-import { hashOf } from '../blobs/blob.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { formatCount } from '../../../client/format.ts';
-import { plain } from '../../../client/plain-text.ts';
-import { UsageError } from '../../../client/usage-error.ts';
-import { type JunitFile, readJunit } from '../../../test-runs/results/read-junit.ts';
-import { BranchHistory, caseKey } from '../../../test-runs/history/branch-history.ts';
-import { chooseHistory, type HistoryOptions } from './choose-history.ts';
-import { toSamples } from '../../../test-runs/history/open-history.ts';
-import { buildSegment, samplesIn, type Segment } from '../../../test-runs/history/segment.ts';
+import { numberRepeated } from '../../../src/testing/verdicts.ts';
+import { hashFile } from '../../client/hash-file.ts';
+import { UsageError } from '../../client/usage-error.ts';
+import { type JunitFile, readJunit } from '../results/read-junit.ts';
+import { BranchHistory, caseKey } from './branch-history.ts';
+import { toSamples } from './open-history.ts';
+import { buildSegment, samplesIn, type Segment } from './segment.ts';
+import type { StoredHistory } from './stored-history.ts';
 
-interface Import {
-  /** One for each new file. */
-  readonly segments: readonly Segment[];
+export interface Imported {
+  readonly files: number;
+  readonly cases: number;
+  /** The number of files that the history already had. */
   readonly duplicates: number;
+  /** One for each file that was skipped. */
   readonly problems: readonly string[];
 }
 
-/** Folders of reports also contain other XML, so it fails only for a file that was named, or if it can read none. */
-export async function importResults(
-  context: CommandContext,
-  [paths]: readonly [paths: readonly string[]],
-  options: HistoryOptions,
-): Promise<number> {
-  const { stored, suite, branch, description } = await chooseHistory(context, options);
-  const { segments, duplicates, problems } = await readFiles(paths, (await stored.read()).runIds);
-  const files = segments.length;
-  if (files + duplicates === 0)
-    throw new UsageError(problems[0] ?? `there are no .xml files in ${paths.join(', ')}`, 'name files of JUnit XML');
+interface ReadFiles extends Pick<Imported, 'duplicates' | 'problems'> {
+  /** One for each new file. */
+  readonly segments: readonly Segment[];
+}
+
+/**
+ * Adds JUnit XML files, or folders of them, to a history. Folders of reports also contain other XML, which is skipped.
+ * @throws UsageError if a file in `paths` is damaged, or if no file is readable
+ */
+export async function importResults(history: StoredHistory, paths: readonly string[]): Promise<Imported> {
+  const { segments, duplicates, problems } = await readFiles(paths, (await history.read()).runIds);
+  if (segments.length + duplicates === 0)
+    throw new UsageError(problems[0] ?? `there are no .xml files in ${paths.join(', ')}`, 'specify JUnit XML files');
   const kept = new BranchHistory(segments).toSegment();
-  await stored.append(kept);
-  const cases = countResults(kept);
-  if (options.json) {
-    await context.stdout.json({ suite, branch, files, cases, duplicates, problems });
-    return EXIT.done;
-  }
-  for (const problem of problems) await context.stderr.line(`quorate: skipped: ${plain(problem)}`);
-  const added = `${formatCount(cases, 'result')} of ${formatCount(files, 'file')} added to ${plain(description)}`;
-  await context.stdout.line(duplicates === 0 ? added : `${added}; ${formatCount(duplicates, 'file')} imported before`);
-  return EXIT.done;
+  await history.append(kept);
+  return { files: segments.length, cases: countResults(kept), duplicates, problems };
 }
 
 /** The attempts of a case in one file are one result. */
@@ -52,7 +44,7 @@ function countResults(segment: Segment): number {
 }
 
 /** Nothing of a damaged file is used, because its cases would count again when the complete file is imported. */
-async function readFiles(paths: readonly string[], known: ReadonlySet<string>): Promise<Import> {
+async function readFiles(paths: readonly string[], known: ReadonlySet<string>): Promise<ReadFiles> {
   const segments = new Map<string, Segment>();
   const problems: string[] = [];
   let duplicates = 0;
@@ -61,7 +53,7 @@ async function readFiles(paths: readonly string[], known: ReadonlySet<string>): 
       problems.push(`${file} is a link to a missing file`);
       continue;
     }
-    const id = await hashOf(file);
+    const id = await hashFile(file);
     if (known.has(id) || segments.has(id)) {
       duplicates += 1;
       continue;

@@ -1,12 +1,28 @@
-import type { CommandContext } from '../../terminal/command-context.ts';
+import { realpath } from 'node:fs/promises';
 import { EXIT } from '../../../client/exit-codes.ts';
-import { formatDuration } from '../../../client/format.ts';
+import { formatCount, formatDuration } from '../../../client/format.ts';
+import { plain } from '../../../client/plain-text.ts';
+import type { BranchHistory } from '../../../test-runs/history/branch-history.ts';
+import { identifySuite, type SuiteIdentity } from '../../../test-runs/history/identify-suite.ts';
+import { importResults } from '../../../test-runs/history/import-results.ts';
+import { locateHistory } from '../../../test-runs/history/open-history.ts';
+import { flakyTests, resultsOfTest, slowestTests } from '../../../test-runs/history/queries.ts';
+import type { StoredHistory } from '../../../test-runs/history/stored-history.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
 import { type PageTable, printPage } from '../../terminal/print-page.ts';
 import { errorFormat, printReport } from '../../terminal/report-error.ts';
-import type { BranchHistory, Subject } from '../../../test-runs/history/branch-history.ts';
-import { chooseHistory, type HistoryOptions } from './choose-history.ts';
-import type { RunSample } from '../../../test-runs/history/segment.ts';
-import { isFlaky, summarize, type Summary } from '../../../test-runs/history/summarize.ts';
+import { chooseCluster, type PlaceOptions } from './choose-cluster.ts';
+
+export interface HistoryOptions extends PlaceOptions, Partial<SuiteIdentity> {
+  readonly directory?: string;
+  readonly project?: string;
+}
+
+interface ChosenHistory extends SuiteIdentity {
+  readonly stored: StoredHistory;
+  /** For messages: `team/app (branch main) in the cluster`. */
+  readonly description: string;
+}
 
 export interface QueryOptions extends HistoryOptions {
   readonly limit?: number;
@@ -16,8 +32,7 @@ const SHOWN = 20;
 
 export function showFlaky(context: CommandContext, _: readonly [], options: QueryOptions): Promise<number> {
   return withHistory(context, options, (history) => {
-    const items = summariesOf(history, isFlaky).toSorted((a, b) => b.failures / b.attempts - a.failures / a.attempts);
-    return print(context, options, items, {
+    return print(context, options, flakyTests(history), {
       heading: ['FAILED ATTEMPTS', 'FLAKY RUNS', 'LAST RUN', 'TEST'],
       rowOf: (one) => [
         `${one.failures} of ${one.attempts}`,
@@ -32,8 +47,7 @@ export function showFlaky(context: CommandContext, _: readonly [], options: Quer
 
 export function showSlowest(context: CommandContext, _: readonly [], options: QueryOptions): Promise<number> {
   return withHistory(context, options, (history) => {
-    const items = summariesOf(history, () => true).toSorted((a, b) => b.medianMs - a.medianMs);
-    return print(context, options, items, {
+    return print(context, options, slowestTests(history), {
       heading: ['MEDIAN', 'P90', 'RUNS', 'LAST RUN', 'TEST'],
       rowOf: (one) => [formatDuration(one.medianMs), formatDuration(one.p90Ms), `${one.runs}`, one.lastRunAt, one.name],
       optional: ['LAST RUN', 'RUNS'],
@@ -47,12 +61,7 @@ export function showHistory(
   options: QueryOptions,
 ): Promise<number> {
   return withHistory(context, options, (history) => {
-    const items = findSubjects(history, wanted).flatMap(({ key, name }) =>
-      history
-        .samples(key)
-        .map(({ at, ms, passed, run: { pool } }) => ({ name, at: new Date(at).toISOString(), pool, passed, ms }))
-        .toReversed(),
-    );
+    const items = resultsOfTest(history, wanted);
     if (items.length === 0)
       return printNone(context, options, `no test in the history is named ${wanted}`, 'try a part of its name');
     return print(context, options, items, {
@@ -67,24 +76,30 @@ export function showHistory(
   });
 }
 
-/** The one with this name, or else all that contain it. A case hides the whole test of the same name. */
-function findSubjects(history: BranchHistory, wanted: string): readonly Subject[] {
-  const similar = history.subjects().filter(({ name }) => name.includes(wanted));
-  const exact = similar.filter(({ name }) => name === wanted);
-  const found = exact.length > 0 ? exact : similar;
-  return found.some(isCase) ? found.filter(isCase) : found;
+export async function importFiles(
+  context: CommandContext,
+  [paths]: readonly [paths: readonly string[]],
+  options: HistoryOptions,
+): Promise<number> {
+  const { stored, suite, branch, description } = await chooseHistory(context, options);
+  const { files, cases, duplicates, problems } = await importResults(stored, paths);
+  if (options.json) {
+    await context.stdout.json({ suite, branch, files, cases, duplicates, problems });
+    return EXIT.done;
+  }
+  for (const problem of problems) await context.stderr.line(`quorate: skipped: ${plain(problem)}`);
+  const added = `${formatCount(cases, 'result')} of ${formatCount(files, 'file')} added to ${plain(description)}`;
+  await context.stdout.line(duplicates === 0 ? added : `${added}; ${formatCount(duplicates, 'file')} imported before`);
+  return EXIT.done;
 }
 
-function isCase({ suite }: Subject): boolean {
-  return suite !== null;
-}
-
-function summariesOf(history: BranchHistory, accepts: (samples: readonly RunSample[]) => boolean): readonly Summary[] {
-  const cases = history.subjects().filter(isCase);
-  return cases.flatMap(({ key, name }) => {
-    const samples = history.samples(key);
-    return accepts(samples) ? [summarize(name, samples)] : [];
-  });
+/** The history that `quorate test` uses with the same flags. */
+async function chooseHistory(context: CommandContext, options: HistoryOptions): Promise<ChosenHistory> {
+  const { suite, branch } = await identifySuite(await realpath(options.directory ?? '.'), context.env, options);
+  const client = await chooseCluster(context, options);
+  const stored = locateHistory(context.env, client, { suite, branch, project: options.project });
+  const description = `${suite} (branch ${branch}) ${client === null ? 'on this machine' : 'in the cluster'}`;
+  return { suite, branch, stored, description };
 }
 
 async function withHistory(

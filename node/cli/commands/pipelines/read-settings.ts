@@ -1,0 +1,87 @@
+import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
+import { nameOf, readText } from '../../../client/read-input.ts';
+import { UsageError } from '../../../client/usage-error.ts';
+import type { Values } from '../../../pipelines/project/event-variables.ts';
+import type { ProjectSettings, SourceSettings } from '../../../pipelines/project/open-project.ts';
+import type { JobSettings } from '../../../pipelines/run/record.ts';
+import { parseVariablesFile, type VariablesFile } from '../../../pipelines/variables/variables-file.ts';
+import type { Variable } from '../../../pipelines/variables/variables.ts';
+import type { SpecOptions } from '../../flags/options.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+
+export interface SourceOptions {
+  readonly variablesFile?: readonly string[];
+  readonly allowInclude?: readonly string[];
+  readonly includeProject?: readonly string[];
+}
+
+export interface ProjectOptions extends SourceOptions {
+  readonly directory?: string;
+  readonly file?: string;
+  readonly ref?: string;
+  readonly mergeRequest?: string;
+  readonly changed?: readonly string[];
+  readonly variable?: readonly string[];
+  readonly secret?: readonly string[];
+  readonly input?: readonly string[];
+}
+
+export interface JobOptions extends Pick<
+  SpecOptions,
+  'project' | 'queue' | 'priority' | 'cpu' | 'memory' | 'constraint' | 'isolation'
+> {
+  readonly defaultImage?: string;
+  readonly images?: false;
+  readonly waitForRunners?: true;
+}
+
+/** @throws UsageError */
+export async function readProjectSettings(context: CommandContext, options: ProjectOptions): Promise<ProjectSettings> {
+  const { directory = '.', file, ref, mergeRequest, changed, secret: secrets } = options;
+  const [variables, inputs] = [parseVariables(options.variable), parsePairs('--input', options.input)];
+  const sources = await readSourceSettings(context, options);
+  return { ...sources, directory, file, ref, mergeRequest, changed, secrets, variables, inputs };
+}
+
+/** @throws UsageError */
+export async function readSourceSettings({ stdin }: CommandContext, options: SourceOptions): Promise<SourceSettings> {
+  const read = async (path: string): Promise<VariablesFile> => ({
+    path,
+    variables: parseVariablesFile(await readText(path, stdin, 'pipelineFileBytes'), nameOf(path)),
+  });
+  return {
+    variablesFiles: await Array.fromAsync(options.variablesFile ?? [], read),
+    allowedHosts: options.allowInclude,
+    projectFolders: parsePairs('--include-project', options.includeProject),
+  };
+}
+
+/** @throws Rejection for a flag with an invalid value */
+export function jobSettingsOf(options: JobOptions): JobSettings {
+  const { project, queue, priority, isolation, cpu, memory, constraint: constraints } = options;
+  const flags = { project, queue, priority, isolation, constraints, resources: { cpu, memory } };
+  const { command: _, ...template } = checkJobSpec({ command: ['true'], ...flags });
+  return {
+    template,
+    images: options.images === false ? 'ignore' : 'use',
+    defaultImage: options.defaultImage ?? null,
+    infeasible: options.waitForRunners ? 'wait' : 'refuse',
+  };
+}
+
+/** @throws UsageError */
+export function parseVariables(flags: readonly string[] | undefined): readonly Variable[] {
+  return Object.entries(parsePairs('--variable', flags)).map(([key, value]) => {
+    if (!/^\w+$/.test(key)) throw new UsageError(`--variable ${key}: a name has only letters, digits and _`);
+    return { key, value };
+  });
+}
+
+function parsePairs(flag: string, pairs: readonly string[] = []): Values {
+  const split = (pair: string): readonly [string, string] => {
+    const at = pair.indexOf('=');
+    if (at < 1) throw new UsageError(`${flag} needs a name, = and a value`);
+    return [pair.slice(0, at), pair.slice(at + 1)];
+  };
+  return Object.fromEntries(pairs.map(split));
+}

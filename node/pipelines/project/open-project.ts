@@ -1,0 +1,137 @@
+import { posix, relative, resolve } from 'node:path';
+import { parseRemote, type Remote } from '../../client/git-remote.ts';
+import { UsageError } from '../../client/usage-error.ts';
+import type { OtherSources } from '../config/repository.ts';
+import type { PlanRequest } from '../plan/plan.ts';
+import { variableOfSecret } from '../variables/private-variables.ts';
+import type { VariablesFile } from '../variables/variables-file.ts';
+import type { Variable } from '../variables/variables.ts';
+import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
+import { changesOf, eventVariables, OF_EVENT, type Values } from './event-variables.ts';
+import { openOtherSources } from './other-sources.ts';
+
+/** The settings that are not stored with a pipeline, so they are needed again to resume it. */
+export interface SourceSettings {
+  readonly variablesFiles?: readonly VariablesFile[];
+  /** The hosts from which includes may be fetched. */
+  readonly allowedHosts?: readonly string[] | undefined;
+  /** Local folders that replace included projects, by the path of the project. */
+  readonly projectFolders?: Values;
+}
+
+export interface ProjectSettings extends SourceSettings {
+  /** The folder with the configuration, or any folder of a repository whose root has it. */
+  readonly directory: string;
+  /** The configuration, relative to the project. Absent: `.gitlab-ci.yml`. */
+  readonly file?: string | undefined;
+  /** A branch, tag or commit. Absent: the working copy. */
+  readonly ref?: string | undefined;
+  /** The target branch, if the event is a merge request. */
+  readonly mergeRequest?: string | undefined;
+  /** The changed paths for `rules:changes`. Absent: from git. */
+  readonly changed?: readonly string[] | undefined;
+  /** The variables of this pipeline. They may also describe the event, as `CI_COMMIT_TAG` does. */
+  readonly variables?: readonly Variable[];
+  /** The names of the secrets of the cluster that jobs get as variables. */
+  readonly secrets?: readonly string[] | undefined;
+  /** The values for `spec:inputs`. */
+  readonly inputs?: Values;
+}
+
+/** A project and the event that triggers its pipeline. Disposing it removes its temporary files. */
+export interface Project extends AsyncDisposable {
+  readonly checkout: Checkout;
+  readonly remote: Remote | null;
+  readonly event: Values;
+  readonly request: PlanRequest;
+  /** The variables of the project: from files, and those that stand for secrets of the cluster. */
+  readonly variables: { readonly files: readonly Variable[]; readonly secrets: readonly Variable[] };
+  /** The names of protected variables that this ref does not get. */
+  readonly withheld: readonly string[];
+  /** The paths of the files that must not be uploaded, because private variables were read from them. */
+  readonly privateFiles: readonly string[];
+}
+
+/** @param env names the temporary folder and the proxies for includes @throws UsageError */
+export async function openProject(settings: ProjectSettings, env: NodeJS.ProcessEnv): Promise<Project> {
+  const { variablesFiles = [], variables: given = [], inputs = {} } = settings;
+  await using cleanup = new AsyncDisposableStack();
+  const { checkout, path } = await openCheckout(cleanup, settings);
+  const remote = await remoteOf(checkout);
+  const read = variablesFiles.flatMap(({ variables }) => variables);
+  const event = await eventVariables(checkout, remote, {
+    CI_CONFIG_PATH: path,
+    ...givenEvent([...read, ...given], settings),
+  });
+  const withheld = read.filter((one) => one.protected && event['CI_COMMIT_REF_PROTECTED'] !== 'true');
+  const files = read.filter((one) => !withheld.includes(one) && !describesEvent(one));
+  const secrets = (settings.secrets ?? []).map(variableOfSecret);
+  const changed = settings.changed?.map((one) => posix.normalize(one));
+  let changes: Promise<readonly string[] | null> | undefined;
+  const request: PlanRequest = {
+    root: { kind: 'file', path },
+    inputs,
+    repository: checkout.files,
+    others: cleanup.use(otherSourcesOf(remote, settings, env)),
+    variables: {
+      predefined: Object.entries(event).map(([key, value]) => ({ key, value, raw: true })),
+      project: [...files, ...secrets],
+      pipeline: given.filter((one) => !describesEvent(one)),
+    },
+    changes: async (ref) =>
+      ref === null ? (changes ??= changesOf(checkout, event, changed)) : (changed ?? checkout.changesSince(ref)),
+  };
+  const hasPrivate = withheld.length > 0 || files.some((one) => one.private);
+  const owned = cleanup.move();
+  return {
+    checkout,
+    remote,
+    event,
+    request,
+    variables: { files, secrets },
+    withheld: withheld.map(({ key }) => key),
+    privateFiles: hasPrivate ? variablesFiles.map((file) => file.path) : [],
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
+
+export async function remoteOf(checkout: Checkout): Promise<Remote | null> {
+  return parseRemote((await checkout.ask('config', 'remote.origin.url')) ?? '');
+}
+
+export function otherSourcesOf(
+  remote: Remote | null,
+  { allowedHosts: allowed = [], projectFolders: folders = {} }: SourceSettings,
+  env: NodeJS.ProcessEnv,
+): OtherSources & AsyncDisposable {
+  return openOtherSources({ allowed, server: remote?.server ?? null, folders }, env);
+}
+
+/** @returns also the path of the configuration in the checkout */
+async function openCheckout(
+  cleanup: AsyncDisposableStack,
+  { directory, file = CONFIG_FILE, ref }: ProjectSettings,
+): Promise<{ readonly checkout: Checkout; readonly path: string }> {
+  const folder = await findProject(directory, file);
+  const path = relative(folder, resolve(folder, file));
+  const checkout = await Checkout.open(cleanup, folder, ref ?? null);
+  if ((await checkout.files.read(path)) !== null) return { checkout, path };
+  throw new UsageError(
+    `there is no ${path} in ${ref ?? folder}`,
+    'specify the project with -C DIR, and a file in it with --file',
+  );
+}
+
+function describesEvent(variable: Variable): boolean {
+  return OF_EVENT.test(variable.key) && !variable.private && variable.scope === undefined;
+}
+
+function givenEvent(variables: readonly Variable[], { mergeRequest }: ProjectSettings): Values {
+  return {
+    ...(mergeRequest !== undefined && {
+      CI_PIPELINE_SOURCE: 'merge_request_event',
+      CI_MERGE_REQUEST_TARGET_BRANCH_NAME: mergeRequest,
+    }),
+    ...Object.fromEntries(variables.filter(describesEvent).map(({ key, value }) => [key, value])),
+  };
+}

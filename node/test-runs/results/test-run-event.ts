@@ -1,0 +1,54 @@
+import type { ExplanationView } from '../../../src/api/views/views.ts';
+import type { Batch } from '../../../src/testing/scheduler.ts';
+import type { CaseResult } from '../../../src/testing/test.ts';
+import type { RunReport } from './run-report.ts';
+
+/** What a test run reports while it runs. Text in an event may come from the tests, so it needs escaping. */
+export type TestRunEvent =
+  /** All jobs of the run are in this group. Local runs have none. */
+  | { readonly kind: 'groupCreated'; readonly group: string }
+  /** `job` is null in a local run. */
+  | { readonly kind: 'stepStarted'; readonly step: BuildStep; readonly job: string | null }
+  /** No job of the run is running. Each job is explained at most once. */
+  | { readonly kind: 'waiting'; readonly explanation: ExplanationView }
+  /** `tests` counts each selected test once for each pool. */
+  | { readonly kind: 'listed'; readonly framework: string; readonly tests: number; readonly site: 'local' | 'cluster' }
+  /** `open` is the number of tests that have no verdict yet. */
+  | {
+      readonly kind: 'batchEnded';
+      readonly batch: Batch;
+      readonly failures: readonly CaseResult[];
+      readonly open: number;
+    }
+  /** `missing` tests of the batch have no result, and run again in smaller batches. */
+  | {
+      readonly kind: 'batchSplit';
+      readonly batch: Batch;
+      readonly missing: number;
+      readonly reason: string | undefined;
+    }
+  /** `machine` is null if the worker never started. */
+  | { readonly kind: 'workerLost'; readonly worker: string; readonly machine: string | null; readonly reason: string }
+  /** The run continues without the history. */
+  | { readonly kind: 'historyFailed'; readonly operation: 'read' | 'write'; readonly reason: string }
+  | CoverageEvent
+  /** The last event. The reports are written, but the workers may still be shutting down. */
+  | { readonly kind: 'finished'; readonly report: RunReport; readonly page: string };
+
+export type CoverageEvent =
+  | {
+      readonly kind: 'coverageWritten';
+      readonly unit: 'line' | 'statement';
+      readonly covered: number;
+      readonly total: number;
+      readonly files: readonly string[];
+    }
+  | { readonly kind: 'coverageFailed'; readonly reason: string }
+  /** One problem for each file that could not be read. */
+  | { readonly kind: 'coverageIncomplete'; readonly problems: readonly string[] };
+
+/** The steps that run once before the workers start. */
+export type BuildStep = 'preparing' | 'compiling';
+
+/** It must not throw. */
+export type TestRunListener = (event: TestRunEvent) => void;

@@ -1,0 +1,143 @@
+import { realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { Scheduler, type SchedulerOptions } from '../../src/testing/scheduler.ts';
+import type { Test } from '../../src/testing/test.ts';
+import { reserveResultsFolder } from '../client/results-folder.ts';
+import { CoverageMerger } from './coverage/coverage-merger.ts';
+import { Dispatcher } from './dispatch/dispatcher.ts';
+import { Steps } from './dispatch/steps.ts';
+import type { Framework } from './frameworks/common/framework.ts';
+import { detectFramework } from './frameworks/detect-framework.ts';
+import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
+import { openHistory, type SuiteHistory } from './history/open-history.ts';
+import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
+import { lowerBoundOf, type RunReport } from './results/run-report.ts';
+import type { TestRunListener } from './results/test-run-event.ts';
+import { readQuarantine } from './settings/quarantine.ts';
+import type { TestRunSettings } from './settings/settings.ts';
+import { openClusterSite } from './workers/cluster-site.ts';
+import { openLocalSite } from './workers/local-site.ts';
+import type { Site } from './workers/workspace.ts';
+
+export interface TestRunDependencies {
+  /** Null: the tests run on this machine, which also stores the history. */
+  readonly client: QuorateClient | null;
+  /** Local workers inherit it. It also determines the branch and the folder of the local history. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly onEvent: TestRunListener;
+}
+
+/** A test run that has not started yet. Disposing it removes a results folder that stayed empty. */
+export interface TestRun extends AsyncDisposable, SuiteIdentity {
+  readonly dependencies: TestRunDependencies;
+  readonly settings: TestRunSettings;
+  /** The real path of the project. */
+  readonly folder: string;
+  readonly framework: Framework;
+  readonly history: SuiteHistory | null;
+  readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
+  readonly targets: ReportTargets;
+}
+
+/**
+ * Detects the framework, removes the reports of the previous run and reads the history. It starts no job.
+ * @throws UsageError
+ */
+export async function openTestRun(dependencies: TestRunDependencies, settings: TestRunSettings): Promise<TestRun> {
+  const { directory, command, framework: name = null, list = null, split = null, quarantineFile, project } = settings;
+  const folder = await realpath(directory);
+  const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
+  const [framework, identity] = await Promise.all([
+    detectFramework({ command, folder, name, list, split }),
+    identifySuite(folder, dependencies.env, settings),
+  ]);
+  const targets = {
+    folder: settings.outputFolder ?? join(directory, '.quorate-test'),
+    junit: settings.junitFile ?? null,
+    allure: settings.allure ?? false,
+  };
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.use(await reserveResultsFolder(targets.folder));
+  await clearReports(targets);
+  const history = settings.history === 'use' ? await openHistory(dependencies, { ...identity, project }) : null;
+  const owned = cleanup.move();
+  const run = { ...identity, dependencies, settings, folder, framework, history, quarantine, targets };
+  return { ...run, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+/**
+ * Runs the tests, writes the reports and records the results in the history.
+ * @param signal stops all workers. If the tests were listed by then, the report has the result `interrupted`
+ * @throws StepFailed if preparing, compiling or listing fails; WorkerLost if no worker could list the tests; the reason
+ *   of the signal if it aborts before that
+ */
+export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunReport> {
+  const { dependencies, history, targets } = run;
+  const coverage = new CoverageMerger();
+  // The site is closed last, because that takes long if a node is frozen.
+  await using cleanup = new AsyncDisposableStack();
+  const report = await execute(run, coverage, cleanup, signal);
+  const page = await writeReports(report, targets);
+  for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
+  await history?.record(report);
+  dependencies.onEvent({ kind: 'finished', report, page });
+  return report;
+}
+
+async function execute(
+  run: TestRun,
+  coverage: CoverageMerger,
+  cleanup: AsyncDisposableStack,
+  signal: AbortSignal,
+): Promise<RunReport> {
+  const { dependencies, settings, framework, suite, branch } = run;
+  const { setup, device } = settings.workers;
+  const [startedAt, began] = [new Date().toISOString(), performance.now()];
+  const now = (): number => Math.round(performance.now() - began);
+  const site = await openSite(run, cleanup, signal);
+  const scheduler = await new Dispatcher({
+    site,
+    steps: new Steps(framework, coverage, { ...settings, setup, device }),
+    schedule: (listed) => schedule(run, listed, site.pools),
+    now,
+    onEvent: dependencies.onEvent,
+  }).run(signal);
+  const report = scheduler.report();
+  return {
+    suite,
+    branch,
+    command: settings.command,
+    framework: framework.name,
+    startedAt,
+    totalMs: now(),
+    lowerBoundMs: lowerBoundOf(report),
+    result: signal.aborted ? 'interrupted' : scheduler.conclusion(),
+    ...report,
+  };
+}
+
+function openSite(run: TestRun, cleanup: AsyncDisposableStack, signal: AbortSignal): Promise<Site> {
+  const { folder, suite, framework, targets } = run;
+  const { client, env, onEvent } = run.dependencies;
+  const { project, poolBy = [], workers } = run.settings;
+  const request = { folder, suite, framework, project, poolBy, workers, env, cleanup, signal, onEvent };
+  return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
+}
+
+function schedule(run: TestRun, listed: readonly Test[], pools: readonly string[]): Scheduler {
+  const { settings, history, quarantine } = run;
+  const { client, onEvent } = run.dependencies;
+  const { name, startupMs, batchTests = Infinity } = run.framework;
+  const scheduler = new Scheduler({
+    ...settings.strategies,
+    ...quarantine,
+    tests: settings.filter?.(listed) ?? listed,
+    pools,
+    startupMs,
+    batchTests,
+    history: (test) => history?.samplesOf(test) ?? [],
+  });
+  onEvent({ kind: 'listed', framework: name, tests: scheduler.open(), site: client === null ? 'local' : 'cluster' });
+  return scheduler;
+}
