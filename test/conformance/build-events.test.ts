@@ -61,7 +61,7 @@ const publish = async (requests: ReturnType<typeof events>) => {
 };
 
 describe('the events of a build', () => {
-  it('are acknowledged in order; those that are sent again are there once', async () => {
+  it('are acknowledged in order, and stored once if they are sent again', async () => {
     const id = randomUUID();
     expect(await publish(events(id, 1, 5))).toEqual([1, 2, 3, 4, 5]);
     expect(await publish(events(id, 3, 9, 'finished'))).toEqual([3, 4, 5, 6, 7, 8, 9]);
@@ -75,7 +75,7 @@ describe('the events of a build', () => {
     expect((await http.invocations.list({ limit: 1 })).items).toEqual([built]);
   });
 
-  it('are refused with a gap', async () => {
+  it('are refused if there is a gap', async () => {
     const id = randomUUID();
     await publish(events(id, 1, 2));
     expect(await codeOf(publish(events(id, 4, 5)))).toBe(status.FAILED_PRECONDITION);

@@ -6,7 +6,7 @@ import { MISTAKES } from './mistakes.ts';
 const ROOT = join(import.meta.dirname, '../..');
 
 /** The search for them takes too long to be made at each change; that they can still be made is seen here. */
-test.each(MISTAKES)('"$name" stands where it is to be made, once', ({ mutations }) => {
+test.each(MISTAKES)('"$name" matches the sources exactly once', ({ mutations }) => {
   for (const { file, find } of mutations) {
     expect(readFileSync(join(ROOT, file), 'utf8').split(find), find).toHaveLength(2);
   }

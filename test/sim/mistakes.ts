@@ -14,7 +14,7 @@ function mistake(name: string, file: string, find: string, replace: string): Mis
 export const MISTAKES: readonly Mistake[] = [
   mistake('vote sent before it is durable', 'raft/voting.ts', 'core.sendWhenDurable({', 'core.send({'),
   mistake(
-    'vote asked for before the own one is durable',
+    'a vote requested before the own one is durable',
     'raft/candidate.ts',
     'else core.sendWhenDurable({ ...request, ...envelope });',
     'else core.send({ ...request, ...envelope });',
@@ -57,7 +57,7 @@ export const MISTAKES: readonly Mistake[] = [
     'if (reached <= before) return;',
   ),
   mistake(
-    'a majority of an even number taken as half',
+    'half of an even number counted as a majority',
     'raft/quorum.ts',
     'values[Math.floor(values.length / 2)]',
     'values[Math.floor((values.length - 1) / 2)]',
@@ -69,7 +69,7 @@ export const MISTAKES: readonly Mistake[] = [
     'progress.updateSession(response.session, ANY_TICK, core.tick);',
   ),
   mistake(
-    'persisted counted for entries that were written anew since (ABA)',
+    'a completed write counted for entries that were rewritten since (ABA)',
     'raft/durability.ts',
     'for (const write of this.#inFlight) if (write.claim !== null) write.claim = Math.min(write.claim, from - 1);',
     '',
@@ -123,31 +123,31 @@ export const MISTAKES: readonly Mistake[] = [
     'return lead.firstIndexOfTerm > 0 ? core.commitIndex : null;',
   ),
   mistake(
-    'a read answered before the state has come so far',
+    'a read answered before its index is applied',
     'node/server/replica/replica.ts',
     'waitForApplied: (index) => this.#applier.waitFor(index),',
     'waitForApplied: async () => undefined,',
   ),
   mistake(
-    'a read joins a confirmation that was asked for before it',
+    'a read joins a confirmation round that started before it',
     'node/server/replica/reader.ts',
     'const round = this.#next;\n    if (round.waiters',
     'const round = this.#current?.round ?? this.#next;\n    if (round.waiters',
   ),
   mistake(
-    'messages leave before the write that they wait for',
+    'messages sent before the write that they wait for',
     'node/server/replica/raft-driver.ts',
     '      await this.#dependencies.log.persist(request);',
     '      for (const message of request.messages) this.#send(message);\n      await this.#dependencies.log.persist(request);',
   ),
   mistake(
-    'a failed sync taken for a successful one',
+    'a failed sync treated as successful',
     'node/server/replica/raft-driver.ts',
     'if (!this.#stopped) this.#listener.fatal(fault);',
     "if (!this.#stopped) this.step({ kind: 'persisted', seq: request.seq });",
   ),
   mistake(
-    'the log cut before the state is durable',
+    'the log compacted before the state is durable',
     'node/server/replica/compactor.ts',
     'const durable = await applier.flush();',
     'const durable = applier.applied;',
@@ -181,7 +181,7 @@ export const MISTAKES: readonly Mistake[] = [
     ],
   },
   mistake(
-    'answers given to whoever waits under that number',
+    'results delivered by sequence number alone, ignoring the origin',
     'node/server/replica/proposer.ts',
     'if (outcome.origin !== this.#origin) return;',
     '',

@@ -14,12 +14,12 @@ function reportOf(seed: number): Promise<RunReport> {
 }
 
 describe('a simulated cluster', () => {
-  it.each(SEEDS)('keeps its promises under the faults of seed %i', async (seed) => {
+  it.each(SEEDS)('keeps its guarantees under the faults of seed %i', async (seed) => {
     const { violation } = await reportOf(seed);
     expect(violation).toBeNull();
   });
 
-  it('does exactly the same again with the same seed, and something else with another', async () => {
+  it('is deterministic for a seed, and differs for another', async () => {
     const first = await reportOf(13);
     const again = await simulate({ seed: 13 });
     const other = await simulate({ seed: 14 });
@@ -28,7 +28,7 @@ describe('a simulated cluster', () => {
     expect(other.hash).not.toBe(first.hash);
   });
 
-  it('does the same whether somebody reads its trace or not', async () => {
+  it('behaves the same with and without a trace', async () => {
     const lines: string[] = [];
     const read = await simulate({ seed: 13, print: (line) => lines.push(line) });
     const unread = await reportOf(13);
@@ -36,7 +36,7 @@ describe('a simulated cluster', () => {
     expect(lines.length).toBeGreaterThan(100);
   });
 
-  it('serves clients and meets faults', async () => {
+  it('serves clients and encounters faults', async () => {
     const totals = new Totals();
     for (const seed of SEEDS) totals.add(await reportOf(seed));
     const { data } = totals;

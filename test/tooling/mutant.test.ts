@@ -14,7 +14,7 @@ const HALF_IS_ENOUGH = {
 };
 
 describe('a mutant', () => {
-  it('runs the mistake, while the original stays as it is', async () => {
+  it('contains the mistake, while the original is unchanged', async () => {
     const before = await readFile(ORIGINAL, 'utf8');
     await using mutant = await makeMutant([HALF_IS_ENOUGH]);
 
@@ -23,7 +23,7 @@ describe('a mutant', () => {
     expect(await reachedByTwoOfFour(join(import.meta.dirname, '../..'))).toBe('1');
   });
 
-  it('takes several changes, also in one file', async () => {
+  it('accepts several changes, also in one file', async () => {
     await using mutant = await makeMutant([
       { file: 'raft/quorum.ts', find: 'right - left', replace: 'left - right' },
       HALF_IS_ENOUGH,
@@ -43,9 +43,9 @@ describe('a mutant', () => {
   });
 
   it.each([
-    ['is gone', 'no such text', 'holds 0 times, not once'],
-    ['stands there twice', 'configuration.outgoing', 'times, not once'],
-  ])('is refused when what it changes %s', async (_case, find, message) => {
+    ['is missing', 'no such text', 'holds 0 times, not once'],
+    ['occurs twice', 'configuration.outgoing', 'times, not once'],
+  ])('is refused when the text to replace %s', async (_case, find, message) => {
     await expect(makeMutant([{ file: 'raft/quorum.ts', find, replace: '' }])).rejects.toThrow(message);
   });
 });

@@ -74,12 +74,9 @@ const queued = z.object({
       description:
         'At equal priority, the smaller weighted share comes first. Queues without settings count as `default`, and projects as their top-level project.',
     }),
-  claim: z
-    .object({ runner: z.string(), since: time, stopping: count })
-    .nullable()
-    .meta({
-      description: 'The runner on which attempts are being preempted for it, and how many of them are still stopping.',
-    }),
+  claim: z.object({ runner: z.string(), since: time, stopping: count }).nullable().meta({
+    description: 'The runner on which attempts are being preempted for it, and how many of them are still stopping.',
+  }),
   lower: z
     .object({
       preemptible: count.meta({ description: 'Attempts that may be preempted for it.' }),

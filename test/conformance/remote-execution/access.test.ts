@@ -55,7 +55,7 @@ it('no method answers without a token, or with one of another cluster', async ()
   }
 });
 
-it('each method asks for its scope, and for no other', async () => {
+it('each method requires its own scope, and no other', async () => {
   const http = await cluster().client(cluster().node(0));
   for (const scope of ['blobs:read', 'blobs:write', 'jobs:read', 'jobs:write'] as const) {
     const { token } = await http.tokens.create({ name: scope, scopes: [scope] });
@@ -69,7 +69,7 @@ it('each method asks for its scope, and for no other', async () => {
   }
 });
 
-it('no project uses results that a token of another one has stored', async () => {
+it('no project uses results that a token of another project has stored', async () => {
   const http = await cluster().client(cluster().node(0));
   const cacheOf = async (project: string) => {
     const scopes = ['blobs:read', 'blobs:write', 'jobs:write'] as const;

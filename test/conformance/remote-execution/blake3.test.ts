@@ -39,7 +39,7 @@ async function upload(...many: readonly Uint8Array[]): Promise<void> {
   expect(responses.map((response) => response.status?.code)).toEqual(many.map(() => status.OK));
 }
 
-it('what an action leaves is named by the function that its client uses, and found again', async () => {
+it('outputs of an action use the digest function of its client, and can be read back', async () => {
   const input = Buffer.from('content');
   const root = bytesOf(DirectorySchema, { files: [{ name: 'name', digest: digestOf(input) }] });
   const script = `cp name out; mkdir -p dir/deep; cp name dir/deep/x; head -c 100000 /dev/zero # ${randomUUID()}`;
@@ -63,7 +63,7 @@ it('what an action leaves is named by the function that its client uses, and fou
   expect((await client.service(ActionCache).getActionResult(request)).outputFiles).toEqual(result?.outputFiles);
 });
 
-it('a blob goes by stream under its function, and is not there under the other', async () => {
+it('a streamed blob is stored under its digest function, and not found under the other', async () => {
   const bytes = Buffer.from(randomUUID());
   const { hash, sizeBytes } = digestOf(bytes);
   const name = `blobs/blake3/${hash}/${sizeBytes}`;

@@ -40,7 +40,7 @@ async function* inPieces(name: string, bytes: Uint8Array, { from = 0, until = by
 }
 
 describe('GetCapabilities', () => {
-  it('offers execution and both functions', async () => {
+  it('offers execution and both digest functions', async () => {
     const told = await client.service(Capabilities).getCapabilities({});
     expect(told.executionCapabilities?.execEnabled).toBe(true);
     expect(told.cacheCapabilities?.digestFunctions).toEqual([DigestFunction.SHA256, DigestFunction.BLAKE3]);
@@ -48,7 +48,7 @@ describe('GetCapabilities', () => {
 });
 
 describe('ContentAddressableStorage', () => {
-  it('takes blobs in a batch and gives them back; a wrong hash is refused by itself', async () => {
+  it('stores and returns a batch of blobs, and refuses only the one with a wrong hash', async () => {
     const [one, two] = [Buffer.from('one'), Buffer.from('two')];
     const { responses } = await blobs().batchUpdateBlobs({
       requests: [
@@ -72,7 +72,7 @@ describe('ByteStream', () => {
   const bytes = randomBytes(1_000_000);
   const { hash, sizeBytes } = digestOf(bytes);
 
-  it('goes on with an upload that was cut off, and reads parts', async () => {
+  it('resumes an interrupted upload, and reads ranges', async () => {
     const name = `main/uploads/${randomUUID()}/blobs/${hash}/${sizeBytes}`;
     const cut = streams().write(inPieces(name, bytes, { until: 300_000 }));
     expect(await codeOf(cut)).toBe(status.ABORTED);
@@ -87,7 +87,7 @@ describe('ByteStream', () => {
     expect(Buffer.concat(part)).toEqual(bytes.subarray(999_990));
   });
 
-  it('refuses names that are none, and callers without a token', async () => {
+  it('refuses invalid resource names, and callers without a token', async () => {
     const read = Array.fromAsync(streams().read({ resourceName: '../../etc/passwd' }));
     expect(await codeOf(read)).toBe(status.INVALID_ARGUMENT);
     const stranger = new GrpcClient((await cluster().node(0).requireFile()).grpc ?? '');

@@ -28,7 +28,7 @@ const execution = () => client.service(Execution);
 const text = (bytes: Uint8Array | undefined) => Buffer.from(bytes ?? []).toString();
 
 describe('an action', () => {
-  it('finds its inputs, leaves its outputs, and is not run again', async () => {
+  it('gets its inputs, stores its outputs, and is not run again', async () => {
     const script =
       'cat name; echo told >&2; cp name out/a; mkdir -p dir/deep; echo x >dir/deep/x; ln -s a out/link; date +%N >out/t';
     const actionDigest = await uploadAction(client, {
@@ -50,14 +50,14 @@ describe('an action', () => {
     expect(await client.service(ActionCache).getActionResult({ actionDigest })).toMatchObject({ exitCode: 0 });
   });
 
-  it('that fails is a result, which is not kept', async () => {
+  it('that fails is a result, which is not cached', async () => {
     const actionDigest = await uploadAction(client, { command: sh('echo why >&2; exit 3') });
     const { result, status: end } = await responseIn(execution().execute({ actionDigest }));
     expect([end?.code, result?.exitCode, text(result?.stderrRaw)]).toEqual([status.OK, 3, 'why\n']);
     expect(await codeOf(client.service(ActionCache).getActionResult({ actionDigest }))).toBe(status.NOT_FOUND);
   });
 
-  it('whose outputs cannot be stored is an error, which is not kept', async () => {
+  it('whose outputs cannot be stored is an error, which is not cached', async () => {
     const command = sh('echo 1 >a; mkdir dir; mkfifo dir/pipe', { outputPaths: ['a', 'dir'] });
     const actionDigest = await uploadAction(client, { command });
     const response = await responseIn(execution().execute({ actionDigest }));
@@ -76,14 +76,14 @@ describe('an action', () => {
     expect([result?.exitCode, text(result?.stdoutRaw)]).toEqual([0, 'runs it\n']);
   });
 
-  it('that takes too long ends as such', async () => {
+  it('that exceeds its timeout is reported as timed out', async () => {
     const action = { timeout: { seconds: 0n, nanos: 200_000_000 } };
     const actionDigest = await uploadAction(client, { command: sh('sleep 60'), action });
     const { status: end } = await responseIn(execution().execute({ actionDigest }));
     expect(end?.code).toBe(status.DEADLINE_EXCEEDED);
   });
 
-  it.each(['file', 'command', 'action'] as const)('without its %s is told which blob to send', async (without) => {
+  it.each(['file', 'command', 'action'] as const)('without its %s reports which blob is missing', async (without) => {
     const plan = { command: sh(`cat name # ${without}`), inputs: { name: `for ${without}` } };
     const actionDigest = await uploadAction(client, { ...plan, without });
     const { status: end } = await responseIn(execution().execute({ actionDigest }));
@@ -103,7 +103,7 @@ describe.skipIf(missing !== null)(`an isolated action${missing === null ? '' : `
   const platform = (name: string, value: string) => ({ platform: { properties: [{ name, value }] } });
   beforeAll(() => cluster().untilOffered('image', 'sandbox'));
 
-  it('whose image does not exist is an error, which is not kept', async () => {
+  it('whose image does not exist is an error, which is not cached', async () => {
     const command = sh('true', platform('container-image', 'docker://localhost/none'));
     const actionDigest = await uploadAction(client, { command });
     const { status: end } = await responseIn(execution().execute({ actionDigest }));
@@ -122,8 +122,8 @@ describe.skipIf(missing !== null)(`an isolated action${missing === null ? '' : `
   });
 });
 
-describe('equal actions at once', () => {
-  it('are run once, and go on while one client still waits', async () => {
+describe('concurrent identical actions', () => {
+  it('run once, and continue while one client still waits', async () => {
     const mark = randomUUID();
     const actionDigest = await uploadAction(client, { command: sh(`echo ${mark}; sleep 2; date +%N`) });
     const left = new AbortController();
@@ -135,7 +135,7 @@ describe('equal actions at once', () => {
     expect(text(second?.result?.stdoutRaw)).toBe(text(third?.result?.stdoutRaw));
   });
 
-  it('end when nobody waits any more; who comes back before goes on', async () => {
+  it('are cancelled when no client waits, unless one reconnects in time', async () => {
     const actionDigest = await uploadAction(client, { command: sh(`echo ${randomUUID()}; sleep 20`) });
     const left = new AbortController();
     const operations = execution().execute({ actionDigest }, { signal: left.signal })[Symbol.asyncIterator]();

@@ -49,21 +49,21 @@ const sri = (bytes: Buffer) => [
 const fetchBlob = (uris: readonly string[], bytes = FILE) =>
   client.service(Fetch).fetchBlob({ uris: [...uris], qualifiers: sri(bytes) });
 
-describe('a file of the web', () => {
-  it('that is not the one that was asked for is refused, wherever it comes from', async () => {
+describe('a remote asset', () => {
+  it('is refused if its checksum is wrong, wherever it comes from', async () => {
     expect(await fetchBlob([at('/other')])).toMatchObject({ status: { code: status.INVALID_ARGUMENT } });
     expect(await fetchBlob([at('/round')])).toMatchObject({ status: { code: status.NOT_FOUND } });
     expect(await codeOf(client.service(Fetch).fetchBlob({ uris: [at('/file')] }))).toBe(status.INVALID_ARGUMENT);
   });
 
-  it('comes from no host but those that the node was started with, also behind a redirect', async () => {
+  it('is fetched only from allowed hosts, also after a redirect', async () => {
     const forbidden = { status: { code: status.PERMISSION_DENIED } };
     expect(await fetchBlob([at('/file', '127.0.0.1')])).toMatchObject(forbidden);
     expect(await fetchBlob([at('/out')])).toMatchObject(forbidden);
     expect(await fetchBlob(['file:///etc/passwd'])).toMatchObject({ status: { code: status.INVALID_ARGUMENT } });
   });
 
-  it('that the site does not give is reported with the reason', async () => {
+  it('that the site does not serve is reported with the reason', async () => {
     expect(await fetchBlob([at('/secret')])).toMatchObject({ status: { code: status.PERMISSION_DENIED } });
     expect(await fetchBlob([at('/broken')])).toMatchObject({ status: { code: status.UNAVAILABLE } });
     const late = { uris: [at('/endless'), at('/file')], qualifiers: sri(Buffer.from('x')) };
@@ -84,7 +84,7 @@ describe('a file of the web', () => {
     expect(await fetch('http_header_url:1:authorization', 'Basic user')).toMatchObject({ uri: at('/secret') });
   });
 
-  it('is a blob once it came from one of its places, and is not fetched again', async () => {
+  it('is stored as a blob after a download from one of its URLs, and is not fetched again', async () => {
     const digest = { hash: createHash('sha256').update(FILE).digest('hex'), sizeBytes: BigInt(FILE.length) };
     const fetched = await fetchBlob([at('/gone'), at('/moved')]);
     expect(fetched).toMatchObject({ status: { code: status.OK }, uri: at('/moved'), blobDigest: digest });

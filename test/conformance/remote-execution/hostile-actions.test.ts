@@ -43,7 +43,7 @@ it.each(['../escaped', '..', '/etc/passwd', 'a/b', ''])('an input named %j is re
   expect([end?.code, result]).toEqual([status.INVALID_ARGUMENT, undefined]);
 });
 
-it('what is no action, and an operation that is none, are refused', async () => {
+it('invalid actions and unknown operations are refused', async () => {
   const [noAction] = await upload(client, Buffer.from('\xff\xff'));
   expect(await codeOf(Array.fromAsync(execute(noAction!)))).toBe(status.INVALID_ARGUMENT);
   const name = 'operations/../../v1/jobs';

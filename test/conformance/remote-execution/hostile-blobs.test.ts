@@ -39,7 +39,7 @@ describe('digests', () => {
   const bytes = randomBytes(1000);
   const digest = digestOf(bytes);
 
-  it('name nothing with another size than the blob has, the empty one too', async () => {
+  it('with a wrong size match no blob, not even the empty one', async () => {
     await upload(client, bytes);
     const others = [
       { ...digest, sizeBytes: 999n },
@@ -82,14 +82,14 @@ describe('digests', () => {
     );
   });
 
-  it('by a function that is not offered are refused', async () => {
+  it('of an unsupported function are refused', async () => {
     for (const digestFunction of [DigestFunction.MD5, 99 as DigestFunction]) {
       const call = blobs().findMissingBlobs({ blobDigests: [digest], digestFunction });
       expect(await codeOf(call)).toBe(status.UNIMPLEMENTED);
     }
   });
 
-  it('of 100,000 blobs are asked for at once', async () => {
+  it('of 100,000 blobs can be queried in one call', async () => {
     const many = Array.from({ length: 100_000 }, (_, at) => ({
       hash: at.toString(16).padStart(64, 'c'),
       sizeBytes: 1_000_000n,
@@ -100,7 +100,7 @@ describe('digests', () => {
 });
 
 describe('a batch', () => {
-  it('beyond its limit is refused, also one that unpacks to more or says so', async () => {
+  it('over its limit is refused, also if only its decompressed or declared size is', async () => {
     const most = randomBytes(GRPC_LIMITS.batchBytes);
     await upload(client, most);
     const { responses } = await blobs().batchReadBlobs({ digests: [digestOf(most)] });
@@ -119,7 +119,7 @@ describe('a batch', () => {
     expect(small.responses[0]?.status?.code).toBe(status.INVALID_ARGUMENT);
   });
 
-  it('refuses by itself what is packed in ways that are not offered, or not at all', async () => {
+  it('refuses only the entries with an unsupported or invalid compression', async () => {
     const bytes = randomBytes(100);
     const { responses } = await blobs().batchUpdateBlobs({
       requests: [Compressor.BROTLI, 99 as Compressor, Compressor.ZSTD, Compressor.IDENTITY].map((compressor) => {
@@ -130,7 +130,7 @@ describe('a batch', () => {
     expect(responses.map((response) => response.status?.code)).toEqual(codes);
   });
 
-  it('over the limit of messages ends that call alone', async () => {
+  it('over the message size limit fails only that call', async () => {
     const data = Buffer.alloc(GRPC_LIMITS.messageBytes);
     const requests = [{ digest: digestOf(data), data }];
     expect(await codeOf(blobs().batchUpdateBlobs({ requests }))).toBe(status.RESOURCE_EXHAUSTED);
@@ -142,7 +142,7 @@ describe('an upload', () => {
   const bytes = randomBytes(300_000);
   const digest = digestOf(bytes);
 
-  it('with other bytes, fewer, more or none is refused, and nothing of it stays', async () => {
+  it('with wrong, too few, too many or no bytes is refused, and nothing is stored', async () => {
     const wrong = Buffer.from(bytes);
     wrong[5]! ^= 1;
     for (const sent of [wrong, bytes.subarray(1), Buffer.concat([bytes, bytes]), Buffer.alloc(0)]) {
@@ -154,7 +154,7 @@ describe('an upload', () => {
     expect((await blobs().findMissingBlobs({ blobDigests: [digest] })).missingBlobDigests).toHaveLength(1);
   });
 
-  it('goes on only where it was: not beyond, nor at a negative offset', async () => {
+  it('resumes only at its current offset, not after it or at a negative one', async () => {
     const name = uploadName(digest);
     const first = write(name, [0, bytes.subarray(0, 1000)]);
     expect(await codeOf(streams().write(first))).toBe(status.ABORTED);
@@ -169,7 +169,7 @@ describe('an upload', () => {
     expect(committedSize).toBe(digest.sizeBytes);
   });
 
-  it('that two calls send to ends with the right bytes', async () => {
+  it('that two calls write to ends with the right bytes', async () => {
     const large = randomBytes(5 * MIB);
     const name = uploadName(digestOf(large));
     const pieces = Array.from({ length: 64 }, (_, at) => {
@@ -189,7 +189,7 @@ describe('an upload', () => {
     expect(Buffer.concat(read).equals(large)).toBe(true);
   });
 
-  it('that unpacks to more than its digest says, or needs too much memory for it, is refused', async () => {
+  it('that decompresses to more than its digest declares, or needs too much memory, is refused', async () => {
     const bomb = zstdCompressSync(Buffer.alloc(256 * MIB));
     const name = uploadName(digestOf(Buffer.from('x')), 'compressed-blobs/zstd');
     expect(await codeOf(streams().write(write(name, [0, bomb, 'finish'])))).toBe(status.INVALID_ARGUMENT);
@@ -203,7 +203,7 @@ describe('an upload', () => {
     expect(await codeOf(call)).toBe(status.INVALID_ARGUMENT);
   });
 
-  it('that is packed is read packed and plain; bytes behind its end do no harm', async () => {
+  it('that is compressed can be read compressed and uncompressed; trailing bytes are ignored', async () => {
     const plain = Buffer.from('packed '.repeat(100_000));
     const packed = zstdCompressSync(plain);
     const name = uploadName(digestOf(plain), 'compressed-blobs/zstd');
@@ -221,7 +221,7 @@ describe('an upload', () => {
     expect(Buffer.concat(read).equals(plain)).toBe(true);
   });
 
-  it('that is packed and ends too early is refused, however it is cut', async () => {
+  it('that is compressed and truncated is refused, wherever it ends', async () => {
     const plain = randomBytes(2 * MIB);
     const packed = zstdCompressSync(plain);
     for (const length of [0, 3, 100, MIB, packed.length - 1]) {
@@ -235,13 +235,13 @@ describe('an upload', () => {
     expect(responses[0]?.status?.code).toBe(status.INVALID_ARGUMENT);
   });
 
-  it('of a size that no blob may have is refused before room is made for it', async () => {
+  it('larger than any blob is refused before space is reserved for it', async () => {
     const claimed = { hash: digest.hash, sizeBytes: BigInt(GRPC_LIMITS.blobBytes) + 1n };
     const call = streams().write(write(uploadName(claimed), [0, Buffer.from('x')]));
     expect(await codeOf(call)).toBe(status.INVALID_ARGUMENT);
   });
 
-  it('is one of a thousand that are open and cancelled: others go on', async () => {
+  it('succeeds while a thousand others are opened and cancelled', async () => {
     const { grpc } = await cluster().node(0).requireFile();
     const flood = new GrpcClient(grpc ?? '', await cluster().adminToken());
     const open = Array.from({ length: 1000 }, () => {
@@ -266,7 +266,7 @@ describe('a read', () => {
   const bytes = randomBytes(3 * MIB);
   const resourceName = `blobs/${digestOf(bytes).hash}/${bytes.length}`;
 
-  it('beyond the blob, or of a negative part, is refused', async () => {
+  it('past the end of the blob, or of a negative range, is refused', async () => {
     await streams().write(write(`uploads/${randomUUID()}/${resourceName}`, [0, bytes, 'finish']));
     const codes = [
       { readOffset: BigInt(bytes.length + 1) },
@@ -287,7 +287,7 @@ describe('a read', () => {
     ]);
   });
 
-  it('that is cancelled again and again leaves the next whole', async () => {
+  it('that is cancelled repeatedly does not affect the next one', async () => {
     for (let round = 0; round < 50; round += 1) {
       const leave = new AbortController();
       const reading = streams().read({ resourceName }, { signal: leave.signal })[Symbol.asyncIterator]();
@@ -300,11 +300,11 @@ describe('a read', () => {
   });
 });
 
-describe('a blob of others', () => {
+describe('a spliced blob', () => {
   const [one, two] = [randomBytes(MIB), randomBytes(MIB)];
   const whole = Buffer.concat([one, two, one]);
 
-  it('is put together only as its digest says, or gets its digest', async () => {
+  it('must match its digest, which is computed if none is given', async () => {
     const [first, second] = await upload(client, one, two);
     const splice = (chunkDigests: readonly (DigestMessage | undefined)[], blobDigest?: DigestMessage) =>
       blobs().spliceBlob({
@@ -329,7 +329,7 @@ describe('a blob of others', () => {
 });
 
 describe('a tree', () => {
-  it('that names one folder many times over tells it once; what is no folder is refused', async () => {
+  it('returns a repeated folder once, and refuses a blob that is not a folder', async () => {
     let below = bytesOf(DirectorySchema, {});
     for (let level = 0; level < 40; level += 1) {
       const digest = digestOf(below);
@@ -346,8 +346,8 @@ describe('a tree', () => {
   });
 });
 
-describe('a result that a client tells', () => {
-  it.each(['../../etc/passwd', '/etc/passwd', 'a/../../b', 'a\0b'])('does not name %j', async (path) => {
+describe('a result that a client uploads', () => {
+  it.each(['../../etc/passwd', '/etc/passwd', 'a/../../b', 'a\0b'])('must not contain the path %j', async (path) => {
     const [digest] = await upload(client, Buffer.from('root::0:0'));
     for (const actionResult of [
       { outputFiles: [{ path, digest: digest! }] },
@@ -359,7 +359,7 @@ describe('a result that a client tells', () => {
     }
   });
 
-  it('is there as long as all that it names is, and of no other instance', async () => {
+  it('is returned while all its blobs exist, and only in its own instance', async () => {
     const actionDigest = digestOf(randomBytes(10));
     const absent = digestOf(randomBytes(10));
     const actionCache = client.service(ActionCache);

@@ -38,7 +38,7 @@ async function read(client: GrpcClient, resourceName: string, range: { readOffse
 }
 
 describe('the output of an action', () => {
-  it('is followed at any node while the action runs, from any offset, and is read after its end', async () => {
+  it('can be followed at any node and from any offset while the action runs, and read afterwards', async () => {
     const [first, ...others] = clients as readonly [GrpcClient, ...GrpcClient[]];
     // It ends only when the test has seen its first line.
     const gate = `${cluster().folder}/gate`;
@@ -70,7 +70,7 @@ describe('the output of an action', () => {
     }
   });
 
-  it('of a job that is not known is not found', async () => {
+  it('of an unknown job is not found', async () => {
     const resourceName = 'operations/01890000-0000-7000-8000-000000000000/logstreams/stdout-1';
     expect(await codeOf(read(clients[0]!, resourceName))).toBe(status.NOT_FOUND);
   });

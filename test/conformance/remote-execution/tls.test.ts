@@ -34,7 +34,7 @@ async function statusFor(trusted: TlsConfig | null): Promise<status> {
   }
 }
 
-it('a client that knows the certificate is served over TLS, and no other', async () => {
+it('only a client that trusts the certificate is served over TLS', async () => {
   expect(await statusFor(first)).toBe(status.OK);
   expect(await statusFor(null)).toBe(status.UNAVAILABLE);
 });

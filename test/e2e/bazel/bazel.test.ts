@@ -57,14 +57,14 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     expect(execFileSync(bazel.built('sum'), { encoding: 'utf8' })).toBe('hello 3\n');
   });
 
-  it('runs nothing again that another node had run', async () => {
+  it('reruns nothing that another node has run', async () => {
     await bazel.run('clean');
     const run = await bazel.run('test', [...(await at(1)), '//...']);
     expect(run).toMatchObject({ code: 0, stdout: expect.stringContaining('1 test passes') });
     expect(processesOf(run)).toEqual({ 'remote cache hit': expect.any(Number), internal: expect.any(Number) });
   });
 
-  it('runs what an edited file changes, and takes the rest from the cache', async () => {
+  it('reruns the actions that an edited file affects, and gets the rest from the cache', async () => {
     await bazel.run('clean');
     await bazel.write('greeting.txt', 'good morning\n');
     const run = await bazel.run('build', [...(await at(2)), '//:report']);
@@ -73,13 +73,13 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     expect(await readFile(bazel.built('reports/deep/report.txt'), 'utf8')).toBe('good morning 3\n');
   });
 
-  it('shows what a failing action wrote', async () => {
+  it('shows the output of a failing action', async () => {
     const run = await bazel.run('build', [...(await at(0)), '//:fails']);
     expect(run).toMatchObject({ code: 1, stderr: expect.stringContaining('this went wrong') });
     expect(run.stderr).toContain('Exit 3');
   });
 
-  it('sees a test end that takes longer than it may', async () => {
+  it('reports a test that exceeds its timeout', async () => {
     const run = await bazel.run('test', [...(await at(1)), '--test_timeout=1', '//:sleeps']);
     expect(run).toMatchObject({ code: 3, stdout: expect.stringMatching(/sleeps +TIMEOUT/) });
   });
@@ -119,7 +119,7 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     },
   );
 
-  it('leaves no action behind that nobody waits for when it is interrupted', async () => {
+  it('leaves no orphaned action when it is interrupted', async () => {
     const run = bazel.start('build', [...(await at(2)), '//:endless']);
     const job = await waitUntil('the action to run', async () => {
       const [found] = await jobsOf(cluster().node(0), 'endless');
@@ -130,7 +130,7 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     expect(await cluster().node(0).api.waitFinal(job.id)).toMatchObject({ state: 'cancelled' });
   });
 
-  it('heals what the cluster lost: inputs are sent again, and results whose files are gone are made anew', async () => {
+  it('recovers from lost blobs by uploading inputs again and rebuilding outputs', async () => {
     const input = `${randomUUID()}\n`.repeat(1000);
     const rule = (name: string): string =>
       `genrule(name = "${name}", srcs = ["input"], outs = ["${name}.txt"], cmd = "cat $< $< > $@")\n`;
@@ -146,7 +146,7 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     }
   });
 
-  it('comes to the right end though the leader, which it talks to, and then a runner are killed', async () => {
+  it('finishes correctly although the leader, which it is connected to, and then a runner are killed', async () => {
     const leader = await cluster().leader();
     const [node, other] = await cluster().followers();
     if (node === undefined || other === undefined) throw new Error('a cluster of three has two followers');

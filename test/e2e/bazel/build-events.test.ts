@@ -11,7 +11,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const absent = whyNoBazel();
 const ID = '0d9a6c1e-0000-4000-8000-000000000001';
 
-describe.skipIf(absent !== null)(`what Bazel tells of a build${absent === null ? '' : ` (${absent})`}`, () => {
+describe.skipIf(absent !== null)(`the build events of Bazel${absent === null ? '' : ` (${absent})`}`, () => {
   const cluster = useCluster({ size: 3 });
   let bazel: BazelWorkspace;
   /** Versions of Bazel before 5 send no token with events. */
@@ -29,7 +29,7 @@ describe.skipIf(absent !== null)(`what Bazel tells of a build${absent === null ?
     await bazel?.close();
   });
 
-  it('is read whole at another node, with its actions, though the node that heard it was killed', async () => {
+  it('are complete at another node, with their actions, although the node that received them was killed', async () => {
     const gate = join(cluster().folder, 'gate');
     const quick = '[genrule(name = "r%d" % n, outs = ["r%d.txt" % n], cmd = "echo %d > $@" % n) for n in range(8)]';
     const held = `genrule(name = "held", outs = ["held.txt"], cmd = "until [ -e ${gate} ]; do sleep 0.1; done; touch $@")`;

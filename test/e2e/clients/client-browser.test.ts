@@ -83,7 +83,7 @@ async function open(host: string): Promise<unknown> {
   }
 }
 
-describe.skipIf(SKIP_BROWSER_TESTS)('the client in a page', () => {
+describe.skipIf(SKIP_BROWSER_TESTS)('the client in a web page', () => {
   beforeAll(async () => {
     const folder = join(cluster().folder, 'program');
     await installClient(folder);
@@ -99,7 +99,7 @@ describe.skipIf(SKIP_BROWSER_TESTS)('the client in a page', () => {
     expect(await open('127.0.0.1')).toEqual({ state: 'succeeded', stdout: 'from a page\n', items: ['a', 'b'] });
   });
 
-  it('gets nothing from any other', async () => {
+  it('is refused from any other origin', async () => {
     expect(await open('localhost')).toEqual({ error: 'UnreachableError' });
   });
 });

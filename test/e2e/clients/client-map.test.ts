@@ -34,7 +34,7 @@ async function jobsOf(name: string): Promise<number> {
 const inOrder = ITEMS.map((item) => [item, item % 2]);
 
 describe('a map over items', () => {
-  it('goes on where it was when its program dies and begins anew under the same key', async () => {
+  it('resumes when its program crashes and restarts with the same key', async () => {
     let alive = true;
     const dying = await clientOf([0], (...request) => (alive ? fetch(...request) : new Promise(() => undefined)));
     const options = { name: 'twice', idempotencyKey: 'nightly', ahead: 16, maxRunning: 8 };
@@ -48,7 +48,7 @@ describe('a map over items', () => {
     expect(await jobsOf('twice')).toBe(ITEMS.length);
   });
 
-  it('loses and repeats nothing when the node that it speaks with is killed', async () => {
+  it('loses and repeats nothing when the node that it is connected to is killed', async () => {
     const client = await clientOf([1, 2, 0]);
     const results = [];
     for await (const { item, job } of mapOver(client, { name: 'killed', ahead: 16, order: 'items' })) {

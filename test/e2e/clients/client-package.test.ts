@@ -34,7 +34,7 @@ async function runProgram(node: string, file: string): Promise<string> {
 }
 
 describe('the package of the client', () => {
-  it('brings nothing but itself', async () => {
+  it('has no dependencies', async () => {
     const installed = await readdir(join(folder, 'node_modules'));
     expect(installed.filter((name) => !name.startsWith('.'))).toEqual(['quorate']);
     const files = await readdir(join(folder, 'node_modules/quorate'));
@@ -45,7 +45,7 @@ describe('the package of the client', () => {
     }
   });
 
-  it('tells the type checker of all that the page uses, without further packages', async () => {
+  it('type-checks the examples of its page without further packages', async () => {
     const files = examples.map((_, at) => `example-${at}.ts`);
     for (const [at, { code }] of examples.entries()) await writeFile(join(folder, files[at] ?? ''), code);
     expect(await checkTypes(folder, files)).toBe('');
@@ -62,7 +62,7 @@ describe('the package of the client', () => {
     expect(await checkTypes(folder, ['wrong.ts'])).toContain('JobView');
   });
 
-  it.skipIf(older === null)('runs on the Node that the machine has', async () => {
+  it.skipIf(older === null)('runs on the system version of Node', async () => {
     for (const { name, code, output } of examples) {
       await writeFile(join(folder, 'older.js'), code);
       expect(await runProgram(older ?? '', 'older.js'), name).toBe(output);
@@ -71,7 +71,7 @@ describe('the package of the client', () => {
 });
 
 describe('a program that runs as a job', () => {
-  it('maps over items with nothing but its environment, and the jobs become its children', async () => {
+  it('maps over items using only its environment, and the jobs become its children', async () => {
     const example = examples.find(({ name }) => name === 'Many jobs 1');
     const file = join(folder, 'parent.js');
     await writeFile(file, example?.code ?? '');
@@ -83,13 +83,13 @@ describe('a program that runs as a job', () => {
   });
 });
 
-describe('the page on the client', () => {
+describe('the page about the client', () => {
   it('shows the output of each of its programs', async () => {
     const page = await readFile(PAGE, 'utf8');
     expect(examples).toHaveLength(page.split('```js\n').length - 1);
   });
 
-  it.each(examples)('tells the truth below "$name"', async ({ name, code, output }) => {
+  it.each(examples)('shows the real output below "$name"', async ({ name, code, output }) => {
     const file = `${name.replaceAll(/\W+/g, '-')}.js`;
     await writeFile(join(folder, file), code);
     expect(await runProgram(process.execPath, file)).toBe(output);

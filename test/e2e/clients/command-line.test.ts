@@ -21,7 +21,7 @@ describe('the command line', () => {
     return runQuorate(args, { env, stdin });
   }
 
-  it('passes the output and the exit code of a job on', async () => {
+  it('passes on the output and the exit code of a job', async () => {
     const result = await quorate(['run', '--', 'sh', '-c', 'echo out; echo err >&2; exit 3']);
     expect(result).toMatchObject({ code: 3, stdout: 'out\n' });
     expect(result.stderr).toContain('err');
@@ -42,11 +42,11 @@ describe('the command line', () => {
     expect((await quorate(['batch', file])).code).toBe(0);
   });
 
-  it('makes a token to join with', async () => {
+  it('creates a join token', async () => {
     expect((await quorate(['token', 'create', '--join'])).stdout).toMatch(/qj1_/);
   });
 
-  it('ends with 1 when the job it waited for failed', async () => {
+  it('exits with 1 when the job it waited for failed', async () => {
     const { id } = await cluster()
       .node(0)
       .api.submit({ command: ['false'] });
@@ -57,11 +57,11 @@ describe('the command line', () => {
     ['2 for wrong usage', ['submit', '--no-such-flag'], 2],
     ['3 when no node is reachable', ['jobs', '--url', 'http://127.0.0.1:1'], 3],
     ['4 for a refusal', ['status', '018f0000-0000-7000-8000-000000000000'], 4],
-  ])('ends with %s', async (_what, args, code) => {
+  ])('exits with %s', async (_what, args, code) => {
     expect((await quorate(args)).code).toBe(code);
   });
 
-  it('shows the whole cluster, and how many jobs a second it does', async () => {
+  it('shows the whole cluster and its rate of jobs', async () => {
     const file = join(cluster().folder, 'more.ndjson');
     await writeFile(file, '{"command":["true"]}\n{"command":["false"]}\n'.repeat(5));
     const before = await quorate(['top', '--once', '--json']);
@@ -118,7 +118,7 @@ describe('the command line', () => {
     expect(JSON.parse(listed.stdout)).toMatchObject({ state: 'cancelled' });
   });
 
-  it('tells what to do next when it is refused', async () => {
+  it('suggests the next step when a request is refused', async () => {
     const reading = (await quorate(['token', 'create', '--scope', 'jobs:read'])).stdout.trim();
     const group = (await quorate(['group', 'create'])).stdout.trim();
     await quorate(['group', 'close', group]);
@@ -134,7 +134,7 @@ describe('the command line', () => {
     }
   });
 
-  it('helps without a node', async () => {
+  it('prints its help without a node', async () => {
     const result = await runQuorate(['--help']);
     expect(result.code).toBe(0);
     expect(result.stdout).toMatch(/\bdev\b[\s\S]*\bup\b[\s\S]*\brun\b/);

@@ -24,7 +24,7 @@ beforeAll(async () => {
   for (const { file, code } of examples) await writeFile(join(folder, file), code);
 });
 
-describe('the page on quorate/test', () => {
+describe('the page about quorate/test', () => {
   it('shows the output of each of its programs', async () => {
     expect(examples).toHaveLength((await readFile(PAGE, 'utf8')).split('```js\n').length - 1);
   });

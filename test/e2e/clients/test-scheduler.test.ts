@@ -118,7 +118,7 @@ describe('quorate test on three nodes', () => {
     expect(await waitUntil('its end', () => !existsSync(file) || readFileSync(file).length === 0 || null)).toBe(true);
   });
 
-  it('says why its workers wait', async () => {
+  it('reports why its workers wait', async () => {
     await client.call('PUT /v1/queues/:name', { params: { name: 'held' }, body: { paused: true } });
     const command = (await shellSuite({ a: ':' }, env)).start('--queue', 'held');
     await waitUntil('the reason', () => command.written.stderr.includes('paused') || null);
@@ -131,7 +131,7 @@ describe('quorate test on three nodes', () => {
     expect((await client.jobs.wait((await client.jobs.list()).items[0]!.id)).exitCode).toBe(129);
   });
 
-  it('loses and fails no test when the machine dies that leads, serves the command and runs tests', async () => {
+  it('loses and fails no test when the machine dies that is the leader, serves the command and runs tests', async () => {
     const names = Array.from({ length: 30 }, (_, at) => `t${at}`);
     const { start, shared, report } = await shellSuite(
       Object.fromEntries(names.map((name) => [name, `echo >> $SHARED/begun; ${UNTIL_GO}`])),

@@ -40,7 +40,7 @@ describe('quorate top on three nodes', () => {
     expect(told[0]?.totals).toEqual(seen.stats.totals);
   });
 
-  it('goes on at another node when one is gone, and shows which, also when none leads any more', async () => {
+  it('switches to another node when one fails, and shows which, even without a leader', async () => {
     const gone = (await cluster().node(0).requireFile()).nodeId;
     await cluster().node(0).killMachine();
     await waitUntil('the dead member to be shown', async () => {

@@ -31,7 +31,7 @@ describe('a node started with up', () => {
     anonymous.close();
   });
 
-  it('refuses a token that it never gave', async () => {
+  it('refuses a token that it never issued', async () => {
     const admin = await cluster().adminToken();
     const forged = `${admin.slice(0, -1)}${admin.endsWith('a') ? 'b' : 'a'}`;
     const stranger = await cluster().node(0).withToken(forged);
@@ -39,7 +39,7 @@ describe('a node started with up', () => {
     stranger.close();
   });
 
-  it('answers its health to anyone', async () => {
+  it('answers health checks without a token', async () => {
     const anonymous = await cluster().node(0).withToken(null);
     expect((await anonymous.http.get('/healthz')).status).toBe(200);
     expect((await anonymous.http.get('/readyz')).status).toBe(200);
@@ -53,7 +53,7 @@ describe('a node started with up', () => {
     expect((await http.post('/v1/jobs', spec, { headers: { origin: 'http://evil.example' } })).status).toBe(403);
   });
 
-  it('gives whoever can read its data folder a new admin token', async () => {
+  it('issues a new admin token to anyone who can read its data folder', async () => {
     const { dataDir } = cluster().node(0);
     const recovered = await runQuorate(['token', 'recover', '--data', dataDir, '--json']);
     expect(recovered.code, recovered.stderr).toBe(0);
@@ -63,7 +63,7 @@ describe('a node started with up', () => {
     admin.close();
   });
 
-  it('keeps its tokens in files that only the owner reads', async () => {
+  it('keeps its tokens in files that only the owner can read', async () => {
     for (const name of ['admin.token', 'join.token']) {
       expect((await stat(join(cluster().node(0).dataDir, name))).mode & 0o777).toBe(0o600);
     }
@@ -79,7 +79,7 @@ describe('quorate dev', () => {
     await temp?.remove();
   });
 
-  it('refuses to listen without authentication on an address that others reach', async () => {
+  it('refuses to listen without authentication on a non-loopback address', async () => {
     temp = await makeTempFolder('open');
     node = new NodeProcess({ name: 'open', folder: join(temp.path, 'open') });
     await node.launch('dev', ['--http', '0.0.0.0:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0']);

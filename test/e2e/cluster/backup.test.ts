@@ -16,7 +16,7 @@ describe('a backup of a running cluster', () => {
 
   afterEach(() => restored.forEach((node) => node.destroy()));
 
-  it('becomes a new cluster of one with all jobs; what ran is lost and tried again as its retry says', async () => {
+  it('restores as a new cluster of one with all jobs; running attempts are lost and retried by their policy', async () => {
     const [first, other] = [cluster().node(0), cluster().node(1)];
     const done = await first.api.submit({ command: ['true'], name: 'done' });
     await first.api.waitFinal(done.id);
@@ -65,7 +65,7 @@ describe('a backup of a running cluster', () => {
     expect((await first.api.job(again.id)).attempts).toHaveLength(1);
   });
 
-  it('is refused when one byte of it is another, and leaves no folder behind', async () => {
+  it('is refused when one byte is changed, and leaves no folder behind', async () => {
     const file = join(cluster().folder, 'other.backup');
     expect((await quorate(cluster().node(0), ['backup', file])).code).toBe(0);
     const bytes = await readFile(file);

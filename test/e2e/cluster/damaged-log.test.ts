@@ -11,7 +11,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 describe('a node of three whose data is damaged', () => {
   const cluster = useCluster({ size: 3, flags: ['--compare-state', '500ms'] });
 
-  it('does not vote, and comes back as a learner under a new id in the place of the old one', async () => {
+  it('does not vote, and rejoins as a learner under a new id that replaces the old one', async () => {
     const [witness, victim] = [cluster().node(0), cluster().node(1)];
     const { nodeId: formerId } = await victim.requireFile();
     const { id } = await witness.api.submit({ command: ['echo', 'kept'] });
@@ -48,7 +48,7 @@ describe('a node of three whose data is damaged', () => {
     expect((await victim.requireFile()).nodeId).toBe(nodeId);
   });
 
-  it('stops when its state differs from that of the others, and comes back with theirs', async () => {
+  it('stops when its state differs from that of the others, and rejoins with theirs', async () => {
     const [witness, victim] = [cluster().node(0), cluster().node(2)];
     // It compares the members more often than nodes that were restarted since.
     await cluster().transferTo(witness);
@@ -75,7 +75,7 @@ describe('a node of three whose data is damaged', () => {
     expect((await victim.api.job(id)).spec.command).toEqual(['echo', 'right']);
   });
 
-  it('does not begin anew under the old id when its log is gone altogether', async () => {
+  it('does not start under the old id when its whole log is gone', async () => {
     const victim = cluster().node(2);
     await victim.killMachine();
     const aside = join(cluster().folder, 'lost');

@@ -19,7 +19,7 @@ async function quorate(args: readonly string[], trusted?: string): Promise<Comma
   return runQuorate(args, { env });
 }
 
-it('the command line uses a node whose certificate it trusts, and says how to trust another one', async () => {
+it('the command line uses a node whose certificate it trusts, and explains how to trust another one', async () => {
   expect(await quorate(['run', '--', 'echo', 'hi'], certificateFile)).toMatchObject({ code: 0, stdout: 'hi\n' });
   const refused = await quorate(['jobs']);
   expect(refused.code).toBe(3);

@@ -29,7 +29,7 @@ describe('joining', () => {
 
   afterEach(() => extra?.destroy());
 
-  it('refuses a token that was used as often as it may be', async () => {
+  it('refuses a token that is used up', async () => {
     const token = await joinToken(cluster(), { uses: 1, ttl: '1h' });
     await cluster().join(token);
     extra = cluster().add();
@@ -48,13 +48,13 @@ describe('joining', () => {
     cluster().nodes.pop();
   });
 
-  it('refuses what is no token at all', async () => {
+  it('refuses a malformed token', async () => {
     extra = cluster().add();
     await expectRefused(extra, 'not-a-token', /join/i);
     cluster().nodes.pop();
   });
 
-  it('makes a node a voter that comes back with nothing but its data folder', async () => {
+  it('promotes a node to voter, which then restarts with only its data folder', async () => {
     const node = cluster().nodes.at(-1)!;
     const { nodeId } = await node.requireFile();
     await waitUntil('the joiner to vote', async () => {
@@ -67,7 +67,7 @@ describe('joining', () => {
     expect((await node.api.cluster()).clusterId).toBe((await cluster().node(0).api.cluster()).clusterId);
   });
 
-  it('leaves the cluster as it was after all refusals', async () => {
+  it('leaves the cluster unchanged after all refusals', async () => {
     const { members } = await cluster().node(0).api.cluster();
     expect(members).toHaveLength(cluster().nodes.length);
   });
@@ -87,7 +87,7 @@ describe('a node with the key of another cluster', () => {
     await newer.close();
   });
 
-  it('is told so', async () => {
+  it('reports that the key is wrong', async () => {
     const token = await older.node(0).readSecret('join.token');
     const { p2p } = await older.node(0).requireFile();
     await older.node(0).stop();

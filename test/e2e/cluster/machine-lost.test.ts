@@ -4,7 +4,7 @@ import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-describe('a machine that vanishes', () => {
+describe('a lost machine', () => {
   const cluster = useCluster({ size: 3 });
 
   it('costs its job one lost attempt, and the job succeeds elsewhere', async () => {

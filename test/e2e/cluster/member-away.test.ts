@@ -4,10 +4,10 @@ import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-describe('a voter that was away while the members changed', () => {
+describe('a voter that was down while the membership changed', () => {
   const cluster = useCluster({ size: 3 });
 
-  it('finds the leader that it never heard of', async () => {
+  it('finds a leader that it does not know yet', async () => {
     const [gone, witness, away] = [cluster().node(0), cluster().node(1), cluster().node(2)];
     const goneId = await idOf(gone);
     const awayId = await idOf(away);

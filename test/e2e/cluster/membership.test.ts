@@ -86,63 +86,67 @@ class Submitting {
   }
 }
 
-describe('a cluster that grows from one to five and shrinks to three while jobs come in', () => {
+describe('a cluster that grows from one to five and shrinks to three while jobs are submitted', () => {
   const cluster = useCluster({ size: 1 });
 
-  it('promotes by itself, hands over, removes even its leader, and loses no job', { timeout: 300_000 }, async () => {
-    const first = cluster().node(0);
-    const submitting = new Submitting(cluster());
-    await cluster().join();
-    const invited = await first.api.http.post('/v1/cluster/members', {});
-    const { token, command } = expectStatus(invited, 201).json<InvitationView>();
-    expect(command).toBe(`quorate up --join ${token}`);
-    await cluster().join(token);
-    expect((await voters(first, 3)).faultTolerance).toBe(1);
+  it(
+    'promotes automatically, transfers leadership, removes even its leader, and loses no job',
+    { timeout: 300_000 },
+    async () => {
+      const first = cluster().node(0);
+      const submitting = new Submitting(cluster());
+      await cluster().join();
+      const invited = await first.api.http.post('/v1/cluster/members', {});
+      const { token, command } = expectStatus(invited, 201).json<InvitationView>();
+      expect(command).toBe(`quorate up --join ${token}`);
+      await cluster().join(token);
+      expect((await voters(first, 3)).faultTolerance).toBe(1);
 
-    expect((await set(first, { voters: 5 })).settings).toMatchObject({ voters: 5, replaceDeadAfter: 'automatic' });
-    await cluster().join();
-    await cluster().join();
-    await voters(first, 5);
-    // On a busy machine one may have been silent a moment ago.
-    const five = await waitUntil('nothing to be warned of', async () => {
-      const view = await read(first);
-      return view.warnings.length === 0 ? view : null;
-    });
-    expect(five.faultTolerance).toBe(2);
-    for (const member of five.members) {
-      expect(member).toMatchObject({ health: 'alive', appliedIndex: expect.any(Number), lag: expect.any(Number) });
-      expect(member.lastSeen).not.toBe(null);
-    }
+      expect((await set(first, { voters: 5 })).settings).toMatchObject({ voters: 5, replaceDeadAfter: 'automatic' });
+      await cluster().join();
+      await cluster().join();
+      await voters(first, 5);
+      // On a busy machine one may have been silent a moment ago.
+      const five = await waitUntil('nothing to be warned of', async () => {
+        const view = await read(first);
+        return view.warnings.length === 0 ? view : null;
+      });
+      expect(five.faultTolerance).toBe(2);
+      for (const member of five.members) {
+        expect(member).toMatchObject({ health: 'alive', appliedIndex: expect.any(Number), lag: expect.any(Number) });
+        expect(member.lastSeen).not.toBe(null);
+      }
 
-    const [leader, follower, next] = await leaderAndOthers();
-    const nextId = await idOf(next);
-    const handed = expectStatus(await follower.api.http.post('/v1/cluster/transfer', { to: nextId }), 200);
-    expect(handed.json<ClusterView>().leader).toBe(nextId);
+      const [leader, follower, next] = await leaderAndOthers();
+      const nextId = await idOf(next);
+      const handed = expectStatus(await follower.api.http.post('/v1/cluster/transfer', { to: nextId }), 200);
+      expect(handed.json<ClusterView>().leader).toBe(nextId);
 
-    // Each is asked about itself: the leader, and one that follows.
-    for (const leaving of [next, follower]) {
-      expect(existsSync(await fileThatStopsTheService(leaving))).toBe(false);
-      const path = `/v1/cluster/members/${await idOf(leaving)}`;
-      // The second request may come while a new leader is being elected.
-      await waitUntil('the removal to be accepted', async () =>
-        (await leaving.api.http.send('DELETE', path, {})).status === 200 ? true : null,
-      );
-      await expectRemoved(leaving);
-    }
-    const three = await voters(leader, 3);
-    expect(rolesOf(three)).not.toHaveProperty(nextId);
-    const runners = (await leader.api.runners()).map(({ id }) => id);
-    expect(runners.toSorted()).toEqual(three.members.map(({ id }) => id).toSorted());
+      // Each is asked about itself: the leader, and one that follows.
+      for (const leaving of [next, follower]) {
+        expect(existsSync(await fileThatStopsTheService(leaving))).toBe(false);
+        const path = `/v1/cluster/members/${await idOf(leaving)}`;
+        // The second request may come while a new leader is being elected.
+        await waitUntil('the removal to be accepted', async () =>
+          (await leaving.api.http.send('DELETE', path, {})).status === 200 ? true : null,
+        );
+        await expectRemoved(leaving);
+      }
+      const three = await voters(leader, 3);
+      expect(rolesOf(three)).not.toHaveProperty(nextId);
+      const runners = (await leader.api.runners()).map(({ id }) => id);
+      expect(runners.toSorted()).toEqual(three.members.map(({ id }) => id).toSorted());
 
-    const ids = await submitting.stop();
-    expect(ids.length).toBeGreaterThan(20);
-    for (const id of ids) expect((await leader.api.waitFinal(id)).state).toBe('succeeded');
+      const ids = await submitting.stop();
+      expect(ids.length).toBeGreaterThan(20);
+      for (const id of ids) expect((await leader.api.waitFinal(id)).state).toBe('succeeded');
 
-    await next.launch('up', []);
-    await expectRemoved(next);
-    await next.launch('up', ['--join', token, ...ANY_PORT]);
-    await expectRemoved(next);
-  });
+      await next.launch('up', []);
+      await expectRemoved(next);
+      await next.launch('up', ['--join', token, ...ANY_PORT]);
+      await expectRemoved(next);
+    },
+  );
 
   async function leaderAndOthers(): Promise<readonly [NodeProcess, NodeProcess, NodeProcess]> {
     const leader = await cluster().leader();
@@ -155,7 +159,7 @@ describe('a cluster of three that lost a voter', () => {
   const cluster = useCluster({ size: 3 });
 
   it(
-    'warns, refuses what would stop it, and replaces the dead one when it is told to',
+    'warns, refuses changes that would lose the quorum, and replaces the dead voter on request',
     { timeout: 300_000 },
     async () => {
       const leader = await cluster().leader();
@@ -198,7 +202,7 @@ describe('a cluster of three that lost a voter', () => {
   );
 
   it(
-    'tells a member that was removed while it was away, and keeps a demoted one from voting',
+    'notifies a member that was removed while it was down, and keeps a demoted one from voting',
     { timeout: 300_000 },
     async () => {
       const leader = await cluster().leader();

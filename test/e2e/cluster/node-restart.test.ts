@@ -36,7 +36,7 @@ describe('a node that stops while a job runs', () => {
     expect(await node.api.logs(id)).toBe('before\nafter\n');
   });
 
-  it('has the result of a job that ended while the node was away', async () => {
+  it('has the result of a job that ended while the node was down', async () => {
     const node = cluster().node(0);
     const go = `${cluster().folder}/go-away`;
     const done = `${cluster().folder}/done-away`;
@@ -55,7 +55,7 @@ describe('a node that stops while a job runs', () => {
     expect(job.attempts).toHaveLength(1);
   });
 
-  it('keeps what it knew of finished jobs, with their logs', async () => {
+  it('keeps finished jobs and their logs', async () => {
     const node = cluster().node(0);
     const { id } = await node.api.submit({ command: ['echo', 'kept'] });
     const before = await node.api.waitFinal(id);

@@ -5,11 +5,11 @@ import { expectStatus } from '../../support/nodes/node-api.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-describe('a cluster of three that lost two for good', () => {
+describe('a cluster of three that lost two nodes permanently', () => {
   // What runs outlasts the commands in between, on a slow machine too.
   const cluster = useCluster({ size: 3, flags: ['--runner-lease', '2m'] });
 
-  it('is brought back from the one that is left, with its jobs, and refuses those that were left behind', async () => {
+  it('is recovered from the remaining node with its jobs, and refuses its former members', async () => {
     const [left, old, gone] = [cluster().node(0), cluster().node(1), cluster().node(2)];
     const { clusterId } = await left.api.cluster();
     const { nodeId: leftId } = await left.requireFile();

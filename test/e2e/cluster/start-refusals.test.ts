@@ -53,7 +53,7 @@ describe('starting a node', () => {
     expect((await node.api.cluster()).clusterId).toBe(before.clusterId);
   });
 
-  it('goes on with its cluster when --bootstrap is said again', async () => {
+  it('continues with its cluster when --bootstrap is repeated', async () => {
     const node = other.node(0);
     const before = await node.api.cluster();
     await node.stop();
@@ -61,7 +61,7 @@ describe('starting a node', () => {
     expect((await node.api.cluster()).clusterId).toBe(before.clusterId);
   });
 
-  it('refuses a data folder that a newer program wrote, and leaves it as it is', async () => {
+  it('refuses a data folder that a newer version wrote, and leaves it unchanged', async () => {
     const node = other.node(0);
     const format = join(node.dataDir, 'format.json');
     await node.stop();
@@ -85,7 +85,7 @@ describe('starting a node', () => {
     other.nodes.pop();
   });
 
-  it('says what to do when a folder holds no cluster and no flag tells', async () => {
+  it('suggests the next step when a folder has no cluster and no flag creates or joins one', async () => {
     await expectRefused(home.add(), ANY_PORT, /--bootstrap|--join/);
     home.nodes.pop();
   });

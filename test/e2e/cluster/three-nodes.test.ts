@@ -11,7 +11,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 describe('three nodes', () => {
   const cluster = useCluster({ size: 3 });
 
-  it('takes a batch at a follower, runs it, and shows every log at the third node', async () => {
+  it('accept a batch at a follower, run it, and show every log at the third node', async () => {
     const [follower, third] = await cluster().followers();
     const count = 60;
     const specs = Array.from({ length: count }, (_, index) => ({ command: ['sh', '-c', `echo job ${index}`] }));
@@ -26,7 +26,7 @@ describe('three nodes', () => {
     }
   });
 
-  it('runs jobs on every machine', async () => {
+  it('run jobs on every machine', async () => {
     const node = cluster().node(1);
     const lines = await node.api.submitBatch(Array.from({ length: 30 }, () => ({ command: ['sleep', '0.3'] })));
     const runners = new Set<string>();
@@ -38,7 +38,7 @@ describe('three nodes', () => {
     expect(runners.size).toBe(3);
   });
 
-  it('answers the same linearizable read at every node as soon as the submission is acknowledged', async () => {
+  it('return the same linearizable read at every node as soon as the submission is acknowledged', async () => {
     for (let round = 0; round < 10; round += 1) {
       const { id } = await cluster()
         .node(round % 3)
@@ -47,7 +47,7 @@ describe('three nodes', () => {
     }
   });
 
-  it('follows the log of a job that runs elsewhere, as it is written', async () => {
+  it('follow the log of a job that runs elsewhere, as it is written', async () => {
     const [first, second] = cluster().nodes;
     const { id } = await first!.api.submit({
       command: ['sh', '-c', 'for i in 1 2 3; do echo line $i; sleep 0.2; done'],
@@ -58,7 +58,7 @@ describe('three nodes', () => {
     expect(await second!.api.logs(id, 'follow=true&tail=2')).toBe('line 2\nline 3\n');
   });
 
-  it('shows a large output of a job that runs elsewhere, as a whole and as it is written', async () => {
+  it('show a large output of a job that runs elsewhere, as a whole and as it is written', async () => {
     const [first, second] = cluster().nodes;
     const { id } = await first!.api.submit({
       command: ['sh', '-c', 'sleep 0.3; head -c 3000000 /dev/zero | tr "\\0" x; echo end'],
@@ -69,7 +69,7 @@ describe('three nodes', () => {
     expect((await second!.api.logs(id)) === whole).toBe(true);
   });
 
-  it('gives one job for one idempotency key, whichever node is asked', async () => {
+  it('create one job per idempotency key, whichever node receives the request', async () => {
     const headers = { 'idempotency-key': 'once' };
     const spec = { command: ['true'], name: 'once' };
     const first = await cluster().node(0).api.http.post('/v1/jobs', spec, { headers });
@@ -93,7 +93,7 @@ describe('three nodes', () => {
       return { id, url: `http://${http}`, token, env: { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token } };
     }
 
-    it('has the terminal of its user, which is as before afterwards', async () => {
+    it('uses the terminal of its user, and restores it afterwards', async () => {
       const { id, env } = await runningJob();
       const user = await startAtTerminal(`${QUORATE} shell ${id}; echo left with $?; stty -a`, env);
       await user.shows(/[$#] $/);
@@ -130,7 +130,7 @@ describe('three nodes', () => {
       await waitUntil('the command to end', () => (readProcessStat(pid) === null ? true : null));
     });
 
-    it('ends with its exit code, and is refused with the next step', async () => {
+    it('exits with its exit code, and suggests the next step when it is refused', async () => {
       const { id, env } = await runningJob();
       const run = (...args: string[]) => runQuorate(args, { env, stdin: 'in' });
       expect(await run('exec', '-i', id, '--', 'sh', '-c', 'cat; echo err >&2; exit 9')).toEqual({

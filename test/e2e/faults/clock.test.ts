@@ -18,7 +18,7 @@ describeFaults(
   () => {
     const faults = useFaultCluster({ size: 3, env: fakeClock });
 
-    it('serve when the clock of the leader jumps ahead and back', async () => {
+    it('stay available when the clock of the leader jumps ahead and back', async () => {
       const { cluster } = faults();
       await faults().run("the leader's clock jumps", async (run) => {
         const leader = await cluster.leader();
@@ -32,7 +32,7 @@ describeFaults(
       });
     });
 
-    it('serve when the clocks of all differ, and the leader changes', async () => {
+    it('stay available when all clocks differ and the leader changes', async () => {
       const { cluster } = faults();
       await faults().run('all clocks differ', async (run) => {
         const since = performance.now();

@@ -7,7 +7,7 @@ import type { NodeProcess } from '../../support/nodes/node-process.ts';
 
 const DISK_MB = 96;
 
-describeFaults('three nodes, one with a disk that is full', () => {
+describeFaults('three nodes, one with a full disk', () => {
   const disks = new Map<string, string>();
   const faults = useFaultCluster({
     size: 3,
@@ -20,7 +20,7 @@ describeFaults('three nodes, one with a disk that is full', () => {
   });
 
   for (const role of ['follower', 'leader'] as const) {
-    it(`go on when it is the ${role}'s, and take it back when there is room`, async () => {
+    it(`stay available when it is the ${role}'s, which catches up once there is space`, async () => {
       const { cluster } = faults();
       const full = cluster.node(1);
       await lead(role === 'leader' ? full : cluster.node(0));
@@ -45,7 +45,7 @@ describeFaults('three nodes, one with a disk that is full', () => {
 });
 
 describeFaults(
-  'three nodes, one with a disk that fails',
+  'three nodes, one with a failing disk',
   () => {
     let backing = '';
     let data = '';
@@ -59,7 +59,7 @@ describeFaults(
       cleanUp: () => removeDisk(data),
     });
 
-    it('go on without it when it is that of the leader', async () => {
+    it('stay available when it is that of the leader', async () => {
       const { cluster } = faults();
       const broken = cluster.node(2);
       await cluster.transferTo(broken);

@@ -8,7 +8,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 describeFaults('five nodes', () => {
   const faults = useFaultCluster({ size: 5 });
 
-  it('serve at the side of the majority when the leader is on the other', async () => {
+  it('stay available on the majority side when the leader is in the minority', async () => {
     const { cluster, lab, hostOf } = faults();
     await faults().run('leader in the minority', async (run) => {
       const leader = await cluster.leader();
@@ -21,7 +21,7 @@ describeFaults('five nodes', () => {
     });
   });
 
-  it('serve while one node alone holds two halves together', async () => {
+  it('stay available while one node is the only bridge between two halves', async () => {
     const { cluster, lab, hostOf } = faults();
     await faults().run('bridge', async (run) => {
       const leader = await cluster.leader();
@@ -37,7 +37,7 @@ describeFaults('five nodes', () => {
     });
   });
 
-  it('serve while each reaches its two neighbours only', async () => {
+  it('stay available while each reaches only its two neighbours', async () => {
     const { lab } = faults();
     await faults().run('ring', async (run) => {
       const { hosts } = lab;
@@ -51,7 +51,7 @@ describeFaults('five nodes', () => {
     });
   });
 
-  it('serve without two of them, the leader among these', async () => {
+  it('stay available without two of them, including the leader', async () => {
     const { cluster } = faults();
     await faults().run('two killed', async (run) => {
       const leader = await cluster.leader();
@@ -65,7 +65,7 @@ describeFaults('five nodes', () => {
     });
   });
 
-  it('serve while members come and go, the leader among them', async () => {
+  it('stay available while members join and leave, including the leader', async () => {
     const { cluster } = faults();
     await faults().run('members come and go', async (run) => {
       const joiner = await cluster.join();

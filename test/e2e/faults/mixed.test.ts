@@ -11,11 +11,11 @@ import { SEED } from '../../support/random-runs.ts';
 const TURNS = 7;
 const TURN_MS = 1_500;
 
-describeFaults('three nodes under faults that overlap', () => {
+describeFaults('three nodes under overlapping faults', () => {
   const faults = useFaultCluster({ size: 3 });
 
   for (const seed of [SEED, SEED + 1]) {
-    it(`hold what they acknowledged (seed ${seed})`, async () => {
+    it(`keep all acknowledged writes (seed ${seed})`, async () => {
       const { cluster, lab } = faults();
       await faults().run(`mixed faults, seed ${seed}`, async () => {
         const trouble = new Trouble(cluster, lab, seeded(seed));

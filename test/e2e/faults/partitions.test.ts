@@ -2,10 +2,10 @@ import { it } from 'vitest';
 import { cutOneWay, partition } from '../../support/lab/links.ts';
 import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
 
-describeFaults('three nodes whose network falls apart', () => {
+describeFaults('three nodes in a partitioned network', () => {
   const faults = useFaultCluster({ size: 3 });
 
-  it('elect another leader when the one they have is cut off', async () => {
+  it('elect another leader when theirs is isolated', async () => {
     const { cluster, lab, hostOf } = faults();
     await faults().run('leader cut off', async (run) => {
       const others = await cluster.followers();
@@ -16,7 +16,7 @@ describeFaults('three nodes whose network falls apart', () => {
     });
   });
 
-  it('go on without a follower that is cut off', async () => {
+  it('stay available when a follower is isolated', async () => {
     const { cluster, lab, hostOf } = faults();
     await faults().run('follower cut off', async (run) => {
       const [lone] = await cluster.followers();
@@ -28,7 +28,7 @@ describeFaults('three nodes whose network falls apart', () => {
     });
   });
 
-  it('elect another leader when theirs can send and hears nobody', async () => {
+  it('elect another leader when theirs can send but not receive', async () => {
     const { cluster, hostOf } = faults();
     await faults().run('deaf leader', async (run) => {
       const leader = await cluster.leader();
@@ -40,7 +40,7 @@ describeFaults('three nodes whose network falls apart', () => {
     });
   });
 
-  it('elect another leader when theirs hears everybody and cannot send', async () => {
+  it('elect another leader when theirs can receive but not send', async () => {
     const { cluster, hostOf } = faults();
     await faults().run('mute leader', async (run) => {
       const leader = await cluster.leader();
@@ -52,7 +52,7 @@ describeFaults('three nodes whose network falls apart', () => {
     });
   });
 
-  it('keep their leader when a follower hears nobody', async () => {
+  it('keep their leader when a follower cannot receive', async () => {
     const { cluster, hostOf } = faults();
     await faults().run('deaf follower', async (run) => {
       const [deaf] = await cluster.followers();
@@ -64,7 +64,7 @@ describeFaults('three nodes whose network falls apart', () => {
     });
   });
 
-  it('acknowledge nothing while nobody reaches anybody, and everything after', async () => {
+  it('acknowledge nothing while all are isolated, and everything afterwards', async () => {
     const { lab } = faults();
     await faults().run('all apart', async (run) => {
       const since = performance.now();

@@ -3,10 +3,10 @@ import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-clu
 
 const BEYOND_THE_LEASE_MS = 5_000;
 
-describeFaults('three nodes whose processes die and stand still', () => {
+describeFaults('three nodes whose processes are killed or suspended', () => {
   const faults = useFaultCluster({ size: 3 });
 
-  it('go on when the leader is killed, and take it back', async () => {
+  it('stay available when the leader is killed, and it catches up after its restart', async () => {
     const { cluster } = faults();
     await faults().run('leader killed', async (run) => {
       const leader = await cluster.leader();
@@ -18,7 +18,7 @@ describeFaults('three nodes whose processes die and stand still', () => {
     });
   });
 
-  it('have everything after all of them were killed at once', async () => {
+  it('lose nothing when all of them are killed at once', async () => {
     const { cluster } = faults();
     await faults().run('all killed', async (run) => {
       await Promise.all(cluster.nodes.map((node) => node.killNode()));
@@ -28,7 +28,7 @@ describeFaults('three nodes whose processes die and stand still', () => {
     });
   });
 
-  it('have everything after two of three lost all their processes', async () => {
+  it('lose nothing when two of three lose all their processes', async () => {
     const { cluster } = faults();
     await faults().run('majority of machines killed', async (run) => {
       const lost = cluster.nodes.slice(0, 2);
@@ -39,7 +39,7 @@ describeFaults('three nodes whose processes die and stand still', () => {
     });
   });
 
-  it('go on when the leader stands still beyond every lease, and are not misled by it when it goes on', async () => {
+  it('stay available when the leader is suspended beyond every lease, and consistent when it resumes', async () => {
     const { cluster } = faults();
     await faults().run('leader paused', async (run) => {
       const leader = await cluster.leader();
@@ -52,7 +52,7 @@ describeFaults('three nodes whose processes die and stand still', () => {
     });
   });
 
-  it('acknowledge nothing while a majority stands still, and go on with it', async () => {
+  it('acknowledge nothing while a majority is suspended, and continue when it resumes', async () => {
     const { cluster } = faults();
     await faults().run('followers paused', async (run) => {
       const followers = await cluster.followers();
@@ -64,7 +64,7 @@ describeFaults('three nodes whose processes die and stand still', () => {
     });
   });
 
-  it('serve through a restart of each in turn', async () => {
+  it('stay available during a rolling restart', async () => {
     const { cluster } = faults();
     await faults().run('rolling restart', async (run) => {
       for (const node of cluster.nodes) {

@@ -7,20 +7,20 @@ describeFaults('three nodes on a bad network', () => {
   const faults = useFaultCluster({ size: 3 });
 
   describeFaults(
-    'that loses packets',
-    () => it('serve', () => serveUnder(faults(), 'loss', lose)),
+    'with packet loss',
+    () => it('stay available', () => serveUnder(faults(), 'loss', lose)),
     lacksLink('loss', lose),
   );
 
   describeFaults(
-    'that is narrow',
-    () => it('serve', () => serveUnder(faults(), 'narrow', narrow)),
+    'with low bandwidth',
+    () => it('stay available', () => serveUnder(faults(), 'narrow', narrow)),
     lacksLink('narrow links', narrow),
   );
 
   describeFaults(
-    'that is late and loses packets',
-    () => it('serve', () => serveUnder(faults(), 'netem', delay)),
+    'with delay and packet loss',
+    () => it('stay available', () => serveUnder(faults(), 'netem', delay)),
     lacksLink('netem', delay),
   );
 });

@@ -30,7 +30,7 @@ describe('quorate dev', () => {
     await temp.remove();
   });
 
-  it('runs a job posted by curl with no token, and the log reads what it wrote', async () => {
+  it('runs a job that curl posts without a token, and returns its output', async () => {
     const answer = await node.api.http.send('POST', '/v1/jobs', {
       body: '{"command":["echo","hi"]}',
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
@@ -43,7 +43,7 @@ describe('quorate dev', () => {
     expect(await node.api.logs(id)).toBe('hi\n');
   });
 
-  it('tells the exit code and both streams of a job that fails', async () => {
+  it('reports the exit code and both streams of a job that fails', async () => {
     const { id } = await node.api.submit({ command: ['sh', '-c', 'echo out; echo err >&2; exit 7'] });
     const job = await node.api.waitFinal(id);
     expect(job).toMatchObject({ state: 'failed', exitCode: 7 });
@@ -54,7 +54,7 @@ describe('quorate dev', () => {
   it.each([
     ['timeout', /ran longer than its timeout of 1000 ms/],
     ['idleTimeout', /wrote nothing for its idleTimeout of 1000 ms/],
-  ])('ends a job at its %s, and says so', async (limit, reason) => {
+  ])('ends a job at its %s, and reports the reason', async (limit, reason) => {
     const { id } = await node.api.submit({ command: ['sleep', '600'], [limit]: '1s' });
     const job = await node.api.waitFinal(id);
     expect(job).toMatchObject({ state: 'timedOut', reason: expect.stringMatching(reason) });
@@ -117,7 +117,7 @@ describe('quorate dev', () => {
     expect((await node.api.http.get(`/v2/${registry.host}/team/app/manifests/1`)).status).toBe(200);
   });
 
-  it('answers health, readiness, metrics and its own description', async () => {
+  it('serves health, readiness, metrics and its OpenAPI document', async () => {
     expect((await node.api.http.get('/healthz')).status).toBe(200);
     expect((await node.api.readiness()).status).toBe(200);
     expect((await node.api.http.get('/metrics')).text).toMatch(/^quorate_/m);

@@ -28,7 +28,7 @@ interface ImageConfig {
   readonly Cmd: readonly string[];
 }
 
-it.skipIf(reason !== null)('the image starts a node that runs jobs as a user without rights', async () => {
+it.skipIf(reason !== null)('the image starts a node that runs jobs as an unprivileged user', async () => {
   const temp = await makeTempFolder('image');
   onTestFinished(() => temp.remove());
   const env = cleanEnvironment({ BUILDAH_ISOLATION: 'chroot' });

@@ -167,7 +167,7 @@ describeFaults('the pods of the Kubernetes manifest', () => {
     expect(pods.runIn(pods.pods[1]!, process.execPath, '-e', CHECK_HEALTH, url).trim()).toBe('0');
   });
 
-  it('recover after all of them were gone, at new addresses', async () => {
+  it('recover at new addresses after all of them were deleted', async () => {
     const { clusterId } = await pods.pods[0]!.api.cluster();
     for (const pod of pods.pods) await pod.killMachine();
     await pods.start(...pods.pods);

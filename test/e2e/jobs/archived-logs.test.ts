@@ -8,10 +8,10 @@ import { waitUntil } from '../../support/wait-until.ts';
 const TALKING = 'for i in 1 2 3; do echo out $i; echo err $i >&2; sleep 0.4; done';
 const LONG_LINES = 300_000;
 
-describe('the logs of a machine that is gone for good', () => {
+describe('the logs of a machine that is lost permanently', () => {
   const cluster = useCluster({ size: 3 });
 
-  it('are read at the others, whole, by their last lines and by output', async () => {
+  it('can be read at the other nodes: whole, by tail and by stream', async () => {
     const [asked, lost, witness] = [cluster().node(0), cluster().node(1), cluster().node(2)];
     const submit = async (command: readonly string[]): Promise<string> => {
       const spec = { command, resources: { cpu: 0.1 }, constraints: [`host == ${lost.name}`] };
@@ -46,7 +46,7 @@ describe('the logs of a machine that is gone for good', () => {
 describe('the log of a job whose machine dies while it runs', () => {
   const cluster = useCluster({ size: 3 });
 
-  it('is read up to about its last second, also by who was following it', async () => {
+  it('can be read up to about its last second, also by a client that was following it', async () => {
     const [asked, lost, witness] = [cluster().node(0), cluster().node(1), cluster().node(2)];
     const command = ['sh', '-c', 'i=0; while :; do i=$((i+1)); echo line $i; echo error $i >&2; sleep 0.2; done'];
     const constraints = [`host == ${lost.name}`];

@@ -38,7 +38,7 @@ async function expectGoesOn(): Promise<void> {
   expect((await api.waitFinal((await api.submit({ command: ['true'] })).id)).state).toBe('succeeded');
 }
 
-describe('a tree that somebody made to do harm fails the job that names it, and no other', () => {
+describe('a malicious tree fails only the job that uses it', () => {
   it.each<[string, () => Promise<Digest>, RegExp]>([
     ['with a name that leads out', async () => folder(await fileAt('../../escaped')), /is not a valid file name/],
     ['with an absolute name', async () => folder(await fileAt('/tmp/escaped')), /is not a valid file name/],

@@ -117,7 +117,7 @@ async function quorate(args: readonly string[], stdin = '') {
   return runQuorate(args, { env, stdin });
 }
 
-describe('a job that cannot be taken', () => {
+describe('an invalid job', () => {
   it.each(REFUSALS)(
     'for %s is refused alone, in a batch, and at the command line',
     async (_what, spec, expected, detail) => {
@@ -137,7 +137,7 @@ describe('a job that cannot be taken', () => {
   );
 });
 
-describe('names of lines', () => {
+describe('refs of batch lines', () => {
   const cases: readonly (readonly [string, () => readonly object[], readonly (string | null)[]])[] = [
     ['of a line itself', () => [{ ref: 'a', dependsOn: [{ ref: 'a' }] }], ['unknownRef']],
     [
@@ -187,8 +187,8 @@ function codeOf(line: BatchLine): string | null {
   return 'error' in line ? line.error.code : null;
 }
 
-describe('a graph in one piece', () => {
-  it('runs in its order, over requests and chunks', async () => {
+describe('a graph in one batch', () => {
+  it('runs in order, across requests and chunks', async () => {
     const width = LIMITS.batchChunkJobs;
     const lines = [
       { ref: 'first', command: ['true'] },

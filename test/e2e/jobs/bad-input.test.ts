@@ -45,7 +45,7 @@ describe('bad input over HTTP', () => {
       },
     ],
     ['a list for a body', [GOOD], { status: 400, code: 'invalidRequest' }],
-  ])('refuses %s with a code and the field at fault', async (_what, spec, expected) => {
+  ])('refuses %s with a code and the invalid field', async (_what, spec, expected) => {
     expect(await refusal(spec)).toMatchObject(expected);
   });
 
@@ -58,12 +58,12 @@ describe('bad input over HTTP', () => {
     });
   });
 
-  it('refuses a body that is no JSON', async () => {
+  it('refuses a body that is not JSON', async () => {
     const answer = await cluster().node(0).api.http.send('POST', '/v1/jobs', { body: '{"command":' });
     expect([answer.status, answer.json<Problem>().code]).toEqual([400, 'invalidRequest']);
   });
 
-  it('takes the good lines around a bad one in a batch, and answers in order', async () => {
+  it('accepts the valid lines around an invalid one in a batch, and answers in order', async () => {
     const lines = [GOOD, 'this is no JSON', { ...GOOD, colour: 'red' }, GOOD, '{"command":["true"]', GOOD];
     const { http } = cluster().node(0).api;
     const answers = parseLines<BatchLine>((await http.postLines('/v1/jobs/batch', lines)).text);
@@ -74,7 +74,7 @@ describe('bad input over HTTP', () => {
     }
   });
 
-  it('refuses one oversized line of a batch and goes on behind it', async () => {
+  it('refuses one oversized line of a batch and continues after it', async () => {
     const large = { ...GOOD, stdin: 'x'.repeat(LIMITS.batchLineBytes) };
     const answers = await cluster().node(0).api.submitBatch([GOOD, large, GOOD]);
     expect(answers.map((line) => ('id' in line ? 'ok' : line.error.code))).toEqual(['ok', 'tooLarge', 'ok']);
@@ -92,7 +92,7 @@ describe('bad input over HTTP', () => {
     expect([answer.status, answer.json<Problem>().code]).toEqual([status, code]);
   });
 
-  it('says that a command was not found, in the job', async () => {
+  it('reports a command that was not found as the reason of the job', async () => {
     const { id } = await cluster()
       .node(0)
       .api.submit({ command: ['/no/such/program'] });
@@ -101,7 +101,7 @@ describe('bad input over HTTP', () => {
     expect(job.reason ?? job.attempts[0]?.reason).toMatch(/not found|no such/i);
   });
 
-  it('still works after all that', async () => {
+  it('leaves the node working', async () => {
     const { id } = await cluster().node(0).api.submit(GOOD);
     expect((await cluster().node(0).api.waitFinal(id)).state).toBe('succeeded');
   });

@@ -12,7 +12,7 @@ const KILLS_AT = [30, 100, 170];
 describe('short jobs that are placed before there is room for them', () => {
   const cluster = useCluster({ size: 1, flags: ['--cpu', String(PROCESSORS)] });
 
-  it('run once each and no more at once than fit, though the node is killed again and again', async () => {
+  it('run once each and never exceed the capacity, although the node is killed repeatedly', async () => {
     const node = cluster().node(0);
     const folder = cluster().folder;
     await mkdir(`${folder}/inside`);

@@ -49,7 +49,7 @@ async function get(node: NodeProcess, hash: string): Promise<Buffer> {
 }
 
 describe('blobs of three nodes', () => {
-  it('are on two disks when they are acknowledged, and read at each node', async () => {
+  it('are on two disks when they are acknowledged, and readable at each node', async () => {
     const bytes = new Uint8Array(randomBytes(5 * MIB + 3));
     const { hash, copies } = await put(cluster().node(1), bytes);
     expect(copies).toBe(2);
@@ -58,7 +58,7 @@ describe('blobs of three nodes', () => {
     for (const node of cluster().nodes) expect((await get(node, hash)).equals(bytes)).toBe(true);
   });
 
-  it('go in and come out through the command line', async () => {
+  it('are uploaded and downloaded with the command line', async () => {
     const node = cluster().node(2);
     const { http } = await node.requireFile();
     const env = { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: await cluster().adminToken() };
@@ -73,7 +73,7 @@ describe('blobs of three nodes', () => {
     expect((await runQuorate(['blob', 'get', hashOf(bytes), '-o', out], { env })).code).toBe(0);
   });
 
-  it('are refused with a wrong hash or name, and cut uploads leave nothing', async () => {
+  it('are refused with a wrong hash or name, and interrupted uploads leave nothing', async () => {
     const node = cluster().node(0);
     const wrong = await request(node, 'PUT', `/v1/blobs/sha256/${'a'.repeat(64)}`, new Uint8Array(1000));
     expect([wrong.status, ((await wrong.json()) as { code: string }).code]).toEqual([422, 'hashMismatch']);

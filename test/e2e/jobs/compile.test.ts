@@ -28,33 +28,29 @@ async function writeProgram(folder: string): Promise<readonly string[]> {
   return [...PARTS.map((name) => `parts/${name}.c`), 'main.c'];
 }
 
-it(
-  'compiles a program over three nodes, a job for each file, and links what they left',
-  { timeout: 120_000 },
-  async () => {
-    const temp = await makeTempFolder('program');
-    onTestFinished(() => temp.remove());
-    const sources = await writeProgram(temp.path);
-    const headers = ['include/parts.h', 'include/deep/unit.h'];
-    const [follower, third] = await cluster().followers();
-    if (follower === undefined || third === undefined) throw new Error('a cluster of three has two followers');
-    const { http } = await follower.requireFile();
-    const client = new QuorateClient({ urls: [http], token: await cluster().adminToken() });
+it('compiles a program on three nodes, one job per file, and links their outputs', { timeout: 120_000 }, async () => {
+  const temp = await makeTempFolder('program');
+  onTestFinished(() => temp.remove());
+  const sources = await writeProgram(temp.path);
+  const headers = ['include/parts.h', 'include/deep/unit.h'];
+  const [follower, third] = await cluster().followers();
+  if (follower === undefined || third === undefined) throw new Error('a cluster of three has two followers');
+  const { http } = await follower.requireFile();
+  const client = new QuorateClient({ urls: [http], token: await cluster().adminToken() });
 
-    const lines = await jobsOf(client, { name: 'sum', folder: temp.path, headers, sources, flags: ['-Iinclude'] });
-    const nodes = cluster().nodes;
-    // Each node compiles, and so finds inputs and leaves outputs.
-    const spread = lines.map((line, at) => ({ ...line, constraints: [`host == ${nodes[at % nodes.length]?.name}`] }));
-    const answers = await follower.api.submitBatch(spread);
-    const link = answers.at(-1);
-    if (link === undefined || 'error' in link) throw new Error(JSON.stringify(answers));
-    expect(await third.api.waitFinal(link.id)).toMatchObject({ state: 'succeeded', reason: null });
+  const lines = await jobsOf(client, { name: 'sum', folder: temp.path, headers, sources, flags: ['-Iinclude'] });
+  const nodes = cluster().nodes;
+  // Each node compiles, and so finds inputs and leaves outputs.
+  const spread = lines.map((line, at) => ({ ...line, constraints: [`host == ${nodes[at % nodes.length]?.name}`] }));
+  const answers = await follower.api.submitBatch(spread);
+  const link = answers.at(-1);
+  if (link === undefined || 'error' in link) throw new Error(JSON.stringify(answers));
+  expect(await third.api.waitFinal(link.id)).toMatchObject({ state: 'succeeded', reason: null });
 
-    const program = join(temp.path, 'sum');
-    await runQuorate(['get', link.id, 'sum', '-o', program], {
-      env: { QUORATE_URL: (await third.requireFile()).http, QUORATE_TOKEN: await cluster().adminToken() },
-    });
-    await chmod(program, 0o755);
-    expect(execFileSync(program, { encoding: 'utf8' })).toBe('105\n');
-  },
-);
+  const program = join(temp.path, 'sum');
+  await runQuorate(['get', link.id, 'sum', '-o', program], {
+    env: { QUORATE_URL: (await third.requireFile()).http, QUORATE_TOKEN: await cluster().adminToken() },
+  });
+  await chmod(program, 0o755);
+  expect(execFileSync(program, { encoding: 'utf8' })).toBe('105\n');
+});

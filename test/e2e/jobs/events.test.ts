@@ -41,7 +41,7 @@ function untilSucceeded(following: Following, job: string): Promise<true> {
 }
 
 describe('the events of a cluster', () => {
-  it('are the same at every node, and go on at another one when the first is killed', async () => {
+  it('are the same at every node, and resume at another one when the first is killed', async () => {
     const [node, first, other] = [cluster().node(0), cluster().node(1), cluster().node(2)];
     const options = { after: String((await first.api.cluster()).appliedIndex), labels: { run: 'kill' } };
     const [moving, staying] = await Promise.all([follow([first, other, node], options), follow([other], options)]);
@@ -58,7 +58,7 @@ describe('the events of a cluster', () => {
     expect(statesOf(moving, after.id).at(0)).toMatch(/queued|assigned/);
   });
 
-  it('tell of a gap at a node that does not remember what was, and go on with what comes', async () => {
+  it('report a gap at a node that no longer has them, and continue with new ones', async () => {
     const [node, restarted] = [cluster().node(0), cluster().node(1)];
     await cluster().restart(restarted);
     const following = await follow([restarted], { after: '1', kinds: ['job'] });

@@ -95,7 +95,7 @@ sleep 600`,
 
 describe('a job that is a shell script', () => {
   it(
-    `fans out ${CHILDREN} children that end as they should, though a machine with a third of them vanishes`,
+    `fans out ${CHILDREN} children that end as expected, although a machine with a third of them is lost`,
     { timeout: PATIENCE_MS },
     async () => {
       const shared = await sharedFolder('fan-out', { 'child.sh': CHILD, effects: '' });

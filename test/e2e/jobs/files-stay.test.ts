@@ -22,7 +22,7 @@ async function fill(blobs: number): Promise<void> {
   for (let at = 0; at < blobs; at += 1) expect(await put(new Uint8Array(randomBytes(MIB)))).toBe(201);
 }
 
-it('what jobs need outlives any number of other blobs, and what they left goes last and is told to be gone', async () => {
+it('inputs of jobs are never evicted; outputs are evicted last and then reported as gone', async () => {
   const { api } = cluster().node(0);
   const leave = { command: ['sh', '-c', 'head -c 1048576 /dev/urandom > out'], outputs: ['out'] };
   const [awaited, forgotten] = [await api.submit(leave), await api.submit(leave)];

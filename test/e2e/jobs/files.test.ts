@@ -47,7 +47,7 @@ async function tempFolder(): Promise<string> {
 }
 
 describe('the files of a job', () => {
-  it('are kept as it left them, and read at any node', async () => {
+  it('are stored unchanged, and readable at any node', async () => {
     const script =
       'mkdir -p dist/empty reports && echo one > dist/a && printf %s two > dist/run && chmod 755 dist/run && ' +
       'ln -s a dist/link && echo x > reports/r.xml && echo y > reports/r.txt && echo z > "$QUORATE_OUTPUTS/told"';
@@ -79,13 +79,13 @@ describe('the files of a job', () => {
     expect(missing.status).toBe(404);
   });
 
-  it('are kept of one that fails, too', async () => {
+  it('are stored for a failed job too', async () => {
     const job = await at(0).submit({ command: ['sh', '-c', 'echo why > report; exit 3'], outputs: ['report'], ...CPU });
     expect(await at(0).waitFinal(job.id)).toMatchObject({ state: 'failed', exitCode: 3 });
     expect(await textOf(1, job, 'report')).toBe('why\n');
   });
 
-  it('go from one job to the next, wherever they run', async () => {
+  it('are passed from one job to the next, wherever they run', async () => {
     const compile = (name: string, node: number) =>
       at(node).submit({ command: ['sh', '-c', `echo ${name} > ${name}.o`], outputs: ['*.o'], ...on(node) });
     const [a, b] = [await compile('a', 0), await compile('b', 1)];
@@ -99,7 +99,7 @@ describe('the files of a job', () => {
     expect(await textOf(0, link, 'all')).toBe('a\nb\n');
   });
 
-  it('come from a folder by the command line, of which only what is missing is sent, and go back into one', async () => {
+  it('are uploaded from a folder by the command line, skipping known blobs, and downloaded into one', async () => {
     const folder = await tempFolder();
     await mkdir(join(folder, 'in/sub'), { recursive: true });
     await writeFile(join(folder, 'in/sub/text'), 'from here\n');
@@ -121,7 +121,7 @@ describe('the files of a job', () => {
     expect(await readdir(folder)).toEqual(['back', 'in']);
   });
 
-  it('are cached by a key for the next job and for people, at every node', async () => {
+  it('are cached under a key for the next job and for users, at every node', async () => {
     const folder = await tempFolder();
     const name = (position: number) => `host == ${cluster().node(position).name}`;
     const flags = ['--cpu', '0.1', '--cache', 'größe: 1:kept/deps', '--constraint'];
@@ -140,7 +140,7 @@ describe('the files of a job', () => {
     expect((await quorate(1, read)).stdout.trim()).toBe('3 deps/log');
   });
 
-  it('are found by the job where no other of its attempts wrote, read-only', async () => {
+  it('are read-only, and unaffected by the changes of earlier jobs', async () => {
     const folder = await tempFolder();
     await writeFile(join(folder, 'shared'), 'as it was');
     const once = ['run', '--input', folder, '--cpu', '0.1', '--'];
@@ -151,7 +151,7 @@ describe('the files of a job', () => {
     }
   });
 
-  it('that are nowhere end the job, and no other, with what is missing', async () => {
+  it('that are missing fail only that job, with their names', async () => {
     const rootDigest = `sha256:${'ab'.repeat(32)}`;
     const job = await at(0).submit({ command: ['true'], inputs: { rootDigest }, ...CPU });
     const end = await at(1).waitFinal(job.id);
@@ -159,14 +159,14 @@ describe('the files of a job', () => {
     expect(end.attempts[0]?.reason).toContain(rootDigest);
   });
 
-  it('that cannot be kept make the job fail, and say why', async () => {
+  it('that cannot be stored fail the job with the reason', async () => {
     const job = await at(0).submit({ command: ['mkfifo', 'pipe'], outputs: ['pipe'], ...CPU });
     const end = await at(1).waitFinal(job.id);
     expect(end).toMatchObject({ state: 'failed', exitCode: 0 });
     expect(end.attempts[0]?.reason).toContain('pipe is a pipe');
   });
 
-  it('are refused where they could not come', async () => {
+  it('are refused if their digest, path or source is invalid', async () => {
     const refused = async (spec: object) =>
       (await at(0).http.post('/v1/jobs', { command: ['true'], ...spec })).json<Problem>();
     expect(await refused({ inputs: { rootDigest: 'sha256:x' } })).toMatchObject({ field: 'inputs.rootDigest' });
@@ -184,7 +184,7 @@ describe('the files of a job', () => {
     expect([items, rootDigest]).toEqual([[], null]);
   });
 
-  it('come all at once as an archive', async () => {
+  it('are downloaded together as an archive', async () => {
     const job = await at(0).submit({
       command: ['sh', '-c', 'mkdir d; seq 100000 > d/n; ln -s n d/l'],
       outputs: ['d'],
@@ -217,7 +217,7 @@ describe('a job of a build', () => {
     expect((await quorate(0, ['submit', '--writable', '--', 'true'])).stderr).toContain('--writable needs --input');
   });
 
-  it('leaves its cache after a failure if it asks for that', async () => {
+  it('stores its cache after a failure if the spec asks for it', async () => {
     const caches = [{ key: 'runs', path: 'deps', on: 'finished' as const }];
     const command = ['sh', '-c', 'mkdir -p deps; echo run >> deps/runs; cat deps/runs; exit 1'];
     const { jobs } = await clientAt(0);

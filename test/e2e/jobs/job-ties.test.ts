@@ -28,7 +28,7 @@ async function finished(id: string): Promise<GroupView> {
 }
 
 describe('jobs that depend on each other', () => {
-  it('run in their order, whichever nodes they were posted to', async () => {
+  it('run in order, whichever nodes they were posted to', async () => {
     const first = await anyNode().submit({ command: ['sh', '-c', 'sleep 0.3; echo one'], ...small });
     const second = await anyNode().submit({ command: ['true'], dependsOn: [{ job: first.id }], ...small });
     const third = await anyNode().submit({ command: ['true'], dependsOn: [{ job: second.id }], ...small });
@@ -39,7 +39,7 @@ describe('jobs that depend on each other', () => {
     expect(starts[2]).toBeGreaterThanOrEqual(Date.parse(ends[1]?.attempts[0]?.endedAt ?? ''));
   });
 
-  it('go by the end of a job that was final before, and are cancelled when it was another', async () => {
+  it('use the outcome of a job that was already final, and are cancelled if it is the wrong one', async () => {
     const failed = await anyNode().submit({ command: ['false'], ...small });
     await anyNode().waitFinal(failed.id);
     const alarm = await anyNode().submit({
@@ -60,7 +60,7 @@ describe('jobs that depend on each other', () => {
 });
 
 describe('a batch that is sent again under its key', () => {
-  it('is the same graph at whichever node, and its rest is taken where the first time was cut', async () => {
+  it('yields the same graph at any node, and continues where the first request was interrupted', async () => {
     const lines = Array.from({ length: 1_500 }, (_, n) => ({
       command: ['true'],
       ref: `line-${n}`,
@@ -104,7 +104,7 @@ describe('a group', () => {
     expect((await anyNode().jobs(`group=${id}&limit=100`)).items).toHaveLength(12);
   });
 
-  it('cancels the rest at the first failure if it was made so', async () => {
+  it('cancels the rest at the first failure with failFast', async () => {
     const { id } = await createGroup({ failFast: true });
     const sleeping = Array.from({ length: 6 }, () => ({ command: ['sleep', '600'], group: id, ...small }));
     await anyNode().submitBatch([...sleeping, { command: ['false'], group: id, ...small }]);
@@ -115,7 +115,7 @@ describe('a group', () => {
 });
 
 describe('jobs of one resource group', () => {
-  it('run one after another on three machines, and tell whose turn it is', async () => {
+  it('run one at a time on three machines, and explain why they wait', async () => {
     const spec = { command: ['sleep', '0.2'], resourceGroup: 'deploy', ...small };
     const jobs = await Promise.all(Array.from({ length: 4 }, () => anyNode().submit(spec)));
     const last = jobs
@@ -143,7 +143,7 @@ describe('children', () => {
   });
 });
 
-describe('a job that makes jobs', () => {
+describe('a job that submits jobs', () => {
   it('fans out from a shell script with nothing but the command line, and waits for its children', async () => {
     const { id } = await createGroup({});
     const script = `
@@ -163,7 +163,7 @@ describe('a job that makes jobs', () => {
     expect(new Set(children.map(({ submittedBy }) => submittedBy))).toEqual(new Set([`job:${parent.id}`]));
   });
 
-  it('finds its token worthless when it has ended, and never good for what is not its own', async () => {
+  it('has a token that is valid only while it runs, and only for its own jobs', async () => {
     const other = await anyNode().submit({ command: ['true'], ...small });
     await anyNode().waitFinal(other.id);
     const script = `echo $QUORATE_TOKEN; ${QUORATE} status ${other.id}; ${QUORATE} runners; exit 0`;

@@ -44,60 +44,56 @@ function workOf(n: number): Work {
 describe('a machine that is lost with its disk', () => {
   const cluster = useCluster({ size: 3 });
 
-  it(
-    'takes nothing with it that was acknowledged or that a job had left, and all of it is on two disks again soon',
-    { timeout: 400_000 },
-    async () => {
-      const works = Array.from({ length: JOBS }, (_, n) => workOf(n));
-      const specs = works.map(({ command }, n) => ({
-        command,
-        outputs: ['out'],
-        constraints: [`host == ${cluster().node(n % 3).name}`],
-        resources: { cpu: 0.25 },
-      }));
-      const [first, second, lost] = [cluster().node(0), cluster().node(1), cluster().node(2)];
-      const put = await putByClients([first, second, lost]);
-      const lines = await first.api.submitBatch(specs);
-      const ids = lines.map((line) => ('id' in line ? line.id : expect.fail(line.error.detail)));
-      for (const id of ids) expect((await first.api.waitFinal(id)).state).toBe('succeeded');
-      await waitUntil('the logs to be archived', async () => ((await logsArchivedAt(lost)) >= JOBS / 3 ? true : null));
+  it('loses no acknowledged blob or output, and all are soon on two disks again', { timeout: 400_000 }, async () => {
+    const works = Array.from({ length: JOBS }, (_, n) => workOf(n));
+    const specs = works.map(({ command }, n) => ({
+      command,
+      outputs: ['out'],
+      constraints: [`host == ${cluster().node(n % 3).name}`],
+      resources: { cpu: 0.25 },
+    }));
+    const [first, second, lost] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+    const put = await putByClients([first, second, lost]);
+    const lines = await first.api.submitBatch(specs);
+    const ids = lines.map((line) => ('id' in line ? line.id : expect.fail(line.error.detail)));
+    for (const id of ids) expect((await first.api.waitFinal(id)).state).toBe('succeeded');
+    await waitUntil('the logs to be archived', async () => ((await logsArchivedAt(lost)) >= JOBS / 3 ? true : null));
 
-      const names = new Set((await Promise.all(cluster().nodes.map(blobsOn))).flatMap((hashes) => [...hashes]));
-      await lost.killMachine();
-      await rm(lost.dataDir, { recursive: true });
-      const since = performance.now();
+    const names = new Set((await Promise.all(cluster().nodes.map(blobsOn))).flatMap((hashes) => [...hashes]));
+    await lost.killMachine();
+    await rm(lost.dataDir, { recursive: true });
+    const since = performance.now();
 
-      const survivors = await Promise.all([first, second].map((node) => cluster().client(node)));
-      const at = (n: number): QuorateClient => survivors[n % 2] ?? expect.fail();
-      for (const [n, [hash, bytes]] of [...put].entries()) {
-        expect((await whole(at(n).blobs.get(hash))).equals(bytes)).toBe(true);
+    const survivors = await Promise.all([first, second].map((node) => cluster().client(node)));
+    const at = (n: number): QuorateClient => survivors[n % 2] ?? expect.fail();
+    for (const [n, [hash, bytes]] of [...put].entries()) {
+      expect((await whole(at(n).blobs.get(hash))).equals(bytes)).toBe(true);
+    }
+    await each(ids, async (id, n) => {
+      const { left, wrote } = works[n] ?? expect.fail();
+      const same = (what: string, read: Buffer, bytes: Buffer): void => {
+        if (!read.equals(bytes)) expect.fail(`${what} of job ${n} came back as ${read.length} other bytes`);
+      };
+      // Of the jobs of one machine every other at the same node, so that each node reads what only the other has.
+      const { jobs } = at(Math.floor(n / 3));
+      for (const [path, bytes] of left) same(path, await whole(jobs.output(id, path)), bytes);
+      for (const stream of ['stdout', 'stderr'] as const) {
+        const chunks = await Array.fromAsync(jobs.logs(id, { stream }), ({ data }) => data);
+        same(stream, Buffer.concat(chunks), wrote[stream]);
       }
-      await each(ids, async (id, n) => {
-        const { left, wrote } = works[n] ?? expect.fail();
-        const same = (what: string, read: Buffer, bytes: Buffer): void => {
-          if (!read.equals(bytes)) expect.fail(`${what} of job ${n} came back as ${read.length} other bytes`);
-        };
-        // Of the jobs of one machine every other at the same node, so that each node reads what only the other has.
-        const { jobs } = at(Math.floor(n / 3));
-        for (const [path, bytes] of left) same(path, await whole(jobs.output(id, path)), bytes);
-        for (const stream of ['stdout', 'stderr'] as const) {
-          const chunks = await Array.fromAsync(jobs.logs(id, { stream }), ({ data }) => data);
-          same(stream, Buffer.concat(chunks), wrote[stream]);
-        }
-      });
-      console.log(`all read ${secondsSince(since)} after a machine was lost`);
+    });
+    console.log(`all read ${secondsSince(since)} after a machine was lost`);
 
-      await waitUntil(
-        'two copies of everything',
-        async () => {
-          const held = await Promise.all([first, second].map(blobsOn));
-          return held.every((hashes) => names.isSubsetOf(hashes)) ? true : null;
-        },
-        { timeoutMs: 150_000, everyMs: 200 },
-      );
-      console.log(`two copies of all ${names.size} blobs again ${secondsSince(since)} after it`);
-    },
-  );
+    await waitUntil(
+      'two copies of everything',
+      async () => {
+        const held = await Promise.all([first, second].map(blobsOn));
+        return held.every((hashes) => names.isSubsetOf(hashes)) ? true : null;
+      },
+      { timeoutMs: 150_000, everyMs: 200 },
+    );
+    console.log(`two copies of all ${names.size} blobs again ${secondsSince(since)} after it`);
+  });
 
   async function putByClients(nodes: readonly NodeProcess[]): Promise<ReadonlyMap<string, Buffer>> {
     const put = new Map<string, Buffer>();

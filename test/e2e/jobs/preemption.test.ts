@@ -68,7 +68,7 @@ describe('a job that finds no room', () => {
     expectStatus(answer, 200);
   });
 
-  it('has one of lower priority stopped with all its processes, which runs again and succeeds', async () => {
+  it('preempts one of lower priority with all its processes, which runs again and succeeds', async () => {
     const { go, low } = await fill('first', { retry: { max: 0, lostMax: 0 } });
     const goHigh = `${cluster().folder}/first-go-high`;
     const high = await api().submit({ ...tree(`${cluster().folder}/high`, goHigh), ...(await whole()), priority: 90 });
@@ -94,7 +94,7 @@ describe('a job that finds no room', () => {
     expect(again.attempts.map(({ state }) => state)).toEqual(['preempted', 'succeeded']);
   });
 
-  it('gets its room also when the leader is killed and comes back meanwhile', async () => {
+  it('gets its room even if the leader is killed and restarts meanwhile', async () => {
     const { go, low } = await fill('second');
     const high = await api().submit({ command: ['true'], ...(await whole()), priority: 90 });
     const leader = await cluster().leader();

@@ -37,7 +37,7 @@ describe('a queue', () => {
     expect((await anyNode().waitFinal(job.id)).state).toBe('succeeded');
   });
 
-  it('runs no more at once than its limit, and all in the end', async () => {
+  it('runs no more jobs at a time than its limit, and eventually all', async () => {
     await setQueue({ limits: { running: 1 } });
     const long = await anyNode().submit({ ...spec, command: ['sleep', '1000'] });
     const jobs: JobView[] = [];

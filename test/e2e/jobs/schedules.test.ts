@@ -52,8 +52,8 @@ async function expectEachSecondOnce(name: string): Promise<{ readonly fired: num
   return { fired, missed };
 }
 
-describe('a schedule of each second', () => {
-  it('fires each at most once, and counts what it missed, while its leader is killed three times', async () => {
+describe('a schedule that fires every second', () => {
+  it('fires at most once per time, and counts missed firings, while its leader is killed three times', async () => {
     const effects = join(cluster().folder, 'effects');
     const command = ['sh', '-c', 'echo "$QUORATE_JOB_ID $QUORATE_SCHEDULE $QUORATE_SCHEDULE_DUE" >> "$EFFECTS"'];
     const spec = { command, env: { EFFECTS: effects }, resources: { cpu: 0.01 } };
@@ -80,7 +80,7 @@ describe('a schedule of each second', () => {
     expect(new Set(ran)).toEqual(new Set(jobs.map(({ id, schedule }) => `${id} tick ${schedule?.due}`)));
   }, 300_000);
 
-  it('makes up the last second of those that no node was up for, and counts the others', async () => {
+  it('catches up on the last firing that was missed while all nodes were down, and counts the others', async () => {
     await set('tick', { paused: false });
     const { fired } = await read('tick');
     const resumed = await waitUntil('it to fire', async () =>
@@ -102,7 +102,7 @@ describe('a schedule of each second', () => {
 });
 
 describe('the overlap of a schedule', () => {
-  it('skips while a job of it runs, and fires again after its end', async () => {
+  it('skips firings while its job runs, and fires again afterwards', async () => {
     const spec = { command: ['sleep', '1000'], resources: { cpu: 0.01 } };
     await create('long', { cron: '* * * * * *', spec });
     await waitUntil('a firing to be skipped', async () => ((await read('long')).skipped >= 2 ? true : null));
@@ -112,7 +112,7 @@ describe('the overlap of a schedule', () => {
     await waitUntil('it to fire again', async () => ((await read('long')).fired >= 2 ? true : null));
   });
 
-  it('cancels the job of before, and lets the next one in once it has ended', async () => {
+  it('cancels the previous job, and submits the next one once it has ended', async () => {
     await set('long', { overlap: 'cancelOther' });
     await waitUntil('a third job', async () => ((await jobsOf('long')).length >= 4 ? true : null));
     expectStatus(await anyNode().http.send('DELETE', '/v1/schedules/long', {}), 204);
@@ -133,7 +133,7 @@ describe('the overlap of a schedule', () => {
 });
 
 describe('the owner of a schedule', () => {
-  it('takes its firings with it when its token is revoked, until another one takes it over', async () => {
+  it('has its firings refused once its token is revoked, until another token takes over', async () => {
     const request = { name: 'owner', scopes: ['jobs:read', 'jobs:write'] };
     const token = expectStatus(await anyNode().http.post('/v1/tokens', request), 201).json<CreatedToken>();
     const { http } = await cluster().node(0).requireFile();
@@ -153,7 +153,7 @@ describe('the owner of a schedule', () => {
     expectStatus(await anyNode().http.send('DELETE', '/v1/schedules/owned', {}), 204);
   });
 
-  it('is no job', async () => {
+  it('cannot be a job', async () => {
     const script = 'curl -s -o /dev/null -w "%{http_code}" -H "Authorization: Bearer $QUORATE_TOKEN"';
     const body = JSON.stringify({ name: 'mine', cron: '@daily', spec: { command: ['true'] } });
     const job = await anyNode().submit({
@@ -166,7 +166,7 @@ describe('the owner of a schedule', () => {
 });
 
 describe('the command line', () => {
-  it('makes, triggers, shows, pauses and deletes one', async () => {
+  it('creates, triggers, shows, pauses and deletes a schedule', async () => {
     const { http } = await cluster().node(1).requireFile();
     const env = { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: await cluster().adminToken() };
     const quorate = async (...words: string[]) => await runQuorate(['schedule', ...words], { env });

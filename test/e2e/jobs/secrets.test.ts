@@ -22,7 +22,7 @@ const SCRIPT = `
 describe('a secret', () => {
   const cluster = useCluster({ size: 3 });
 
-  it('is told to the job alone: no data folder, backup, log, answer or command line has it', async () => {
+  it('reaches only the job: no data folder, backup, log, response or command line contains it', async () => {
     const [first, second, third] = cluster().nodes as [NodeProcess, NodeProcess, NodeProcess];
     const canary = randomBytes(24).toString('hex');
     // Stands in the job's spec, as a canary would without secrets: what does not find this one finds nothing.

@@ -37,25 +37,25 @@ async function statesOfChildren(parent: string): Promise<Record<string, number>>
   return states;
 }
 
-describe('the page on jobs that submit jobs', () => {
-  it('has no further scripts than those that run below', () => {
+describe('the page about jobs that submit jobs', () => {
+  it('has no scripts other than those tested here', () => {
     expect(fencedBlocks('docs/guides/fan-out.md').filter(({ info }) => info === 'sh')).toHaveLength(3);
   });
 
-  it('shows how with the command line', async () => {
+  it('has a working example for the command line', async () => {
     const { id, stdout } = await runAsJob(await example('With the command line'), { cpu: 0.1 });
     expect(stdout).toContain('19 succeeded, 1 failed');
     expect(stdout).toContain('not all succeeded');
     expect(await statesOfChildren(id)).toEqual({ succeeded: 19, failed: 1 });
   });
 
-  it.skipIf(!HAS_CURL)('shows how with curl', async () => {
+  it.skipIf(!HAS_CURL)('has a working example for curl', async () => {
     const { id, stdout } = await runAsJob(await example('With curl'), { cpu: 0.1 });
     expect(JSON.parse(stdout)).toMatchObject({ state: 'finished', counts: { succeeded: 19, failed: 1 } });
     expect(await statesOfChildren(id)).toEqual({ succeeded: 19, failed: 1 });
   });
 
-  it('shows how a job goes on after the end of the one that submitted it', async () => {
+  it('shows how a job continues after its parent has ended', async () => {
     const { id, stdout } = await runAsJob(await example('A parent that waits holds its room'), { cpu: 0.1 });
     const { api } = cluster().node(0);
     const last = await api.waitFinal(stdout.trim());
@@ -63,7 +63,7 @@ describe('the page on jobs that submit jobs', () => {
     expect(await statesOfChildren(id)).toEqual({ succeeded: 4 });
   });
 
-  it('tells rightly that parents without a processor leave all of them to their children', async () => {
+  it('is right that parents without a processor leave all of them to their children', async () => {
     const { api } = cluster().node(0);
     const [runner] = await api.runners();
     const parents = 3 * (runner?.total.cpu ?? 1);

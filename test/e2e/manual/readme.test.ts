@@ -52,7 +52,7 @@ describeFaults('the section of the README about three nodes on one machine', () 
     return node;
   }
 
-  it('has commands that start a cluster of three as they are written', async () => {
+  it('has commands that start a cluster of three as written', async () => {
     const [first = '', ...others] = await commandsOf('Three nodes on one machine');
     expect(others).toHaveLength(2);
     const founder = await start(first);

@@ -51,7 +51,7 @@ export const ELECTIONS_MISTAKES: readonly Mistake[] = [
     script: 'election-late-vote-of-an-older-term-does-not-count',
   },
   {
-    what: 'votes are counted as they come, whoever sent them',
+    what: 'votes are counted regardless of their sender',
     file: 'raft/quorum.ts',
     find: 'const granted = voters.filter((voter) => votes.get(voter) === true).length;',
     replace: 'const granted = [...votes.values()].filter((vote) => vote).length;',
@@ -72,11 +72,11 @@ export const ELECTIONS_MISTAKES: readonly Mistake[] = [
     script: 'election-no-second-term-before-the-first-is-durable',
   },
   {
-    what: 'a second leader of a term is obeyed',
+    what: 'a second leader of a term is followed',
     file: 'raft/receive.ts',
     find: 'if (core.leader !== null && core.leader !== message.from) return',
     replace: 'if (core.leader === core.id) return',
-    script: 'election-a-second-leader-of-a-term-is-not-obeyed',
+    script: 'election-a-second-leader-of-a-term-is-ignored',
   },
   {
     what: 'a campaign starts without a pre-vote',
@@ -104,7 +104,7 @@ export const ELECTIONS_MISTAKES: readonly Mistake[] = [
     file: 'raft/voting.ts',
     find: '  const term = granted ? request.term : core.term;',
     replace: '  if (granted) core.follow(request.term, null);\n  const term = core.term;',
-    script: 'pre-vote-changes-nothing-at-the-asked',
+    script: 'pre-vote-changes-nothing-at-the-receiver',
   },
   {
     what: 'late pre-votes count',
@@ -114,7 +114,7 @@ export const ELECTIONS_MISTAKES: readonly Mistake[] = [
     script: 'pre-vote-late-answer-does-not-count',
   },
   {
-    what: 'a leader without a quorum goes on',
+    what: 'a leader without a quorum keeps leading',
     file: 'raft/leader.ts',
     find: 'if (core.tick - quorumContactTick(core, lead) >= electionTicks) {',
     replace: 'if (core.tick < 0) {',
@@ -139,21 +139,21 @@ export const ELECTIONS_MISTAKES: readonly Mistake[] = [
     file: 'raft/receive.ts',
     find: 'else if (message.term < core.term) answerOldTerm(core, message);',
     replace: "else if (message.term < core.term) return 'dropped';",
-    script: 'check-quorum-answers-of-a-newer-term-free-the-stuck',
+    script: 'check-quorum-a-node-in-a-newer-term-recovers',
   },
   {
     what: 'a vote request deposes an active leader',
     file: 'raft/voting.ts',
     find: "if (request.term > core.term && request.reason === 'timeout' && hasActiveLeader(core)) return;",
     replace: '',
-    script: 'heard-leader-is-not-unseated',
+    script: 'active-leader-is-not-deposed',
   },
   {
     what: 'a pre-vote is granted although a leader is active',
     file: 'raft/voting.ts',
     find: 'request.term > core.term && !hasActiveLeader(core) && isUpToDate(core, request)',
     replace: 'request.term > core.term && isUpToDate(core, request)',
-    script: 'heard-leader-is-not-unseated',
+    script: 'active-leader-is-not-deposed',
   },
   {
     what: 'a learner campaigns',
@@ -167,6 +167,6 @@ export const ELECTIONS_MISTAKES: readonly Mistake[] = [
     file: 'raft/voting.ts',
     find: 'return heard >= core.stalledTick || mayHaveGrantedLease(core);',
     replace: 'return true;',
-    script: 'late-ticks-void-what-was-heard',
+    script: 'stall-invalidates-contact-with-the-leader',
   },
 ];

@@ -9,7 +9,7 @@ export const MEMBERSHIP_MISTAKES: readonly Mistake[] = [
     script: 'change-none-before-a-commit-in-the-term',
   },
   {
-    what: 'two changes are under way at once',
+    what: 'two changes are in progress at once',
     file: 'raft/leader.ts',
     find: "  if (configurationIndex > core.commitIndex || isJoint(configuration)) return 'changeInProgress';\n",
     replace: '',
@@ -23,11 +23,11 @@ export const MEMBERSHIP_MISTAKES: readonly Mistake[] = [
     script: 'change-counts-from-the-append',
   },
   {
-    what: 'a change stays when its entry is cut',
+    what: 'a change stays in effect when its entry is truncated',
     file: 'raft/log.ts',
     find: 'this.#configurations.filter((record, position) => position === 0 || record.index < index);',
     replace: '[...this.#configurations];',
-    script: 'change-is-undone-when-its-entry-goes',
+    script: 'change-is-undone-when-its-entry-is-truncated',
   },
   {
     what: 'the new voters alone commit while the configuration is joint',
@@ -104,14 +104,14 @@ export const MEMBERSHIP_MISTAKES: readonly Mistake[] = [
     file: 'raft/replication.ts',
     find: '  if (log.configurationIndex > core.commitIndex) {',
     replace: '  if (log.configurationIndex < 0) {',
-    script: 'removed-follower-hears-of-it-and-is-quiet',
+    script: 'removed-follower-is-notified-and-does-not-campaign',
   },
   {
     what: 'a voter whose removal is not committed cannot campaign',
     file: 'raft/core.ts',
     find: 'return isVoter(log.configurationAt(log.configurationIndex - 1), this.id);',
     replace: 'return false;',
-    script: 'removed-once-more-a-candidate',
+    script: 'removed-node-campaigns-to-commit-its-removal',
   },
   {
     what: 'a transfer target does not check that it has the expected log',
@@ -128,11 +128,11 @@ export const MEMBERSHIP_MISTAKES: readonly Mistake[] = [
     script: 'transfer-names-the-log-that-it-expects',
   },
   {
-    what: 'the block of a transfer that failed is never lifted',
+    what: 'proposals stay blocked after a failed transfer',
     file: 'raft/leader.ts',
     find: '  if (lead.transfer !== null && core.tick - lead.transfer.startedTick >= electionTicks) lead.transfer = null;\n',
     replace: '',
-    script: 'transfer-block-is-always-lifted',
+    script: 'transfer-times-out-and-unblocks-proposals',
   },
   {
     what: 'leadership moves to one that lacks entries',
@@ -167,6 +167,6 @@ export const MEMBERSHIP_MISTAKES: readonly Mistake[] = [
     file: 'raft/leader.ts',
     find: "  if (lead.transfer !== null) return 'leadershipTransfer';\n  if (core.commitIndex",
     replace: '  if (core.commitIndex',
-    script: 'transfer-keeps-the-membership-still',
+    script: 'transfer-blocks-membership-changes',
   },
 ];

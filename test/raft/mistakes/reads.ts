@@ -6,7 +6,7 @@ export const READS_MISTAKES: readonly Mistake[] = [
     file: 'raft/reading.ts',
     find: '(lead.peers.get(voter)?.readRound ?? 0)',
     replace: '(lead.peers.get(voter)?.session === null ? 0 : lead.reads.newestRound)',
-    script: 'read-index-waits-for-a-quorum-asked-after-it',
+    script: 'read-index-waits-for-a-later-heartbeat-round',
   },
   {
     what: 'a read is answered before a commit in the term',
@@ -20,14 +20,14 @@ export const READS_MISTAKES: readonly Mistake[] = [
     file: 'raft/reading.ts',
     find: 'answer.session !== core.session || ',
     replace: '',
-    script: 'read-index-late-answer-is-not-for-the-next-start',
+    script: 'read-index-response-to-an-earlier-session-is-ignored',
   },
   {
     what: 'a repeated answer counts again',
     file: 'raft/reading.ts',
     find: ' || !core.forwardedReads.take(answer.id)) return;',
     replace: ') return;\n  core.forwardedReads.take(answer.id);',
-    script: 'read-index-answer-twice-is-taken-once',
+    script: 'read-index-duplicate-response-is-ignored',
   },
   {
     what: 'reads of a leader that stepped down stay without an answer',

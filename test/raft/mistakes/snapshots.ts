@@ -23,7 +23,7 @@ export const SNAPSHOTS_MISTAKES: readonly Mistake[] = [
     script: 'snapshot-a-stale-one-changes-nothing',
   },
   {
-    what: 'appends go on while a snapshot is under way',
+    what: 'appends continue while a snapshot is in progress',
     file: 'raft/progress.ts',
     find: "      case 'snapshot':\n        return false;",
     replace: "      case 'snapshot':\n        return true;",

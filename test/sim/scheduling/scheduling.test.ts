@@ -28,8 +28,8 @@ function playOnce(name: string) {
   return played;
 }
 
-describe('the scheduler, simulated', () => {
-  it.each(SCENARIOS)('brings every job of "$name" to its end, and no policy is done before the bound', ({ name }) => {
+describe('the simulated scheduler', () => {
+  it.each(SCENARIOS)('finishes every job of "$name", and no policy beats the lower bound', ({ name }) => {
     const { bounds, outcomes, workload } = playOnce(name);
     for (const { makespanMs, waitMs, givenUp, utilisation } of outcomes) {
       expect(makespanMs).toBeGreaterThanOrEqual(bounds.makespanMs);
@@ -39,7 +39,7 @@ describe('the scheduler, simulated', () => {
     }
   });
 
-  it('does the same again with the same seed, and something else with another', () => {
+  it('is deterministic for a seed, and differs for another', () => {
     const once = playOnce('mixed');
     const prints = (played: typeof once) => played.outcomes.map(({ fingerprint }) => fingerprint);
     const lines = ({ workload, bounds, outcomes }: typeof once) => comparisonLines({ workload, bounds, outcomes });
@@ -49,7 +49,7 @@ describe('the scheduler, simulated', () => {
     expect(prints(play('mixed', 8))).not.toEqual(prints(once));
   });
 
-  it('meets what the scenarios are made of: losses, failures, children, refused guesses', () => {
+  it('encounters losses, failures, children and refused placements in the scenarios', () => {
     const { quorate, workload } = playOnce('mixed');
     expect(quorate.failedAttempts).toBeGreaterThan(0);
     expect(workload.parentOf.some((parent) => parent >= 0)).toBe(true);
@@ -60,7 +60,7 @@ describe('the scheduler, simulated', () => {
 });
 
 describe("Jain's index", () => {
-  it('is 1 for equal shares and 1/n where one has all', () => {
+  it('is 1 for equal shares, and 1/n if one owner has everything', () => {
     expect(jainIndex([0.25, 0.25, 0.25, 0.25])).toBe(1);
     expect(jainIndex([1, 0, 0, 0])).toBe(0.25);
   });

@@ -58,19 +58,19 @@ describe('the filter of events', () => {
     ['what a token may see', { sees: (project) => project === 'web' }, ['job', 'goneJob', 'group', 'runner']],
     ['what a token for others may see', { sees: (project) => project === 'api' }, ['runner']],
     ['its project and another queue', { project: 'web', queue: 'default' }, []],
-  ])('lets through what matches %s', (_what, narrowing, expected) => {
+  ])('accepts an event that matches %s', (_what, narrowing, expected) => {
     const passed = Object.entries(all).filter(([, change]) => matchesEvent(change, { kinds, ...narrowing }));
     expect(passed.map(([name]) => name)).toEqual(expected);
   });
 
-  it('lets through the kinds that are asked for alone', () => {
+  it('accepts only the requested kinds', () => {
     const member: KeptChange = { kind: 'node', id: 'r' as NodeId, node: null };
     expect(matchesEvent(member, { kinds: new Set(['member']) })).toBe(true);
     expect(matchesEvent(runner, { kinds: new Set(['member']) })).toBe(false);
     expect(matchesEvent(job, { kinds: new Set(['group']) })).toBe(false);
   });
 
-  it('tells a state once: what else changes of a job that runs is not its coming to run', () => {
+  it('matches a state only when the job enters it, not on other changes', () => {
     const marked: KeptChange = { ...job, job: { ...told, before: 'running' } };
     expect(matchesEvent(marked, { kinds, states: new Set(['running']) })).toBe(false);
     expect(matchesEvent(marked, { kinds })).toBe(true);

@@ -45,7 +45,7 @@ describe('a text saved as', () => {
   });
 });
 
-it('bytes that are not UTF-8 are found where they are', () => {
+it('invalid UTF-8 is reported with its position', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'grapheme' }), (before, after) => {
       const lines = before.split('\n');

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jsonErrorPosition } from '../../../src/base/json-position.ts';
 
-describe('the position of a mistake in JSON', () => {
+describe('the position of a syntax error in JSON', () => {
   it.each([
     ['', 0],
     ['{"a":x}', 5],
@@ -25,7 +25,7 @@ describe('the position of a mistake in JSON', () => {
     expect(jsonErrorPosition(text)).toBe(position);
   });
 
-  it('is none in anything that is JSON', () => {
+  it('is null for valid JSON', () => {
     fc.assert(
       fc.property(fc.json(), fc.constantFrom(0, 2), (text, indent) => {
         expect(jsonErrorPosition(JSON.stringify(JSON.parse(text), null, indent))).toBeNull();
@@ -33,7 +33,7 @@ describe('the position of a mistake in JSON', () => {
     );
   });
 
-  it('is found exactly where the parser refuses', () => {
+  it('is found exactly when JSON.parse refuses the text', () => {
     fc.assert(
       fc.property(
         fc.json(),

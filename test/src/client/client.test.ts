@@ -34,7 +34,7 @@ afterEach(async () => {
 });
 
 describe('a client of several nodes', () => {
-  it('moves on to the next while one is away, and stays there', async () => {
+  it('switches to the next node while one is down, and stays there', async () => {
     const alive = await fake((_request, response) => answerJson(response, jobView()));
     const away = await refusedUrl();
     const client = clientOf([away, alive.url]);
@@ -43,7 +43,7 @@ describe('a client of several nodes', () => {
     expect(alive.requests).toHaveLength(2);
   });
 
-  it('tells every address and why when none answers', async () => {
+  it('reports every address with its cause when none responds', async () => {
     const urls = [await refusedUrl(), await refusedUrl()];
     const error = await clientOf(urls)
       .jobs.get(JOB_ID)
@@ -54,13 +54,13 @@ describe('a client of several nodes', () => {
     );
   });
 
-  it('asks another when one says that it cannot now', async () => {
+  it('tries another node when one is overloaded', async () => {
     const busy = await fake((_request, response) => answerProblem(response, 503, 'noLeader'));
     const ready = await fake((_request, response) => answerJson(response, jobView()));
     expect((await clientOf([busy.url, ready.url]).jobs.get(JOB_ID)).id).toBe(JOB_ID);
   });
 
-  it('asks the only one again until it can', async () => {
+  it('retries its only node until it succeeds', async () => {
     let asked = 0;
     const node = await fake((_request, response) => {
       asked += 1;
@@ -71,13 +71,13 @@ describe('a client of several nodes', () => {
     expect(asked).toBe(3);
   });
 
-  it('gives up with the last answer when a node stays busy', async () => {
+  it('gives up with the last response when a node stays busy', async () => {
     const busy = await fake((_request, response) => answerProblem(response, 503, 'noLeader'));
     const call = clientOf([busy.url], { busyMs: 0 }).jobs.get(JOB_ID);
     await expect(call).rejects.toMatchObject({ name: 'ApiError', code: 'noLeader', status: 503 });
   });
 
-  it('goes on when one cuts the connection in the middle of its answer', async () => {
+  it('retries when a node closes the connection in the middle of its response', async () => {
     const cutting = await fake((_request, response) => {
       response.writeHead(200, { 'content-type': 'application/json', 'content-length': '1000' });
       response.write('{"id":');
@@ -87,7 +87,7 @@ describe('a client of several nodes', () => {
     expect((await clientOf([cutting.url, whole.url]).jobs.get(JOB_ID)).id).toBe(JOB_ID);
   });
 
-  it('gives up on one that never answers', async () => {
+  it('gives up on a node that never responds', async () => {
     const silent = await fake(() => undefined);
     const ready = await fake((_request, response) => answerJson(response, jobView()));
     const client = clientOf([silent.url, ready.url], { answerTimeoutMs: 1000 });
@@ -112,7 +112,7 @@ describe('a submission', () => {
     expect(keys[1]).toBe(keys[0]);
   });
 
-  it('takes null for what is left out, because programs in JavaScript may pass it', async () => {
+  it('treats null as omitted, because JavaScript programs may pass it', async () => {
     const node = await fake((_request, response) => answerJson(response, jobView()));
     const client = clientOf([node.url]);
     const nothing = null as unknown as string;
@@ -124,13 +124,13 @@ describe('a submission', () => {
     expect(node.requests.at(-1)?.query.toString()).toBe('limit=5');
   });
 
-  it('never asks for a list when the id is undefined', async () => {
+  it('never requests a list when the id is undefined', async () => {
     const node = await fake((_request, response) => answerJson(response, jobView()));
     await clientOf([node.url]).jobs.get(undefined as unknown as string);
     expect(node.requests[0]?.path).toBe('/v1/jobs/undefined');
   });
 
-  it('carries the key that the caller chose, another one for each call otherwise, and the token', async () => {
+  it('carries the token, and the key of the caller or else a new one for each call', async () => {
     const node = await fake((_request, response) => answerJson(response, jobView(), 201));
     const client = clientOf([node.url], { token: 'qt_secret' });
     await client.jobs.submit({ command: ['true'] }, { idempotencyKey: 'mine' });
@@ -143,8 +143,8 @@ describe('a submission', () => {
   });
 });
 
-describe('a call that must not be done twice', () => {
-  it('is not repeated when the connection is lost behind it', async () => {
+describe('a call that must not be repeated', () => {
+  it('is not repeated when the connection is lost after it was sent', async () => {
     const dying = await fake((_request, response) => response.destroy());
     const other = await fake((_request, response) => answerJson(response, {}));
     const call = clientOf([dying.url, other.url]).tokens.create({ name: 'x', scopes: ['jobs:read'] });
@@ -152,14 +152,14 @@ describe('a call that must not be done twice', () => {
     expect(other.requests).toHaveLength(0);
   });
 
-  it('moves on when no node can have taken it', async () => {
+  it('is sent to the next node when none can have received it', async () => {
     const other = await fake((_request, response) => answerJson(response, { token: 'qt_1' }, 201));
     const client = clientOf([await refusedUrl(), other.url]);
     expect(await client.tokens.create({ name: 'x', scopes: ['jobs:read'] })).toEqual({ token: 'qt_1' });
   });
 });
 
-describe('what a node refuses', () => {
+describe('an error response', () => {
   it('is thrown with its code, field and limit, and not repeated', async () => {
     const limit = { name: 'specBytes', value: 3 };
     const node = await fake((_request, response) =>
@@ -173,17 +173,17 @@ describe('what a node refuses', () => {
     expect(node.requests).toHaveLength(1);
   });
 
-  it('is told also when something else than a node answers', async () => {
+  it('is reported even if it does not come from a node', async () => {
     const proxy = await fake((_request, response) => response.writeHead(404).end('<html>nothing here</html>'));
     await expect(clientOf([proxy.url]).jobs.get(JOB_ID)).rejects.toMatchObject({ code: 'badAnswer', status: 404 });
   });
 
-  it('is not mistaken for an answer that is no JSON', async () => {
+  it('is not mistaken for a response that is not JSON', async () => {
     const other = await fake((_request, response) => response.end('hello'));
     await expect(clientOf([other.url]).jobs.get(JOB_ID)).rejects.toThrow(ProtocolError);
   });
 
-  it('does not lead the token to another host by a redirect', async () => {
+  it('with a redirect does not send the token to another host', async () => {
     const other = await fake((_request, response) => answerJson(response, jobView()));
     const node = await fake((_request, response) => response.writeHead(307, { location: `${other.url}/x` }).end());
     await expect(clientOf([node.url], { token: 'qt_secret' }).jobs.get(JOB_ID)).rejects.toThrow();
@@ -192,7 +192,7 @@ describe('what a node refuses', () => {
 });
 
 describe('waiting for a job', () => {
-  it('asks again after each poll that ends without a final state', async () => {
+  it('polls again until the job is final', async () => {
     const states = ['queued', 'running', 'succeeded'] as const;
     let polls = 0;
     const node = await fake((_request, response) => {
@@ -203,7 +203,7 @@ describe('waiting for a job', () => {
     expect(node.requests.map(({ path }) => path)).toEqual(Array(3).fill(`/v1/jobs/${JOB_ID}/wait`));
   });
 
-  it('outlasts the restart of the only node', async () => {
+  it('survives the restart of the only node', async () => {
     let asked = 0;
     const node = await fake((_request, response) => {
       asked += 1;
@@ -213,7 +213,7 @@ describe('waiting for a job', () => {
     expect((await clientOf([node.url], { reconnectMs: 30_000 }).jobs.wait(JOB_ID)).state).toBe('succeeded');
   });
 
-  it('gives the job as it is when the time is over', async () => {
+  it('returns the current job at the timeout', async () => {
     const node = await fake((_request, response) => answerJson(response, jobView({ state: 'running' })));
     expect((await clientOf([node.url]).jobs.wait(JOB_ID, { timeoutMs: 0 })).state).toBe('running');
   });
@@ -228,7 +228,7 @@ describe('waiting for a job', () => {
 });
 
 describe('a call by method and path', () => {
-  it('fills in the path, the query and the body, and returns the answer', async () => {
+  it('fills in the path, the query and the body, and returns the response', async () => {
     const node = await fake((_request, response) => answerJson(response, jobView()));
     const client = clientOf([node.url]);
     const query = { state: 'failed', label: ['a=1', 'b=2'], limit: 5 } as const;
@@ -275,7 +275,7 @@ describe('an address', () => {
   ])('%s stands for %s', (text, url) => expect(baseUrl(text)).toBe(url));
 
   it.each(['ftp://host:1', 'http://', 'http://user:pass@host', 'http://host?x=1', 'not an address'])(
-    '%s is none',
+    '%s is invalid',
     (text) => expect(() => baseUrl(text)).toThrow(TypeError),
   );
 });

@@ -42,7 +42,7 @@ it('a client uses a node whose certificate it trusts', async () => {
   expect((await client.jobs.get(JOB_ID)).id).toBe(JOB_ID);
 });
 
-it('a client says what is wrong with a certificate, and what to do', async () => {
+it('a client reports what is wrong with a certificate, and what to do', async () => {
   expect(await failureAt(await secureServer({}, 'unknown'))).toMatchObject({
     reason: expect.stringContaining('does not trust') as string,
     next: expect.stringContaining('NODE_EXTRA_CA_CERTS') as string,
@@ -57,7 +57,7 @@ it('a client says what is wrong with a certificate, and what to do', async () =>
   });
 });
 
-it('a client says that a node speaks no HTTPS', async () => {
+it('a client reports that a node does not serve HTTPS', async () => {
   const api = await FakeApi.start((_request, response) => answerJson(response, jobView()));
   onTestFinished(() => api.close());
   expect(await failureAt(api.url.replace('http:', 'https:'))).toMatchObject({

@@ -12,7 +12,7 @@ function limitsOf(more: Partial<JobSpec>, memory: 'enforce' | 'reserve' = 'enfor
 }
 
 describe('the limits of an attempt', () => {
-  it('are the usual ones for a job that asks for nothing', () => {
+  it('are the defaults for a job that requests nothing', () => {
     expect(limitsOf({})).toEqual(USUAL_LIMITS);
     // As in version 0.1.
     expect(USUAL_LIMITS).toMatchObject({ cpuQuotaMilli: null, memoryBytes: null, processes: null });

@@ -29,7 +29,7 @@ const small = fc.record({
 });
 
 describe('histories of an atomic register', () => {
-  it('are accepted, whatever was delayed and whatever was never answered', () => {
+  it('are accepted, whichever operations were delayed or never answered', () => {
     const large = fc.record({
       seed: fc.nat(),
       clients: fc.integer({ min: 1, max: 8 }),
@@ -46,7 +46,7 @@ describe('histories of an atomic register', () => {
     );
   });
 
-  it('are judged as by trying every order, when answers are changed', () => {
+  it('get the same verdict as from brute force when responses are changed', () => {
     const seen = { linearizable: 0, violation: 0, unknown: 0 };
     fc.assert(
       fc.property(small, fc.nat(), (shape, seed) => {
@@ -60,7 +60,7 @@ describe('histories of an atomic register', () => {
     expect(Math.min(seen.linearizable, seen.violation), 'both verdicts are among them').toBeGreaterThan(300);
   });
 
-  it('are judged as by trying every order, when everything is made up', () => {
+  it('get the same verdict as from brute force when they are entirely random', () => {
     const seen = { linearizable: 0, violation: 0, unknown: 0 };
     const made = fc
       .array(

@@ -83,14 +83,14 @@ const BAD: Readonly<Record<string, RegisterHistory>> = {
   ],
 };
 
-describe('what is linearizable', () => {
+describe('linearizable histories', () => {
   it.each(Object.entries(GOOD))('%s', (_name, history) => {
     expect(checkLinearizable(REGISTERS, history).kind).toBe('linearizable');
     expect(checkLinearizable(REGISTERS, history.toReversed()).kind).toBe('linearizable');
   });
 });
 
-describe('what is not linearizable', () => {
+describe('histories that are not linearizable', () => {
   it.each(Object.entries(BAD))('%s', (_name, history) => {
     expect(checkLinearizable(REGISTERS, history).kind).toBe('violation');
     expect(checkLinearizable(REGISTERS, history.toReversed()).kind).toBe('violation');
@@ -98,7 +98,7 @@ describe('what is not linearizable', () => {
 });
 
 describe('a violation', () => {
-  it('tells the longest order and the answer that has no place in it', () => {
+  it('reports the longest valid order and the response that does not fit it', () => {
     const history = [
       write(1, 3, [0, 1]),
       write(1, 4, [2, 3]),
@@ -121,7 +121,7 @@ describe('a violation', () => {
     expect(() => expectLinearizable(REGISTERS, verdict)).toThrow('no order explains');
   });
 
-  it('tells what was under way and found no place', () => {
+  it('reports the pending operations that fit nowhere', () => {
     const verdict = checkLinearizable(REGISTERS, [read(1, 7, [0, 5]), cas(2, [1, 2], true, [1, 9])]);
     expect(tellVerdict(REGISTERS, verdict)).toContain(
       'Not in that order, and called before it returned:\n  client 2  cas(1, 2) → true  [1, 9]',
@@ -133,7 +133,7 @@ describe('the budget', () => {
   const hard = Array.from({ length: 40 }, (_, index) => openWrite(index, index + 1, 0));
   const undecidable = [...hard, read(99, 1_000, [1, 2])];
 
-  it('ends the search with "unknown", which is no success', () => {
+  it('ends the search with "unknown", which is not a success', () => {
     const verdict = checkLinearizable(REGISTERS, undecidable, { maxSteps: 10_000 });
     expect(verdict).toMatchObject({ kind: 'unknown', undecided: ['x'], steps: 10_000 });
     expect(() => expectLinearizable(REGISTERS, verdict)).toThrow('undecided after 10000 steps');
@@ -145,7 +145,7 @@ describe('the budget', () => {
     expect(verdict.kind).toBe('unknown');
   });
 
-  it('is not eaten by a hard key before an easy one shows a violation', () => {
+  it('is not used up by a hard key before an easy one shows a violation', () => {
     const stale = [write(1, 3, [0, 1], 'y'), read(2, 0, [2, 3], 'y')];
     const verdict = checkLinearizable(REGISTERS, [...undecidable, ...stale], { maxSteps: 1_000 });
     expect(verdict).toMatchObject({ kind: 'violation', partition: 'y' });

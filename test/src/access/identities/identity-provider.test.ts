@@ -52,7 +52,7 @@ describe('rules', () => {
     });
   });
 
-  it('give as few grants as possible, for people in many groups', () => {
+  it('yield as few grants as possible, for users in many groups', () => {
     const granted = (projects: string[], queues?: string[]) => ({
       claims: {},
       scopes: [],

@@ -15,7 +15,7 @@ function setUp(...made: readonly number[]) {
 
 const NOW = { index: 1, loadOf: () => null, result: { ok: true }, sees: () => true } as const;
 
-it('lists each group once on pages of any size, also where clocks made a newer one the smaller id', () => {
+it('lists each group once on pages of any size, even if clock skew gave a newer one a smaller id', () => {
   const list = setUp(1, 4, 3, 2, 5);
   for (const limit of [1, 2, 3, 5, 9]) {
     const ids: string[] = [];
@@ -29,6 +29,6 @@ it('lists each group once on pages of any size, also where clocks made a newer o
   }
 });
 
-it('begins a page where the last one ended when that group is forgotten by then', () => {
+it('continues after a cursor whose group has been removed', () => {
   expect(setUp(1, 2)(5, groupId(3)).ids).toEqual([2, 1].map(groupId));
 });

@@ -27,7 +27,7 @@ function lifeOfJob(): readonly ChangeEvent[] {
 }
 
 describe('an event', () => {
-  it('tells of a job what it is and how it stands, without its spec', () => {
+  it('describes a job and its state, without its spec', () => {
     const [submitted, assigned, running, end] = lifeOfJob().map(view);
     expect(submitted).toEqual({
       id: '12.3',
@@ -57,7 +57,7 @@ describe('an event', () => {
     expect(end).toMatchObject({ job: { before: 'running', state: 'succeeded', ...placed, exitCode: 0 } });
   });
 
-  it('tells what is gone by its id', () => {
+  it('identifies a deleted object by its id', () => {
     const node = 'n' as NodeId;
     expect(view({ kind: 'purged', id: jobId(1) })).toMatchObject({ kind: 'job', subject: jobId(1), job: null });
     expect(view({ kind: 'queue', name: 'q', queue: null })).toMatchObject({ kind: 'queue', subject: 'q', queue: null });
@@ -65,7 +65,7 @@ describe('an event', () => {
     expect(view({ kind: 'node', id: node, node: null })).toMatchObject({ kind: 'member', subject: 'n', member: null });
   });
 
-  it('tells of queues and members what is set', () => {
+  it('contains the settings of queues and members', () => {
     const queue = { ...DEFAULT_QUEUE, state: 'paused', weight: 3, index: 9 } as const;
     expect(view({ kind: 'queue', name: 'q', queue })).toMatchObject({
       queue: { name: 'q', weight: 3, paused: true, strategy: 'spread' },
@@ -74,18 +74,18 @@ describe('an event', () => {
     expect(view({ kind: 'node', id: node.id, node })).toMatchObject({ member: { ...node, wish: null } });
   });
 
-  it('is not made of tokens', () => {
+  it('is not created for tokens', () => {
     expect(view({ kind: 'token', id: 't' as TokenId, token: null })).toBeNull();
   });
 });
 
 describe('the id of an event', () => {
-  it.each(['0', '7', '7.0', '123456789.42'])('%s is read as it is written', (text) => {
+  it.each(['0', '7', '7.0', '123456789.42'])('%s is parsed and formatted unchanged', (text) => {
     const position = parsePosition(text);
     expect(position && formatPosition(position)).toBe(text);
   });
 
-  it.each(['', 'x', '1.', '.1', '-1', '1.2.3', '1e3', '1234567890123456', ' 1'])('%j is none', (text) => {
+  it.each(['', 'x', '1.', '.1', '-1', '1.2.3', '1e3', '1234567890123456', ' 1'])('%j is invalid', (text) => {
     expect(parsePosition(text)).toBeNull();
   });
 });

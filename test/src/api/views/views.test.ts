@@ -75,7 +75,7 @@ describe('toJobView', () => {
 });
 
 describe('toRunnerView', () => {
-  it('shows what is free and what runs there, in the units of the API', () => {
+  it('shows free resources and running jobs, in the units of the API', () => {
     const replica = TestReplica.withRunner();
     replica.local(submit(1, { placement, spec: { resources: { cpu: 1.5, memory: '1GiB' } } }));
     const load = { load1: 0.5, memoryFree: 1, diskFree: 2 };

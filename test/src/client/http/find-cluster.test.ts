@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { findCluster } from '../../../../src/client/http/find-cluster.ts';
 
-describe('a client that is told of no address', () => {
-  it('takes what the environment says, as jobs find it in theirs', () => {
+describe('a client without an address', () => {
+  it('uses the environment variables that jobs get', () => {
     const env = { QUORATE_URL: ' http://a:1, b:2,', QUORATE_TOKEN: 'secret' };
     expect(findCluster({ process: { env } })).toEqual({ urls: ['http://a:1', 'b:2'], token: 'secret' });
   });
 
-  it('asks the node that a page came from, which has no environment', () => {
+  it('uses the origin of a web page, which has no environment', () => {
     const location = { origin: 'https://cluster.example' };
     expect(findCluster({ location })).toEqual({ urls: ['https://cluster.example'], token: null });
   });
 
-  it('asks this machine otherwise, as in a page that was opened from a file', () => {
+  it('uses this machine otherwise, as in a page that was opened from a file', () => {
     const local = { urls: ['http://127.0.0.1:8750'], token: null };
     expect(findCluster({ process: { env: {} } })).toEqual(local);
     expect(findCluster({ location: { origin: 'null' } })).toEqual(local);

@@ -104,7 +104,7 @@ async function until(condition: () => boolean): Promise<void> {
 const LETTERS = ['a', 'b', 'c', 'd', 'e'];
 
 describe('a map over items', () => {
-  it('gives each item with the end of its job, also of those that ended before their submission was answered', async () => {
+  it('yields each item with the result of its job, even if that ended before its submission was answered', async () => {
     const group = new FakeGroup();
     const results = [];
     for await (const { item, index, job } of await mapOver(group, LETTERS)) results.push([item, index, job.state]);
@@ -116,7 +116,7 @@ describe('a map over items', () => {
   it.each([
     ['finished', ['b', 'a']],
     ['items', ['a', 'b']],
-  ] as const)('gives them in the order "%s"', async (order, expected) => {
+  ] as const)('yields the results in the order "%s"', async (order, expected) => {
     const group = new FakeGroup();
     group.endAtOnce = false;
     const results = await mapOver(group, ['a', 'b'], { order });
@@ -129,7 +129,7 @@ describe('a map over items', () => {
     expect((await results.next()).done).toBe(true);
   });
 
-  it('reads a source without end only so far ahead, and ends it with the loop', async () => {
+  it('limits the read-ahead of an endless source, and closes it with the loop', async () => {
     const group = new FakeGroup();
     let read = 0;
     let sourceEnded = false;
@@ -166,7 +166,7 @@ describe('a map over items', () => {
   it.each<[string, FakeGroup['trouble']]>([
     ['cut', (_, response) => Boolean(response.destroy())],
     ['refused for now', (_, response) => (answerProblem(response, 503, 'overloaded'), true)],
-  ])('runs no item twice when the answer to a submission is %s', async (_, trouble) => {
+  ])('runs no item twice when the response to a submission is %s', async (_, trouble) => {
     const group = new FakeGroup();
     let troubles = 0;
     group.trouble = (request, response) => (troubles += 1) <= 2 && trouble(request, response);
@@ -177,7 +177,7 @@ describe('a map over items', () => {
     expect(troubles).toBeGreaterThan(2);
   });
 
-  it('reads anew what events that are lost would have told', async () => {
+  it('reads the jobs again after a gap in the events', async () => {
     const group = new FakeGroup();
     group.endAtOnce = false;
     const results = await mapOver(group, LETTERS);
@@ -191,7 +191,7 @@ describe('a map over items', () => {
   });
 
   it.each([true, false])(
-    'with failFast %s ends after the jobs that it has when its group is closed',
+    'with failFast %s ends after the submitted jobs when its group is closed',
     async (failFast) => {
       const group = new FakeGroup();
       group.failFast = failFast;

@@ -25,8 +25,8 @@ async function fake(handler: FakeHandler): Promise<{ readonly api: FakeApi; read
 
 const pathsOf = (api: FakeApi) => api.requests.map(({ method, path }) => `${method} ${path.split('/').at(-1)}`);
 
-describe('a job that is run', () => {
-  it('is given with both of its outputs, whatever its end', async () => {
+describe('running a job', () => {
+  it('returns both output streams, whatever the outcome', async () => {
     const output = logEvent('stdout', 'one\n') + logEvent('stderr', 'oh\n') + logEvent('stdout', 'two\n') + END_EVENT;
     const { api, client } = await fake(jobThatEnds({ state: 'failed', exitCode: 3 }, output));
     const { job, stdout, stderr } = await client.jobs.run({ command: ['x'] });
@@ -34,7 +34,7 @@ describe('a job that is run', () => {
     expect(pathsOf(api)).not.toContain('POST cancel');
   });
 
-  it('is given with what its last attempt wrote alone', async () => {
+  it('returns only the output of the last attempt', async () => {
     const retried = jobView({ attempts: [attemptView({ state: 'failed' }), attemptView({ attempt: 2 })] });
     const { client } = await fake(({ method, path, query }, response) => {
       if (method === 'POST') answerJson(response, jobView({ state: 'queued', attempts: [] }), 201);
@@ -46,7 +46,7 @@ describe('a job that is run', () => {
     expect((await client.jobs.run({ command: ['x'] })).stdout).toBe('attempt 2');
   });
 
-  it('is cancelled when it writes more than is wanted, or nobody wants it any more', async () => {
+  it('cancels it when its output exceeds the limit or the caller aborts', async () => {
     const { api, client } = await fake(jobThatEnds({}, logEvent('stdout', 'too much') + END_EVENT));
     await expect(client.jobs.run({ command: ['x'] }, { maxOutputBytes: 7 })).rejects.toThrow(RangeError);
     expect(pathsOf(api).at(-1)).toBe('POST cancel');

@@ -50,7 +50,7 @@ describe('a batch', () => {
     expect(Math.max(...node.requests.map(({ body }) => body.split('\n').length))).toBeLessThanOrEqual(8192 + 1);
   });
 
-  it('sends what a slow source gave without waiting for more', async () => {
+  it('sends the lines of a slow source without waiting for more', async () => {
     const node = await fake(takeAll);
     const more = Promise.withResolvers<void>();
     async function* slow(): AsyncGenerator<string, void> {
@@ -65,7 +65,7 @@ describe('a batch', () => {
     expect((await answers.next()).done).toBe(true);
   });
 
-  it('tells the refusal of a line in its place', async () => {
+  it('reports the refusal of a line at its position', async () => {
     const error = { type: 'x', title: 'x', status: 400, code: 'invalidRequest', detail: 'no' };
     const node = await fake(({ body }, response) => {
       const jobs = body.trim().split('\n');
@@ -76,7 +76,7 @@ describe('a batch', () => {
     expect(answers[1]).toEqual({ error });
   });
 
-  it('takes a spec that was written over several lines for one job', async () => {
+  it('treats a spec with line breaks as one job', async () => {
     const node = await fake(takeAll);
     async function* pretty(): AsyncGenerator<string, void> {
       yield JSON.stringify({ command: ['a'] }, null, 2);
@@ -84,7 +84,7 @@ describe('a batch', () => {
     expect(await Array.fromAsync(clientOf(node.url).jobs.submitLines(pretty()))).toEqual([{ id: 'a' }]);
   });
 
-  it('knows the names of lines over its requests, which no node does', async () => {
+  it('resolves refs across requests', async () => {
     const answered = Promise.withResolvers<void>();
     const node = await fake(({ body }, response) => {
       const jobs = body
@@ -133,7 +133,7 @@ describe('a batch', () => {
     });
   });
 
-  it('refuses to go on with a node that answers more lines than it got', async () => {
+  it('fails if a node answers with more lines than it received', async () => {
     const node = await fake((_request, response) => response.end('{"id":"a"}\n{"id":"b"}\n'));
     async function* one(): AsyncGenerator<string, void> {
       yield '{"command":["a"]}';
@@ -141,7 +141,7 @@ describe('a batch', () => {
     await expect(Array.fromAsync(clientOf(node.url).jobs.submitLines(one()))).rejects.toThrow(ProtocolError);
   });
 
-  it('sends what a lost connection left open again, under its key and number', async () => {
+  it('sends unanswered lines again after a lost connection, under the same key and numbers', async () => {
     let asked = 0;
     const node = await fake((request, response) => {
       asked += 1;
@@ -159,7 +159,7 @@ describe('a batch', () => {
     expect(sentBy('2')?.split('\n')[0]).toBe('{"command":["1"]}');
   });
 
-  it('says by their ids what it names that was answered before the connection was lost', async () => {
+  it('replaces refs with ids for lines that were answered before the connection was lost', async () => {
     let asked = 0;
     const whole = Promise.withResolvers<void>();
     const heard = Promise.withResolvers<void>();
@@ -190,7 +190,7 @@ describe('a batch', () => {
     expect(node.requests.map(({ body }) => body).join('')).toContain('{"ref":"b","dependsOn":[{"job":"job-a"}]}');
   });
 
-  it('counts its lines over all requests, those that it refuses itself too', async () => {
+  it('numbers its lines across all requests, including those that it refuses itself', async () => {
     const node = await fake(({ body }, response) => {
       const jobs = body.trim().split('\n');
       response.end(jobs.map(() => '{"error":{"code":"groupClosed"}}\n').join(''));
@@ -210,14 +210,14 @@ describe('a batch', () => {
     expect(node.requests.at(-1)?.body.split('\n')[0]).toBe('null');
   });
 
-  it('tells of lines as unknown that no further try brings an answer to', async () => {
+  it('reports an unknown outcome for lines that no retry gets a response to', async () => {
     const node = await fake((_request, response) => response.destroy());
     const answers = await Array.fromAsync(clientOf(node.url).jobs.submitLines(lines(1)));
     expect(idsOf(answers)).toEqual(['outcomeUnknown']);
     expect(node.requests).toHaveLength(4);
   });
 
-  it('goes to the next node when nobody listens at the first', async () => {
+  it('uses the next node when the first refuses the connection', async () => {
     const node = await fake(takeAll);
     const answers = await Array.fromAsync(clientOf(await refusedUrl(), node.url).jobs.submitLines(lines(3)));
     expect(idsOf(answers)).toEqual(numbers(3));
@@ -229,7 +229,7 @@ describe('a batch', () => {
     await expect(Array.fromAsync(answers)).rejects.toThrow(ApiError);
   });
 
-  it('gives the answers that came before its source failed', async () => {
+  it('yields the responses that arrived before its source failed', async () => {
     const node = await fake(takeAll);
     async function* failing(): AsyncGenerator<string, void> {
       yield* lines(2);
@@ -264,7 +264,7 @@ describe('a batch', () => {
     await answers.return();
   });
 
-  it('skips lines without content', async () => {
+  it('skips empty lines', async () => {
     const node = await fake(takeAll);
     async function* gaps(): AsyncGenerator<string, void> {
       yield* ['', '{"command":["a"]}', '  ', '{"command":["b"]}', ''];

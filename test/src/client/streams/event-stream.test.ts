@@ -17,7 +17,7 @@ async function* cut(text: string, places: readonly number[] = []): AsyncGenerato
 const LINE_ENDS = ['\n', '\r\n', '\r'] as const;
 
 describe('server-sent events', () => {
-  it.each(LINE_ENDS)('are told apart by blank lines, with line ends %j', async (end) => {
+  it.each(LINE_ENDS)('are separated by blank lines, with line ends %j', async (end) => {
     const text = ['event: log', 'data: one', '', 'data:two', 'data: three', '', ''].join(end);
     expect(await Array.fromAsync(readEvents(cut(text)))).toEqual([
       { event: 'log', data: 'one', id: '' },
@@ -25,7 +25,7 @@ describe('server-sent events', () => {
     ]);
   });
 
-  it('leave out comments and fields that nobody knows, and keep the last id', async () => {
+  it('ignore comments and unknown fields, and keep the last id', async () => {
     const text = ': alive\nid: 5\nretry: 9\ndata: a\n\n: alive\n\ndata: b\n\n';
     expect(await Array.fromAsync(readEvents(cut(text)))).toEqual([
       { event: 'message', data: 'a', id: '5' },
@@ -55,11 +55,11 @@ describe('server-sent events', () => {
 });
 
 describe('lines', () => {
-  it('keep a last one without its line end, and a carriage return that is content', async () => {
+  it('include a last one without a line end, and keep a carriage return that is content', async () => {
     expect(await Array.fromAsync(readLines(cut('a\r\n\nb', [1, 2]), 10, 'ndjson'))).toEqual(['a\r', '', 'b']);
   });
 
-  it('are refused when they are longer than allowed, before all of it is read', async () => {
+  it('are refused when they are too long, before they are read completely', async () => {
     let taken = 0;
     async function* endless(): AsyncGenerator<Uint8Array, void> {
       for (;;) {

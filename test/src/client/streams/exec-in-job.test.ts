@@ -24,7 +24,7 @@ async function connectTo(answer: (data: Buffer, isBinary: boolean) => object | n
   return execInJob(transport, 'id', { command: ['sh'] });
 }
 
-test('a command in a job ends when nothing comes from the node any more, though the connection was not closed', async () => {
+test('a command in a job ends when the node stops responding without closing the connection', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
   const { output } = await connectTo(() => ({ type: 'started' }));
@@ -34,7 +34,7 @@ test('a command in a job ends when nothing comes from the node any more, though 
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test('the input of a command in a job ends after all that was written, also if nobody waited for it', async () => {
+test('the input of a command in a job is closed after all writes, even if the caller did not await them', async () => {
   let bytes = 0;
   const session = await connectTo((data, isBinary) => {
     if (!isBinary)

@@ -35,14 +35,14 @@ async function take(apis: readonly FakeApi[], count: number, options: EventOptio
 }
 
 describe('the events of a cluster', () => {
-  it('are told as they come, with the gaps', async () => {
+  it('are yielded as they arrive, with the gaps', async () => {
     const api = await node((_request, response) =>
       response.write(alive('1') + event('2.0') + gap('2.0', '5') + event('6.1')),
     );
     expect(await take([api], 3)).toEqual(['2.0', 'gap 2.0-5', '6.1']);
   });
 
-  it('are asked for as the caller wants them', async () => {
+  it('are requested with the filters of the caller', async () => {
     const api = await node((_request, response) => response.write(event('2.0')));
     await take([api], 1, {
       kinds: ['job', 'group'],
@@ -57,7 +57,7 @@ describe('the events of a cluster', () => {
     expect(asked?.headers['last-event-id']).toBe('1.0');
   });
 
-  it('go on behind the last one when the connection breaks, also at another node', async () => {
+  it('resume after the last one when the connection breaks, also at another node', async () => {
     const connections = [alive('1') + event('2.0'), alive('2.0') + event('2.1') + alive('9'), event('10.0')];
     const lastIds: unknown[] = [];
     const serve: FakeHandler = (request, response) => {
@@ -69,7 +69,7 @@ describe('the events of a cluster', () => {
     expect(lastIds).toEqual([undefined, '2.0', '9']);
   });
 
-  it('are read at the next node when the first is away', async () => {
+  it('are read at the next node when the first is down', async () => {
     const gone = await FakeApi.start(() => undefined);
     await gone.close();
     const api = await node((_request, response) => response.write(event('2.0')));
@@ -80,7 +80,7 @@ describe('the events of a cluster', () => {
     }
   });
 
-  it('are given up when no connection brings anything new', async () => {
+  it('fail when repeated connections yield nothing new', async () => {
     vi.useFakeTimers();
     const asked = vi.fn<typeof fetch>(async () => new Response(''));
     const client = new QuorateClient({ urls: ['http://node'], fetch: asked });
@@ -93,7 +93,7 @@ describe('the events of a cluster', () => {
     expect(asked.mock.calls.length).toBeGreaterThan(1);
   });
 
-  it('are refused at once where they may not be read', async () => {
+  it('fail immediately if the caller may not read them', async () => {
     const api = await node((_request, response) => answerProblem(response, 403, 'forbidden'));
     await expect(take([api], 1)).rejects.toThrow(ApiError);
     expect(api.requests).toHaveLength(1);

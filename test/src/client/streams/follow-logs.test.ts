@@ -44,7 +44,7 @@ async function read(
 }
 
 describe('the log of a job', () => {
-  it('gives the bytes of each stream as they were written', async () => {
+  it('yields the bytes of each stream as they were written', async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, value) => value);
     const api = await nodeWith((_request, response) => {
       response.write(': alive\n\n' + logEvent('stdout', bytes) + logEvent('stderr', 'err'));
@@ -53,21 +53,21 @@ describe('the log of a job', () => {
     expect(await read(api)).toEqual({ stdout: Buffer.from(bytes).toString('latin1') + 'out', stderr: 'err' });
   });
 
-  it('takes text from a node that does not send bytes', async () => {
+  it('accepts text from a node that does not send bytes', async () => {
     const api = await nodeWith((_request, response) => {
       response.end(`event: log\ndata: {"stream":"stdout","at":"x","data":"\u00e9"}\n\n${END_EVENT}`);
     });
     expect(await read(api)).toEqual({ stdout: Buffer.from('é').toString('latin1'), stderr: '' });
   });
 
-  it('asks for what the caller wants', async () => {
+  it('is requested with the options of the caller', async () => {
     const api = await nodeWith((_request, response) => response.end(END_EVENT));
     await read(api, { stream: 'stderr', tail: 5, attempt: 2 });
     const [asked] = api.requests;
     expect(Object.fromEntries(asked?.query ?? [])).toEqual({ stream: 'stderr', tail: '5', attempt: '2' });
   });
 
-  it('tells of an output that was longer than is kept', async () => {
+  it('reports truncated output', async () => {
     const api = await nodeWith((_request, response) => {
       response.end(`${logEvent('stdout', 'abc')}event: truncated\ndata: {"stream":"stdout","at":"x"}\n\n${END_EVENT}`);
     });
@@ -79,7 +79,7 @@ describe('the log of a job', () => {
     ]);
   });
 
-  it('goes on behind the last event where the server names them, also in last lines', async () => {
+  it('resumes after the last event if the server sends ids, also with tail', async () => {
     const api = await nodeWith(({ headers }, response) => {
       if (headers['last-event-id'] === undefined) response.end(`id: 1.700.0\n${logEvent('stdout', 'abc')}`);
       else response.end(logEvent('stdout', `def after ${String(headers['last-event-id'])}`) + END_EVENT);
@@ -87,7 +87,7 @@ describe('the log of a job', () => {
     expect(await read(api, { follow: true, tail: 5 })).toEqual({ stdout: 'abcdef after 1.700.0', stderr: '' });
   });
 
-  it('shows no byte twice and loses none when the connection breaks again and again', async () => {
+  it('repeats and loses no byte when the connection keeps breaking', async () => {
     const whole = logEvent('stdout', 'abcdef') + logEvent('stderr', 'XYZ') + logEvent('stdout', 'ghi');
     const shown = [
       logEvent('stdout', 'abc'),
@@ -104,7 +104,7 @@ describe('the log of a job', () => {
     expect(connection).toBe(3);
   });
 
-  it('connects again when the stream ends without saying that this was all', async () => {
+  it('reconnects when the stream ends without an end event', async () => {
     let connection = 0;
     const api = await nodeWith((_request, response) => {
       connection += 1;
@@ -113,7 +113,7 @@ describe('the log of a job', () => {
     expect(await read(api)).toEqual({ stdout: 'ab', stderr: '' });
   });
 
-  it('connects again after an error event that may pass, and throws one that does not', async () => {
+  it('reconnects after a temporary error event, and throws a permanent one', async () => {
     const problem = (status: number, code: string) =>
       `event: error\ndata: ${JSON.stringify({ type: 'x', title: 'x', status, code, detail: 'told' })}\n\n`;
     let connection = 0;
@@ -127,7 +127,7 @@ describe('the log of a job', () => {
     expect(connection).toBe(2);
   });
 
-  it('connects again when a connection has gone silent', async () => {
+  it('reconnects when a connection stalls', async () => {
     let connection = 0;
     const api = await nodeWith((_request, response) => {
       connection += 1;
@@ -137,7 +137,7 @@ describe('the log of a job', () => {
     expect(await read(api, { follow: true }, { silentMs: 50 })).toEqual({ stdout: 'ab', stderr: '' });
   });
 
-  it('does not guess where the last lines went on when the connection breaks behind them', async () => {
+  it('fails instead of guessing the position when the connection breaks after a tail without ids', async () => {
     const api = await nodeWith((_request, response) => {
       response.write(logEvent('stdout', 'a'), () => response.destroy());
     });
@@ -160,7 +160,7 @@ describe('the log of a job', () => {
     expect(await read(api)).toEqual({ stdout: 'first\nsecond\n', stderr: '' });
   });
 
-  it('goes on with the next attempt when the log of one is lost with its machine', async () => {
+  it('continues with the next attempt when the log of one is lost with its machine', async () => {
     const attempts = [attemptView({ state: 'lost' })];
     const api = await FakeApi.start((request, response) => {
       if (!request.path.endsWith('/logs')) {
@@ -176,7 +176,7 @@ describe('the log of a job', () => {
     await expect(read(api, { follow: true, attempt: 1 })).rejects.toMatchObject({ code: 'logUnavailable' });
   });
 
-  it('tells that a log is lost when no attempt followed', async () => {
+  it('reports a lost log when no attempt followed', async () => {
     let state: 'running' | 'lost' = 'running';
     const api = await FakeApi.start((request, response) => {
       if (!request.path.endsWith('/logs')) answerJson(response, jobView({ state, attempts: [attemptView()] }));
@@ -190,7 +190,7 @@ describe('the log of a job', () => {
     await expect(read(api)).rejects.toMatchObject({ code: 'logUnavailable' });
   });
 
-  it('ends when a job that seemed to go on ended without a further attempt', async () => {
+  it('ends when a job that was not final ends without a further attempt', async () => {
     let asked = 0;
     const api = await FakeApi.start((request, response) => {
       if (!request.path.endsWith('/logs'))
@@ -202,7 +202,7 @@ describe('the log of a job', () => {
     expect(await read(api)).toEqual({ stdout: 'only', stderr: '' });
   });
 
-  it('leaves the connection when the reader has had enough', async () => {
+  it('closes the connection when the reader stops', async () => {
     const left = Promise.withResolvers<void>();
     const api = await nodeWith((_request, response) => {
       response.on('close', () => left.resolve());

@@ -24,7 +24,7 @@ describe('the image that a job names', () => {
     'localhost/app:1',
     'registry.example.com/team/app',
     'host:5000/app',
-  ])('%s is from elsewhere', (image) => expect(clusterImage(image)).toBeNull());
+  ])('%s is from another registry', (image) => expect(clusterImage(image)).toBeNull());
 
   it('is pushed without a project into the default one', () => {
     expect(nameOfImage(repositoryOf('app'), '1')).toEqual(nameOfImage(repositoryOf('default/app'), '1'));

@@ -15,7 +15,7 @@ describe('a manifest', () => {
     expect(parse(text)).toMatchObject({ config: { digest: 'c' }, layers: [{ digest: 'l' }] });
   });
 
-  it('may have null for what is empty, and lack its version', () => {
+  it('may have null for empty fields, and omit its version', () => {
     const empty = { urls: null, platform: null };
     const image = { config: part('c', empty), layers: null, manifests: null, annotations: null, subject: null };
     expect(parse(JSON.stringify(image))).toMatchObject({ kind: 'image', config: { digest: 'c' }, layers: [] });
@@ -30,7 +30,7 @@ describe('a manifest', () => {
 });
 
 describe('of an index', () => {
-  it('the image for the processors of the machine is chosen, and no attestation', () => {
+  it('the image for the architecture of the machine is chosen, not an attestation', () => {
     const amd64 = part('a', { platform: { os: 'linux', architecture: 'amd64' } });
     const arm64 = part('b', { platform: { os: 'linux', architecture: 'arm64', variant: 'v8' } });
     const windows = part('w', { platform: { os: 'windows', architecture: 'amd64' } });
