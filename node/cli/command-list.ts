@@ -5,14 +5,13 @@ import { declareGroups } from './commands/groups/group-commands.ts';
 import { declareJobs } from './commands/jobs/job-commands.ts';
 import { declareMachines } from './commands/cluster/machine-commands.ts';
 import { declareMore } from './more-commands.ts';
-import { declarePipelines } from './commands/pipelines/pipeline-commands.ts';
+import { PIPELINE } from './commands/pipelines/pipeline-commands.ts';
 import { declareProjects } from './commands/projects/project-commands.ts';
 import { QUEUES } from './commands/queues/queue-commands.ts';
 import { declareSchedules } from './commands/schedules/schedule-commands.ts';
 import { declareSecrets } from './commands/secrets/secret-commands.ts';
 import { declareSubmitting } from './commands/jobs/submitting-commands.ts';
-import { declareTests } from './commands/tests/tests-commands.ts';
-import { declareTest } from './commands/tests/test-command.ts';
+import { TEST, TESTS } from './commands/tests/test-commands.ts';
 import { declareNodeCommands } from './commands/node/node-commands.ts';
 import { declareRecoveryCommands } from './commands/node/recovery-commands.ts';
 import { type LazyCommand, withAction } from './flags/define-command.ts';
@@ -29,9 +28,9 @@ export const COMMANDS: Readonly<Record<string, readonly (LazyCommand | ((declare
     declareSchedules,
     declareSecrets,
     declareCaches,
-    declarePipelines,
-    declareTest,
-    declareTests,
+    withAction(PIPELINE, () => import('./commands/pipelines/pipeline.ts')),
+    withAction(TEST, () => import('./commands/tests/test.ts')),
+    withAction(TESTS, () => import('./commands/tests/tests.ts')),
     declareGitlab,
   ],
   'Machines:': [declareMachines],

@@ -5,35 +5,31 @@ import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import type { PipelineEvent } from '../../../pipelines/run/pipeline-event.ts';
 import type { PipelineState } from '../../../pipelines/run/pipeline-state.ts';
-import type { ConnectionOptions, QuietOption } from '../../flags/options.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import type { ActionContext } from '../../terminal/result.ts';
 import { LiveOutput } from './live-output.ts';
-import { printResult } from './print-result.ts';
-
-export interface FollowOptions extends ConnectionOptions, QuietOption {
-  readonly artifacts?: string;
-}
+import type { ResumeOptions } from './read-settings.ts';
+import { runResult } from './results.ts';
 
 /**
  * Runs a pipeline in the foreground: shows its output, and cancels it on an interrupt.
  * @param required the jobs that the user named: the exit code is 0 only if they succeed
  */
 export function follow(
-  context: CommandContext,
+  context: ActionContext,
   pipeline: ActivePipeline,
   required: readonly string[],
-  options: FollowOptions,
+  options: ResumeOptions,
 ): Promise<number> {
   const { run } = pipeline;
   const { id, name } = run.group;
   const work = async (signal: AbortSignal): Promise<number> => {
-    printNotice(context, options, `pipeline ${id}: ${name ?? ''}`);
+    printNotice(context, `pipeline ${id}: ${name ?? ''}`);
     const state = await showOutput(context, pipeline, signal, options).catch((error: unknown) => {
-      printNotice(context, options, `no more jobs will start until you run: quorate pipeline resume ${id}`);
+      printNotice(context, `no more jobs will start until you run: quorate pipeline resume ${id}`);
       throw error;
     });
-    await printResult(context, run, options);
+    await context.print(await runResult(run));
     if (options.artifacts !== undefined) await saveArtifacts(run.client, state, options.artifacts);
     return hasPassed(pipeline, state, required) ? EXIT.done : EXIT.failed;
   };
@@ -41,17 +37,17 @@ export function follow(
 }
 
 /** Prints the events that are messages for the user. */
-export function printEvent(context: CommandContext, options: FollowOptions, event: PipelineEvent): void {
-  if (event.kind !== 'state') printNotice(context, options, describeEvent(event));
+export function printEvent(context: ActionContext, event: PipelineEvent): void {
+  if (event.kind !== 'state') printNotice(context, describeEvent(event));
 }
 
 async function showOutput(
-  context: CommandContext,
+  context: ActionContext,
   pipeline: ActivePipeline,
   signal: AbortSignal,
-  options: FollowOptions,
+  options: ResumeOptions,
 ): Promise<PipelineState> {
-  if (options.json) return followPipeline(pipeline, { signal, onEvent: () => undefined });
+  if (context.format === 'json') return followPipeline(pipeline, { signal, onEvent: () => undefined });
   const { run } = pipeline;
   using output = new LiveOutput(run.client, context.stdout, {
     logs: options.quiet ? 'failed' : 'all',
@@ -59,7 +55,7 @@ async function showOutput(
   });
   const state = await followPipeline(pipeline, {
     signal,
-    onEvent: (event) => (event.kind === 'state' ? output.show(event.state) : printEvent(context, options, event)),
+    onEvent: (event) => (event.kind === 'state' ? output.show(event.state) : printEvent(context, event)),
   });
   await output.flush();
   await context.stdout.line('');
@@ -80,6 +76,6 @@ function describeEvent(event: Exclude<PipelineEvent, { readonly kind: 'state' }>
 }
 
 /** A failure of the stream is reported when it is flushed. */
-function printNotice({ stderr }: CommandContext, { json }: FollowOptions, text: string): void {
-  if (!json) stderr.line(`quorate: ${plain(text)}`).catch(() => undefined);
+function printNotice({ print }: ActionContext, text: string): void {
+  print({ note: `quorate: ${plain(text)}` }).catch(() => undefined);
 }

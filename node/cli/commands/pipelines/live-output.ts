@@ -9,7 +9,7 @@ import { logLines } from '../../../client/log-lines.ts';
 import type { Output } from '../../terminal/output.ts';
 import { plain } from '../../../client/plain-text.ts';
 import { padEnd, widthOf } from '../../terminal/text-width.ts';
-import { statusOf, timeOf } from './print-result.ts';
+import { statusOf, timeOf } from './results.ts';
 import { allJobs, fullName, type JobState, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
 import { LABELS } from '../../../pipelines/run/record.ts';
 import { hasEnded } from '../../../pipelines/run/status.ts';

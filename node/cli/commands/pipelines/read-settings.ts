@@ -6,37 +6,16 @@ import type { ProjectSettings, SourceSettings } from '../../../pipelines/project
 import type { JobSettings } from '../../../pipelines/run/record.ts';
 import { parseVariablesFile, type VariablesFile } from '../../../pipelines/variables/variables-file.ts';
 import type { Variable } from '../../../pipelines/variables/variables.ts';
-import type { SpecOptions } from '../../flags/options.ts';
+import type { OptionsOf } from '../../flags/define-command.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
+import type { PIPELINE } from './pipeline-commands.ts';
 
-export interface SourceOptions {
-  readonly variablesFile?: readonly string[];
-  readonly allowInclude?: readonly string[];
-  readonly includeProject?: readonly string[];
-}
-
-export interface ProjectOptions extends SourceOptions {
-  readonly directory?: string;
-  readonly file?: string;
-  readonly ref?: string;
-  readonly mergeRequest?: string;
-  readonly changed?: readonly string[];
-  readonly variable?: readonly string[];
-  readonly secret?: readonly string[];
-  readonly input?: readonly string[];
-}
-
-export interface JobOptions extends Pick<
-  SpecOptions,
-  'project' | 'queue' | 'priority' | 'cpu' | 'memory' | 'constraint' | 'isolation'
-> {
-  readonly defaultImage?: string;
-  readonly images?: false;
-  readonly waitForRunners?: true;
-}
+export type RunOptions = OptionsOf<typeof PIPELINE.subcommands.run>;
+export type ResumeOptions = OptionsOf<typeof PIPELINE.subcommands.resume>;
+type CheckOptions = OptionsOf<typeof PIPELINE.subcommands.check>;
 
 /** @throws UsageError */
-export async function readProjectSettings(context: CommandContext, options: ProjectOptions): Promise<ProjectSettings> {
+export async function readProjectSettings(context: CommandContext, options: CheckOptions): Promise<ProjectSettings> {
   const { directory = '.', file, ref, mergeRequest, changed, secret: secrets } = options;
   const [variables, inputs] = [parseVariables(options.variable), parsePairs('--input', options.input)];
   const sources = await readSourceSettings(context, options);
@@ -44,7 +23,10 @@ export async function readProjectSettings(context: CommandContext, options: Proj
 }
 
 /** @throws UsageError */
-export async function readSourceSettings({ stdin }: CommandContext, options: SourceOptions): Promise<SourceSettings> {
+export async function readSourceSettings(
+  { stdin }: CommandContext,
+  options: CheckOptions | ResumeOptions,
+): Promise<SourceSettings> {
   const read = async (path: string): Promise<VariablesFile> => ({
     path,
     variables: parseVariablesFile(await readText(path, stdin, 'pipelineFileBytes'), nameOf(path)),
@@ -57,7 +39,7 @@ export async function readSourceSettings({ stdin }: CommandContext, options: Sou
 }
 
 /** @throws Rejection for a flag with an invalid value */
-export function jobSettingsOf(options: JobOptions): JobSettings {
+export function jobSettingsOf(options: RunOptions): JobSettings {
   const { project, queue, priority, isolation, cpu, memory, constraint: constraints } = options;
   const flags = { project, queue, priority, isolation, constraints, resources: { cpu, memory } };
   const { command: _, ...template } = checkJobSpec({ command: ['true'], ...flags });
@@ -72,7 +54,7 @@ export function jobSettingsOf(options: JobOptions): JobSettings {
 /** @throws UsageError */
 export function parseVariables(flags: readonly string[] | undefined): readonly Variable[] {
   return Object.entries(parsePairs('--variable', flags)).map(([key, value]) => {
-    if (!/^\w+$/.test(key)) throw new UsageError(`--variable ${key}: a name has only letters, digits and _`);
+    if (!/^\w+$/.test(key)) throw new UsageError(`--variable ${key}: a name may contain only letters, digits and _`);
     return { key, value };
   });
 }
@@ -80,7 +62,7 @@ export function parseVariables(flags: readonly string[] | undefined): readonly V
 function parsePairs(flag: string, pairs: readonly string[] = []): Values {
   const split = (pair: string): readonly [string, string] => {
     const at = pair.indexOf('=');
-    if (at < 1) throw new UsageError(`${flag} needs a name, = and a value`);
+    if (at < 1) throw new UsageError(`${flag} must be NAME=VALUE`);
     return [pair.slice(0, at), pair.slice(at + 1)];
   };
   return Object.fromEntries(pairs.map(split));

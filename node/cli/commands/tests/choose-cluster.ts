@@ -4,23 +4,25 @@ import type { CommandContext } from '../../terminal/command-context.ts';
 import { addressesOf, connect } from '../../flags/connect.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
 
-export interface PlaceOptions extends ConnectionOptions {
+interface PlaceOptions extends ConnectionOptions {
   readonly local?: true;
 }
 
 /**
- * Null: this machine does the work and keeps the history. That is so without a cluster, and with the token of a job,
- * which cannot upload files. A cluster that the user has named must be reachable.
+ * Null: this machine runs the tests and stores the history. That applies without a cluster, and with the token of a job,
+ * which cannot upload files. A cluster that the user specified must be reachable.
  */
 export async function chooseCluster(context: CommandContext, options: PlaceOptions): Promise<QuorateClient | null> {
   const { QUORATE_URL: url, QUORATE_TOKEN: token } = context.env;
   if (options.local || (options.token ?? token)?.startsWith('qjob_')) return null;
   const isNamed = options.url !== undefined || Boolean(url);
-  return isNamed || (await listens(new URL(addressesOf(context, options).join()))) ? connect(context, options) : null;
+  return isNamed || (await isListening(new URL(addressesOf(context, options).join())))
+    ? connect(context, options)
+    : null;
 }
 
-/** The client would try again for seconds. */
-function listens({ hostname, port }: URL): Promise<boolean> {
+/** Connects directly, because the client would retry for seconds. */
+function isListening({ hostname, port }: URL): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
   const socket = connectSocket(Number(port), hostname, () => resolve(true)).on('error', () => resolve(false));
   return promise.finally(() => socket.destroy());

@@ -2,65 +2,19 @@ import { LIMITS, type LimitName } from '../../../../src/base/limits.ts';
 import { fixedSize } from '../../../../src/testing/batching.ts';
 import { preventive, type Strategies, times } from '../../../../src/testing/strategies.ts';
 import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
-import type { QuietOption, SpecOptions } from '../../flags/options.ts';
+import type { OptionsOf } from '../../flags/define-command.ts';
 import { expectUtf8Variable } from '../../flags/raw-arguments.ts';
 import { pairs } from '../../flags/spec-from-flags.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { durationOf } from '../../flags/duration-flag.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Settings, TestRunSettings, WorkerSettings } from '../../../test-runs/settings/settings.ts';
-import type { PlaceOptions } from './choose-cluster.ts';
+import type { TEST } from './test-commands.ts';
 
-/** With `--preventive`, the probability with which one run of a flaky test is to pass. */
-const WANTED_SUCCESS_RATE = 0.999;
+/** With `--preventive`, the desired probability that at least one run of a flaky test passes. */
+const TARGET_SUCCESS_RATE = 0.999;
 
-type JobFlag =
-  | 'project'
-  | 'queue'
-  | 'priority'
-  | 'env'
-  | 'secret'
-  | 'image'
-  | 'isolation'
-  | 'cpu'
-  | 'memory'
-  | 'constraint'
-  | 'queueTimeout';
-
-export interface TestOptions extends PlaceOptions, QuietOption, Pick<SpecOptions, JobFlag> {
-  readonly directory?: string;
-  readonly framework?: string;
-  readonly list?: string;
-  readonly setup?: string;
-  readonly junit?: string;
-  readonly quarantine?: string;
-  readonly branch?: string;
-  readonly prepare?: string;
-  readonly device?: string;
-  readonly split?: 'file' | 'test';
-  readonly allowEmpty?: true;
-  readonly allure?: true;
-  readonly history?: false;
-  readonly prepareAgain?: true;
-  readonly lockFile?: readonly string[];
-  readonly include?: readonly string[];
-
-  readonly file?: string;
-  readonly filter?: readonly string[];
-  readonly exclude?: readonly string[];
-  readonly retries?: number;
-  readonly totalRetries?: number;
-  readonly preventive?: number;
-  readonly count?: number;
-  readonly failedFirst?: true;
-  readonly batchSize?: number;
-  readonly outputTimeout?: string;
-  readonly batchTimeout?: string;
-  readonly poolBy?: readonly string[];
-  readonly suite?: string;
-  readonly results?: string;
-  readonly workers?: number;
-}
+type TestOptions = OptionsOf<typeof TEST>;
 
 /** @throws UsageError */
 export async function readSettings(
@@ -164,7 +118,7 @@ function strategiesOf({
   return {
     ...(retries !== undefined && { retries }),
     ...(totalRetries !== undefined && { totalRetries }),
-    ...(maxCount !== undefined && { repetition: preventive({ minSuccessRate: WANTED_SUCCESS_RATE, maxCount }) }),
+    ...(maxCount !== undefined && { repetition: preventive({ minSuccessRate: TARGET_SUCCESS_RATE, maxCount }) }),
     ...(count !== undefined && { repetition: times(count), passes: 'all', dropsUnneeded: false }),
     ...(failedFirst && { failedFirst }),
     ...(batchSize !== undefined && { batching: fixedSize({ size: batchSize }) }),
@@ -182,5 +136,5 @@ function matcherOf(flag: string, sources: readonly string[]): (test: Test) => bo
 
 function expectWithin(flag: string, value: number | undefined, limit: LimitName): void {
   if (value !== undefined && value > LIMITS[limit])
-    throw new UsageError(`--${flag} can be at most ${LIMITS[limit]} (${limit})`);
+    throw new UsageError(`--${flag} must be at most ${LIMITS[limit]} (${limit})`);
 }

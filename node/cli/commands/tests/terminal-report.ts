@@ -3,14 +3,14 @@ import type { Batch } from '../../../../src/testing/scheduler.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
 import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
-import type { ConnectionOptions, QuietOption } from '../../flags/options.ts';
+import type { QuietOption } from '../../flags/options.ts';
 import type { Output } from '../../terminal/output.ts';
 import { plain } from '../../../client/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { textOf, titleOf, VERDICT_WORDS } from '../../../test-runs/results/describe-case.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
+import type { ActionContext } from '../../terminal/result.ts';
 import { describeExplanation } from '../jobs/explain.ts';
 
 /** The report page has the rest. */
@@ -18,28 +18,32 @@ const SHOWN = { failures: 100, lines: 60, names: 50 };
 
 /** Prints the events of a test run. With `--json` it prints only the final report. */
 export class TerminalReport implements Disposable {
-  readonly #context: CommandContext;
-  readonly #options: ConnectionOptions & QuietOption;
+  readonly #context: ActionContext;
+  readonly #options: QuietOption;
   readonly #shown = new Set<string>();
   #progress: Progress | null = null;
   #total = 0;
   #written = Promise.resolve();
 
-  constructor(context: CommandContext, options: ConnectionOptions & QuietOption) {
+  constructor(context: ActionContext, options: QuietOption) {
     this.#context = context;
     this.#options = options;
   }
 
   show(event: TestRunEvent): void {
-    const { stdout, stderr } = this.#context;
+    const { stderr, print } = this.#context;
     if (event.kind === 'batchEnded') {
       this.#progress?.set(this.#total - event.open);
       this.#showFailures(event.batch, event.failures);
     } else if (event.kind === 'finished') {
-      if (this.#options.json) this.#written = stdout.json(jsonOf(event.report));
+      const { report, page } = event;
+      this.#progress?.stop();
+      this.#written = print({
+        value: jsonOf(report),
+        text: report.cases.length > 0 ? summaryOf(report, page) : undefined,
+      });
       // `flush` reports the error.
       this.#written.catch(() => undefined);
-      if (event.report.cases.length > 0) this.#showSummary(event.report, event.page);
     } else {
       const line = `quorate: ${plain(describeEvent(event))}`;
       // This warning is printed even with `--json`.
@@ -54,7 +58,7 @@ export class TerminalReport implements Disposable {
     this.#print(this.#context.stderr, linesOf(text));
   }
 
-  /** Waits until the JSON report is written. */
+  /** Waits until the final report is printed. */
   flush(): Promise<void> {
     return this.#written;
   }
@@ -64,12 +68,12 @@ export class TerminalReport implements Disposable {
   }
 
   #startProgress(total: number): void {
-    const { json, quiet } = this.#options;
+    const isQuiet = this.#context.format === 'json' || this.#options.quiet;
     this.#total = total;
     this.#progress = new Progress(this.#context, {
       what: 'tests done',
       total,
-      ...((json || quiet) && { quiet: true }),
+      ...(isQuiet && { quiet: true }),
     });
   }
 
@@ -88,22 +92,9 @@ export class TerminalReport implements Disposable {
     }
   }
 
-  #showSummary({ cases, batches, totalMs, lowerBoundMs, result }: RunReport, page: string): void {
-    this.#progress?.stop();
-    const counts = Object.entries(countVerdicts(cases)).filter(([verdict, count]) => count > 0 || verdict === 'passed');
-    const distinct = (field: 'worker' | 'machine'): string =>
-      formatCount(new Set(batches.map((batch) => batch[field])).size, field);
-    this.#print(this.#context.stdout, [
-      ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) => listOf(cases, verdict)),
-      `\n${result}: ${counts.map(([verdict, count]) => `${count} ${VERDICT_WORDS[verdict as Verdict]}`).join(', ')}`,
-      `time: ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}; the lower bound is ${formatDuration(lowerBoundMs)}`,
-      `report: ${page}`,
-    ]);
-  }
-
   /** A failure of the stream is found when it is flushed. */
   #print(output: Output, lines: readonly string[]): void {
-    if (this.#options.json || lines.length === 0) return;
+    if (this.#context.format === 'json' || lines.length === 0) return;
     this.#progress?.clear();
     output.line(lines.join('\n')).catch(() => undefined);
   }
@@ -135,6 +126,18 @@ export function describeEvent(event: Exclude<TestRunEvent, { readonly kind: 'bat
     case 'coverageIncomplete':
       return `the coverage omits ${formatCount(event.problems.length, 'file')} that could not be read (${event.problems[0]})`;
   }
+}
+
+function summaryOf({ cases, batches, totalMs, lowerBoundMs, result }: RunReport, page: string): string {
+  const counts = Object.entries(countVerdicts(cases)).filter(([verdict, count]) => count > 0 || verdict === 'passed');
+  const distinct = (field: 'worker' | 'machine'): string =>
+    formatCount(new Set(batches.map((batch) => batch[field])).size, field);
+  return [
+    ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) => listOf(cases, verdict)),
+    `\n${result}: ${counts.map(([verdict, count]) => `${count} ${VERDICT_WORDS[verdict as Verdict]}`).join(', ')}`,
+    `time: ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}; the lower bound is ${formatDuration(lowerBoundMs)}`,
+    `report: ${page}`,
+  ].join('\n');
 }
 
 function listOf(cases: readonly CaseReport[], verdict: Verdict): readonly string[] {

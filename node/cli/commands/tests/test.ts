@@ -3,24 +3,21 @@ import type { RunReport } from '../../../test-runs/results/run-report.ts';
 import type { Settings } from '../../../test-runs/settings/settings.ts';
 import { openTestRun, runTests } from '../../../test-runs/test-run.ts';
 import { StepFailed, WorkerLost } from '../../../test-runs/workers/workspace.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
+import type { Action } from '../../flags/define-command.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { errorFormat, printReport } from '../../terminal/report-error.ts';
+import { printReport } from '../../terminal/report-error.ts';
 import { chooseCluster } from './choose-cluster.ts';
-import { readSettings, type TestOptions } from './read-settings.ts';
+import { readSettings } from './read-settings.ts';
 import { TerminalReport } from './terminal-report.ts';
+import type { TEST } from './test-commands.ts';
 
-export async function test(
-  context: CommandContext,
-  [command]: readonly [command: readonly string[]],
-  options: TestOptions,
-): Promise<number> {
+export const test: Action<typeof TEST> = async (context, { command }, options) => {
   const client = await chooseCluster(context, options);
   const settings = await readSettings(context, command, options, client === null ? 'local' : 'cluster');
   using terminal = new TerminalReport(context, options);
   await using run = await openTestRun({ client, env: context.env, onEvent: (event) => terminal.show(event) }, settings);
   const fail = (what: string, code: string, exitCode: number, next: string | null = null): Promise<number> =>
-    printReport(context.stderr, { what, code, exitCode, next }, errorFormat(options));
+    printReport(context.stderr, { what, code, exitCode, next }, context.format);
   const work = async (signal: AbortSignal): Promise<number> => {
     try {
       const report = await runTests(run, signal);
@@ -31,11 +28,15 @@ export async function test(
       if (error instanceof WorkerLost) return fail(error.message, 'noWorkers', EXIT.unreachable);
       if (!(error instanceof StepFailed)) throw error;
       terminal.showOutput(error.output);
-      return fail(options.json ? `${error.message}\n${error.output}` : error.message, 'stepFailed', EXIT.failed);
+      return fail(
+        context.format === 'json' ? `${error.message}\n${error.output}` : error.message,
+        'stepFailed',
+        EXIT.failed,
+      );
     }
   };
   return await untilInterrupted(context, work, async (exitCode) => exitCode);
-}
+};
 
 function exitCodeOf({ result, cases }: RunReport, { ignoreFailures }: Settings): number {
   if (result === 'failed' && !ignoreFailures) return EXIT.failed;

@@ -1,0 +1,97 @@
+import type { JobView } from '../../../../src/api/views/views.ts';
+import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
+import type { Planned } from '../../../pipelines/plan/plan.ts';
+import { flatten, type PipelineJobView, type PipelineView } from '../../../pipelines/results/pipeline-view.ts';
+import { type Coverage, readCoverage, viewOfRun } from '../../../pipelines/results/run-view.ts';
+import { formatCommand, formatDuration } from '../../../client/format.ts';
+import { plain } from '../../../client/plain-text.ts';
+import type { Result } from '../../terminal/result.ts';
+import { table } from '../../terminal/table.ts';
+import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
+import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
+
+/** The state of all jobs of a pipeline, and the commands that continue it. */
+export async function runResult(run: StoredRun): Promise<Result> {
+  const state = run.state();
+  const { id } = run.group;
+  const coverage = await readCoverage(run.client, state);
+  const text = (columns: number | null): string => {
+    const jobs = allJobs(state);
+    const rows = jobs.map((job) => [
+      fullName(job),
+      job.planned.stage,
+      statusOf(job),
+      timeOf(job.view),
+      job.view?.id ?? '',
+      notesOf(job, coverage),
+    ]);
+    const next = jobs.filter(isPlayable).map((job) => ['play', fullName(job), id]);
+    if (jobs.some(({ status }) => status === 'ready')) next.push(['resume', id]);
+    return [
+      table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
+      `\npipeline ${id}: ${state.status === 'manual' ? 'waits for a manual job' : state.status}`,
+      ...next.map((words) => `  next: quorate pipeline ${plain(formatCommand(words))}`),
+    ].join('\n');
+  };
+  return {
+    // The view expands the variables of all jobs, which the text does not need.
+    get value() {
+      return { pipeline: { id, ...viewOfRun(state, coverage) } };
+    },
+    text,
+  };
+}
+
+/** The result of a dry run. */
+export function forecastResult(pipeline: PipelineView | null, { reason, excluded }: Planned): Result {
+  const jobs = pipeline === null ? [] : flatten(pipeline);
+  const ofChildren = jobs.flatMap(({ name, child }) =>
+    (child?.excluded ?? []).map((job) => ({ ...job, name: `${name} > ${job.name}` })),
+  );
+  const others = [...excluded, ...ofChildren].map((job) => [job.name, job.stage, job.reason]);
+  const sections = [
+    plain(pipeline === null ? `no pipeline: ${reason}` : `${pipeline.name ?? 'pipeline'}: ${reason}`),
+    ...(jobs.length > 0 ? [table(['JOB', 'STAGE', 'WHEN', 'REASON'], jobs.map(forecastRow))] : []),
+    ...(others.length > 0 ? [table(['EXCLUDED', 'STAGE', 'REASON'], others)] : []),
+  ];
+  return { value: { pipeline }, text: sections.join('\n\n') };
+}
+
+/** One line for each problem; undefined if there are none. */
+export function formatProblems(errors: readonly Problem[], warnings: readonly Problem[]): string | undefined {
+  const format = (kind: string) => (problem: Problem) =>
+    plain(formatProblem({ ...problem, message: `${kind}: ${problem.message}` }));
+  return [...errors.map(format('error')), ...warnings.map(format('warning'))].join('\n') || undefined;
+}
+
+/** For a job that has not ended, its state in the cluster. */
+export function statusOf({ status, optional, view, child }: JobState): string {
+  if (status === 'running' && view !== null && child === null) return view.state;
+  return status === 'failed' && optional ? 'failed (allowed)' : status;
+}
+
+/** The duration of its last attempt. */
+export function timeOf(view: JobView | null): string {
+  const { startedAt, endedAt } = view?.attempts.at(-1) ?? {};
+  return startedAt && endedAt ? formatDuration(Date.parse(endedAt) - Date.parse(startedAt)) : '';
+}
+
+function notesOf(job: JobState, coverage: Coverage): string {
+  const { environment } = job.planned;
+  const attempts = job.view?.attempts.length ?? 0;
+  const percent = coverage.get(job) ?? null;
+  return [
+    ...(attempts > 1 ? [`${attempts} attempts`] : []),
+    ...(percent === null ? [] : [`coverage ${percent}%`]),
+    ...(environment === null ? [] : [`environment ${environment.name}`]),
+  ].join(', ');
+}
+
+function forecastRow({ name, stage, when = 'on_success', needs, reason, error }: PipelineJobView): readonly string[] {
+  const notes = [
+    reason,
+    ...(needs ? [`needs ${needs.join(', ') || 'nothing'}`] : []),
+    ...(error ? [`would fail: ${error}`] : []),
+  ];
+  return [name, stage, when, notes.join('; ')];
+}

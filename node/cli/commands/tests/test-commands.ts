@@ -1,0 +1,114 @@
+import { defineCommand } from '../../flags/define-command.ts';
+import { defineFlags, flagGroup } from '../../flags/define-flags.ts';
+import { atLeastOne, decimal, QUIET_FLAG, wholeNumber } from '../../flags/options.ts';
+
+const DIRECTORY_FLAG = defineFlags({ '-C, --directory <DIR>': 'project folder (default: the current folder)' });
+
+const SUITE_FLAGS = defineFlags({
+  '--suite <NAME>': 'name under which the history is stored (default: from the repository and the folder)',
+  '--branch <NAME>': 'branch whose history is used (default: from CI or git)',
+});
+
+const SELECTION_FLAGS = flagGroup('Test selection:', {
+  ...DIRECTORY_FLAG,
+  '--framework <NAME>': 'test framework, if it is not detected, for example because a script wraps it',
+  '--list <COMMAND>':
+    'for other frameworks: a command that prints one test per line; the test command receives them as {test}, {tests} or {file}',
+  '--split <UNIT>': { help: 'keep files and classes whole, or split them into tests', choices: ['file', 'test'] },
+  '--filter <REGEX>': { help: 'run only the tests whose name contains a match', repeatable: true },
+  '--exclude <REGEX>': { help: 'leave out the tests whose name contains a match', repeatable: true },
+  '--allow-empty': 'succeed if there are no tests',
+});
+
+const SCHEDULING_FLAGS = flagGroup('Scheduling:', {
+  '--file <FILE>': 'read strategies from this Marathonfile; flags override it',
+  '--retries <N>': { help: 'maximum retries of a failed test (default: 2)', parse: wholeNumber },
+  '--total-retries <N>': {
+    help: 'maximum retries of all tests together (default: the number of tests, at least 100)',
+    parse: wholeNumber,
+  },
+  '--preventive <N>': { help: 'queue known flaky tests up to N times from the start', parse: atLeastOne },
+  '--count <N>': { help: 'run each test N times; all runs must pass', parse: atLeastOne, conflicts: ['preventive'] },
+  '--failed-first': 'start with the tests that failed in their last run',
+  '--batch-size <N>': { help: 'tests per batch (default: based on their durations)', parse: atLeastOne },
+  '--output-timeout <DURATION>': 'stop a batch that prints nothing for this long (default: 10m)',
+  '--batch-timeout <DURATION>': 'stop a batch that runs for this long',
+  '--pool-by <LABEL>': { help: 'run all tests once for each value of this label', repeatable: true },
+});
+
+const WORKER_FLAGS = flagGroup('Workers:', {
+  '--local': 'run on this machine even if a cluster is available',
+  '--workers <N>': { help: 'workers per pool (default: as many as fit)', parse: atLeastOne },
+  '--prepare <COMMAND>': 'command that installs the dependencies; cached until a lock file changes',
+  '--lock-file <PATH>': { help: 'additional file that --prepare depends on', repeatable: true },
+  '--prepare-again': 'ignore the cached result of --prepare',
+  '--setup <COMMAND>': 'command that each worker runs first, for example to install an app on its device',
+  '--include <PATH>': { help: 'upload this path even if git ignores it', repeatable: true },
+  '--env <K=V>': { help: 'set an environment variable; K alone passes on its current value', repeatable: true },
+  '--secret <NAME>': { help: 'pass a secret of the project as an environment variable', repeatable: true },
+  '--image <NAME>': 'run in containers of this image',
+  '--isolation <MODE>': { help: 'isolation of workers without an image', choices: ['process', 'sandbox'] },
+  '--cpu <N>': { help: 'CPUs per worker (default: 1)', parse: decimal },
+  '--memory <SIZE>': 'memory per worker, such as 2GiB',
+  '--device <KIND>': 'give each worker a device of this kind, such as android',
+  '--constraint <TEXT>': { help: 'condition on the labels of runners, such as "os == linux"', repeatable: true },
+  '--project <NAME>': 'project of the cluster for the jobs and the history',
+  '--queue <NAME>': 'queue for the workers',
+  '--priority <N>': { help: 'priority from 0 to 100; higher runs first', parse: wholeNumber },
+  '--queue-timeout <DURATION>': 'how long a worker may wait in the queue (default: 30m)',
+});
+
+const RESULT_FLAGS = flagGroup('Results:', {
+  '--results <DIR>': 'folder for the HTML report, JUnit XML, JSON and coverage (default: .quorate-test)',
+  '--junit <FILE>': 'also write the JUnit XML to this file',
+  '--allure': 'also write results for Allure',
+  '--quarantine <FILE>': 'file that lists tests whose failures do not fail the run, one per line',
+  ...SUITE_FLAGS,
+  '--no-history': 'do not read or update the history',
+});
+
+export const TEST = defineCommand({
+  name: 'test',
+  description: 'run a test suite on all machines',
+  usage: '[OPTIONS] -- COMMAND...',
+  operands: { '<COMMAND...>': 'the command that runs the tests' },
+  passThrough: true,
+  flags: { ...QUIET_FLAG, ...SELECTION_FLAGS, ...SCHEDULING_FLAGS, ...WORKER_FLAGS, ...RESULT_FLAGS },
+  epilog: `
+  quorate test -- pytest
+  quorate test --prepare 'npm ci' --junit junit.xml -- npx vitest run
+  quorate test --list 'ls t/*.sh' -- sh {test}
+
+Exit codes: 0 passed, 1 tests failed, 3 tests could not run because workers failed, 5 there are no tests.`,
+});
+
+const HISTORY_FLAGS = defineFlags({
+  ...DIRECTORY_FLAG,
+  ...SUITE_FLAGS,
+  '--project <NAME>': 'project of the cluster that stores the history (default: "default")',
+  '--local': 'use the history on this machine even if a cluster is available',
+});
+
+const QUERY_FLAGS = defineFlags({
+  ...HISTORY_FLAGS,
+  '--limit <N>': { help: 'maximum number of rows (default: 20, or all with --json)', parse: atLeastOne },
+});
+
+export const TESTS = defineCommand({
+  name: 'tests',
+  description: 'show the history of a test suite, or import results',
+  subcommands: {
+    flaky: { description: 'list flaky tests, highest failure rate first', flags: QUERY_FLAGS },
+    slowest: { description: 'list tests by their median duration', flags: QUERY_FLAGS },
+    history: {
+      description: 'list the results of a test, newest first',
+      operands: { '<NAME>': 'name of the test, or a part of it' },
+      flags: QUERY_FLAGS,
+    },
+    import: {
+      description: 'add JUnit XML results to the history; each file is imported only once',
+      operands: { '<FILE...>': 'JUnit XML files, or folders that contain them' },
+      flags: HISTORY_FLAGS,
+    },
+  },
+});
