@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
-import { createReadStream, openAsBlob } from 'node:fs';
+import { openAsBlob } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { hashFile } from '../../../client/hash-file.ts';
 import { checked } from '../../../client/stored-content.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { connect } from '../../flags/connect.ts';
@@ -24,7 +24,7 @@ export async function blobPut(
   try {
     const path = folder === null ? file : join(folder, 'stdin');
     if (folder !== null) await writeFile(path, context.stdin);
-    const hash = await hashOf(path);
+    const hash = await hashFile(path);
     const blob = await openAsBlob(path);
     await client.blobs.put(hash, bodyOf(context, blob));
     if (options.json === true) await context.stdout.json({ hash, size: blob.size });
@@ -120,10 +120,4 @@ export async function* watched(
     progress.set(inMiB((received += chunk.length)));
     yield chunk;
   }
-}
-
-export async function hashOf(path: string): Promise<string> {
-  const hasher = createHash('sha256');
-  for await (const chunk of createReadStream(path, { highWaterMark: 1024 * 1024 })) hasher.update(chunk as Buffer);
-  return hasher.digest('hex');
 }
