@@ -17,7 +17,7 @@ import {
 } from './run/pipeline-state.ts';
 import { hasEnded } from './run/status.ts';
 
-const REQUESTS_AT_ONCE = 16;
+const MAX_CONCURRENT_REQUESTS = 16;
 
 /**
  * Submits each job when it is due, until the pipeline has ended or waits for a manual job. It keeps no state outside
@@ -88,6 +88,6 @@ function obsoleteJobs(state: PipelineState): readonly string[] {
 
 function forEach<Item>(items: readonly Item[], step: (item: Item) => Promise<void>): Promise<void> {
   return Readable.from(items).forEach((item: Item) => retryRequest(() => step(item)), {
-    concurrency: REQUESTS_AT_ONCE,
+    concurrency: MAX_CONCURRENT_REQUESTS,
   });
 }

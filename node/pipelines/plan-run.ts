@@ -34,12 +34,12 @@ function selectJobs(planned: Planned, names: readonly string[]): Planned {
   const kept = new Set(names.flatMap((name) => findJobs(planned, name)));
   const { plan } = planned;
   if (plan === null || kept.size === 0) return planned;
-  const places = new Map(plan.stages.map((stage, at) => [stage, at]));
-  const placeOf = ({ stage }: PlannedJob): number => places.get(stage) ?? 0;
+  const stageIndexes = new Map(plan.stages.map((stage, at) => [stage, at]));
+  const indexOf = ({ stage }: PlannedJob): number => stageIndexes.get(stage) ?? 0;
   // The loop also visits the jobs that it adds.
   for (const job of kept) {
     for (const other of plan.jobs)
-      if (job.needs?.includes(other.name) ?? placeOf(other) < placeOf(job)) kept.add(other);
+      if (job.needs?.includes(other.name) ?? indexOf(other) < indexOf(job)) kept.add(other);
   }
   const others = plan.jobs.filter((job) => !kept.has(job));
   return {

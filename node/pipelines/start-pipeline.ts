@@ -3,24 +3,24 @@ import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { Readable } from 'node:stream';
 import { relative } from 'node:path';
-import { formatName } from '../../src/content/cas/digest.ts';
-import type { QuorateClient } from '../../src/client/client.ts';
-import { DEFAULT_NAME } from '../../src/jobs/plan.ts';
 import { LIMITS } from '../../src/base/limits.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { formatName } from '../../src/content/cas/digest.ts';
+import { DEFAULT_NAME } from '../../src/jobs/plan.ts';
 import { treeOf } from '../blobs/trees/tree-of-folder.ts';
 import { sendMissing } from '../client/upload-folder.ts';
 import type { Plan } from './plan/plan.ts';
 import type { Project } from './project/open-project.ts';
+import { FOLDERS } from './run/job-script.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
-import { cancelSuperseded } from './run/supersede.ts';
-import { Variables } from './variables/variables.ts';
-import { FOLDERS } from './run/job-script.ts';
-import { deleteSecrets, packPrivate, storeSecrets } from './variables/private-variables.ts';
 import { keep, LABELS, type RunRecord, storeRecord } from './run/record.ts';
 import { StoredRun } from './run/stored-run.ts';
+import { cancelSuperseded } from './run/supersede.ts';
+import { deleteSecrets, packPrivate, storeSecrets } from './variables/private-variables.ts';
+import { Variables } from './variables/variables.ts';
 
-/** That of a new project at GitLab. */
+/** GitLab's default for new projects. */
 const DEFAULT_GIT_DEPTH = 20;
 
 export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings'>;
@@ -81,7 +81,7 @@ async function createRun(
   }
 }
 
-/** @param digest that of its record */
+/** @param digest the digest of the record */
 function describeGroup(
   source: Project,
   plan: Plan,
@@ -128,7 +128,7 @@ async function uploadSources(
   return { sources: formatName(tree.root), revision: shortHash([checkout.commit, content]) };
 }
 
-/** All jobs get the longest history that one of them asks for. */
+/** All jobs get the longest history that one of them requests. */
 function depthOf({ jobs }: Plan, { request }: Project): number {
   const written = new Set(jobs.map((job) => Variables.ofJob(request.variables, job).expand('$GIT_DEPTH')));
   const depths = [...written].map((text) => (/^\d{1,9}$/.test(text) ? Number(text) : DEFAULT_GIT_DEPTH));

@@ -8,7 +8,7 @@ export interface Candidate {
   readonly expectedMs: number;
 }
 
-/** What is known about a pool when one of its workers asks for a batch. */
+/** What is known about a pool when one of its workers requests a batch. */
 export interface Outlook {
   /** Those that run, and those that are about to. */
   readonly workers: number;
@@ -23,12 +23,12 @@ export interface Outlook {
 /** Chooses the next batch. @param queue in its order, not empty, and with each test once @returns at least one of them */
 export type Batching = <Item extends Candidate>(queue: readonly Item[], outlook: Outlook) => readonly Item[];
 
-/** The part of its share of the remaining work that a worker takes, if all durations are known and if none is. */
-const TAKEN = { known: 0.8, unknown: 0.5 };
+/** The fraction of its share of the remaining work that a worker gets, when all durations are known and when none is. */
+const FRACTION = { known: 0.8, unknown: 0.5 };
 /** Found with the simulator. */
 const BLIND_FACTOR = 2;
 /** A share of fewer start-up times is not divided further. */
-const LEAST_STARTUPS = 3;
+const MIN_STARTUPS = 3;
 /** Failures are reported, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
 const LONGEST = { ms: 30_000, startups: 50 };
 
@@ -39,14 +39,14 @@ export function adaptive(): Batching {
     const known = queue.filter(({ samples }) => samples.length > 0).length / queue.length;
     const shareMs = shareOf(outlook);
     // A blind batch may turn out far too long. The square root balances that risk against the cost of more starts.
-    const blindMs = Math.min(shareMs * TAKEN.unknown, BLIND_FACTOR * Math.sqrt(shareMs * startupMs));
-    const partMs = known * shareMs * TAKEN.known + (1 - known) * blindMs;
-    if (shareMs <= LEAST_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
+    const blindMs = Math.min(shareMs * FRACTION.unknown, BLIND_FACTOR * Math.sqrt(shareMs * startupMs));
+    const partMs = known * shareMs * FRACTION.known + (1 - known) * blindMs;
+    if (shareMs <= MIN_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
     return fill(queue, Math.min(partMs, Math.max(LONGEST.ms, LONGEST.startups * startupMs)));
   };
 }
 
-/** How long the asking worker has to work if the queue is divided so that all end together. */
+/** How long the requesting worker has to work if the queue is divided so that all end together. */
 function shareOf({ workers, queuedMs, runningMs }: Outlook): number {
   let [sharing, totalMs] = [Math.max(workers - runningMs.length, 1), queuedMs];
   for (const ms of runningMs.toSorted((a, b) => a - b)) {
@@ -63,7 +63,7 @@ function fill<Item extends Candidate>(queue: readonly Item[], limitMs: number): 
   let leftMs = limitMs;
   for (const group of Map.groupBy(queue, ({ test }) => test.group).values()) {
     const groupMs = group.reduce((sum, { expectedMs }) => sum + expectedMs, 0);
-    // Loading a group is not worth it for a small rest.
+    // Loading a group is not worth it for a small remainder.
     if (batch.length > 0 && groupMs > leftMs && leftMs < limitMs / 5) continue;
     for (const item of group) {
       if (batch.length > 0 && item.expectedMs > leftMs) continue;
@@ -88,7 +88,7 @@ export interface FixedSizeOptions extends DurationEstimate {
   readonly size: number;
   /** A batch ends with the test that makes it longer than this. */
   readonly durationMs?: number;
-  /** So many tests at the end run alone. */
+  /** This many tests at the end run alone. */
   readonly lastMile?: number;
 }
 

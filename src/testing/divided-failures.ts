@@ -11,7 +11,7 @@ interface FailedBatch {
   readonly output: string;
 }
 
-/** So many tests are named in the report of a batch. */
+/** The report of a batch names at most this many tests. */
 const NAMED_TESTS = 20;
 
 /**

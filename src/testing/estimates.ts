@@ -3,7 +3,7 @@ import type { Test } from './test.ts';
 /** Assumed at least until something is measured. With too low a guess, the first batches would take all tests. */
 const UNKNOWN_TEST_MS = 300;
 /** Tests are not free even if their framework reports 0. */
-const LEAST_TEST_MS = 0.2;
+const MIN_TEST_MS = 0.2;
 /** How much the history counts against the measurements of a run. */
 const HISTORY_WEIGHT_MS = 2000;
 const STARTUP_SAMPLES = 9;
@@ -41,22 +41,22 @@ export class Estimates {
 
   /** A new test is expected to take as long as others of its group, or else as all others. */
   expectedMs({ test, usualMs }: Estimated): number {
-    if (usualMs !== null) return Math.max((usualMs * this.#known.measuredMs) / this.#known.expectedMs, LEAST_TEST_MS);
+    if (usualMs !== null) return Math.max((usualMs * this.#known.measuredMs) / this.#known.expectedMs, MIN_TEST_MS);
     // Quick batches end first, and the tests of a group are alike. So the guess counts as much as a whole group.
     const groups = this.#groups.size;
     const meanMs = ((groups * this.#all.ms) / Math.max(this.#all.count, 1) + this.#guessMs) / (groups + 1);
     const { count, ms } = this.#groups.get(test.group) ?? NONE;
-    return Math.max((ms + meanMs) / (count + 1), LEAST_TEST_MS);
+    return Math.max((ms + meanMs) / (count + 1), MIN_TEST_MS);
   }
 
-  noteTest({ test, usualMs }: Estimated, measuredMs: number): void {
+  recordTest({ test, usualMs }: Estimated, measuredMs: number): void {
     this.#add(test, measuredMs);
     if (usualMs === null) return;
     this.#known.expectedMs += usualMs;
     this.#known.measuredMs += measuredMs;
   }
 
-  noteStartup(ms: number): void {
+  recordStartup(ms: number): void {
     if (this.#startups.push(Math.max(ms, 0)) > STARTUP_SAMPLES) this.#startups.shift();
   }
 

@@ -32,13 +32,13 @@ export interface QueueOptions extends Strategies, VerdictRules {
   readonly batchTests: number;
 }
 
-/** The worker that asks for a batch, and the others of its pool. */
+/** The worker that requests a batch, and the others of its pool. */
 export interface Demand extends Pick<Outlook, 'workers' | 'runningMs'> {
   readonly machine: string;
   readonly machines: readonly string[];
 }
 
-const LEAST_TOTAL_RETRIES = 100;
+const MIN_TOTAL_RETRIES = 100;
 
 /** Which tests of a pool still have to run, and how often. */
 export class PoolQueue {
@@ -61,10 +61,10 @@ export class PoolQueue {
     const ranked = this.tasks.map((task) => ({ task, rank: sorting(task.test, task.samples) }));
     this.#sorted = ranked.sort((a, b) => a.rank - b.rank).map(({ task }) => task);
     this.estimates = new Estimates(this.tasks, options.startupMs);
-    this.#retriesLeft = totalRetries ?? Math.max(tests.length, LEAST_TOTAL_RETRIES);
+    this.#retriesLeft = totalRetries ?? Math.max(tests.length, MIN_TOTAL_RETRIES);
   }
 
-  /** The number of tests whose verdict is open. */
+  /** The number of tests that have no verdict yet. */
   get open(): number {
     return this.tasks.filter(({ queued, batched }) => queued + batched > 0).length;
   }
@@ -91,13 +91,13 @@ export class PoolQueue {
     return batch.sort((a, b) => a.position - b.position);
   }
 
-  /** Notes a result, and queues a retry or drops further runs. */
+  /** Records a result, and queues a retry or drops further runs. */
   complete(task: Task, run: Run, machine: string): void {
     const { passes, dropsUnneeded, retries } = this.#options;
     task.batched -= 1;
     task.runs.push(run);
     if (hasFailure(run)) task.failedOn.add(machine);
-    else this.estimates.noteTest(task, run.ms);
+    else this.estimates.recordTest(task, run.ms);
     task.usualMs ??= run.ms;
     const isFailing = this.#isFailing(task);
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;

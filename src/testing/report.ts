@@ -63,7 +63,7 @@ export function countVerdicts(cases: readonly Pick<CaseReport, 'verdict'>[]): Re
   return counts;
 }
 
-/** No schedule runs tests with these durations on so many workers in less time. */
+/** No schedule runs tests with these durations on this many workers in less time. */
 export function lowerBoundMs(durations: readonly number[], workers: number): number {
   const total = durations.reduce((sum, ms) => sum + ms, 0);
   return durations.reduce((longest, ms) => Math.max(longest, ms), total / Math.max(workers, 1));

@@ -62,7 +62,7 @@ export class Scheduler {
     this.#divided = new DividedFailures(this.#options);
   }
 
-  /** The number of tests whose verdict is open, in one pool or in all. */
+  /** The number of tests that have no verdict yet, in one pool or in all. */
   open(pool?: string): number {
     return pool === undefined
       ? this.#pools.values().reduce((sum, { open }) => sum + open, 0)
@@ -87,7 +87,7 @@ export class Scheduler {
     const queue = this.#queueOf(pool);
     const machines = [...this.#workers].filter((one) => one.pool === pool).map((one) => one.machine);
     const running = [...this.#running.keys()].filter((batch) => batch.worker.pool === pool);
-    // The later a batch is already, the longer it is likely to go on.
+    // The later a batch is already, the longer it is likely to continue.
     const runningMs = running.map(({ startMs, expectedMs }) => Math.abs(startMs + expectedMs - now));
     const tasks = queue.take({ machine, machines, workers: machines.length + starting, runningMs });
     if (tasks.length === 0) return null;
@@ -127,10 +127,10 @@ export class Scheduler {
     }
     if (missing.length > 0) this.#runAgain(batch, missing, outcome);
     else if (outcome.results.size === tasks.length)
-      queue.estimates.noteStartup(results.reduce((rest, { ms }) => rest - ms, now - startMs));
+      queue.estimates.recordStartup(results.reduce((rest, { ms }) => rest - ms, now - startMs));
     this.#batches[index] = reportOf(batch, { endMs: now, failed: results.filter(hasFailure).length, end: outcome.end });
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
-    return outcome.error === undefined ? failures : [...failures, this.#noteError(batch, outcome.error)];
+    return outcome.error === undefined ? failures : [...failures, this.#recordError(batch, outcome.error)];
   }
 
   /** The result of the run if it ends now. */
@@ -178,7 +178,7 @@ export class Scheduler {
     return [...this.#errors, ...this.#divided.unexplained()];
   }
 
-  #noteError({ index, worker: { pool } }: Batch, output: string): CaseResult {
+  #recordError({ index, worker: { pool } }: Batch, output: string): CaseResult {
     const names = { suite: '', name: 'error outside of the tests' };
     const attempt = { status: 'failed', ms: 0, message: output.trim().replace(/\n.*/s, ''), output } as const;
     this.#errors.push({ ...names, test: null, pool, verdict: 'failed', attempts: [{ ...attempt, batch: index }] });

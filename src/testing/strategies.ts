@@ -19,7 +19,7 @@ export interface Strategies {
   readonly retries: number;
   /** The same for all tests of a pool. Null: as many as there are tests, and at least 100. */
   readonly totalRetries: number | null;
-  /** Further runs of a test whose worker was lost. They are no retries. */
+  /** Further runs of a test whose worker was lost. They do not count as retries. */
   readonly lostRetries: number;
   /** Whether a case passes if `any` of its runs does, or only if `all` do. */
   readonly passes: 'any' | 'all';
@@ -66,7 +66,7 @@ export interface PreventiveOptions extends Period {
   readonly maxCount: number;
 }
 
-/** As often as it takes for one run to pass with the wanted probability. A test without history runs once. */
+/** Enough runs for one to pass with the desired probability. A test without history runs once. */
 export function preventive({ minSuccessRate, maxCount, ...period }: PreventiveOptions): Repetition {
   return (samples) => {
     const failureRate = 1 - (successRateOf(samples, period) ?? 1);

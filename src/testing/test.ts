@@ -1,6 +1,6 @@
 /** The smallest part of a suite that its framework runs alone: a function, a class or a file. */
 export interface Test {
-  /** Unique, and as people select it in the framework: `tests/test_a.py::TestK::test_m`. */
+  /** Unique, and in the form that the framework uses to select it: `tests/test_a.py::TestK::test_m`. */
   readonly id: string;
   /** The `classname` of its cases in the framework's JUnit XML: `tests.test_a.TestK`. */
   readonly suite: string;
@@ -20,7 +20,7 @@ export interface CaseResult {
   readonly ms: number;
   /** Relative to the project. */
   readonly file?: string;
-  /** Why it failed or was skipped, in short. */
+  /** A short reason why it failed or was skipped. */
   readonly message?: string;
   /** The stack trace, and what it printed. */
   readonly output?: string;

@@ -59,7 +59,7 @@ export function hasFailure({ cases }: TestResult): boolean {
   return cases.some(({ status }) => status === 'failed');
 }
 
-/** The second case with a name becomes `name (2)`, so that it cannot be taken for a retry of the first. */
+/** The second case with a name becomes `name (2)`, so that it is not mistaken for a retry of the first. */
 export function numberRepeated<Case extends Pick<CaseResult, 'suite' | 'name'>>(
   cases: readonly Case[],
 ): readonly Case[] {

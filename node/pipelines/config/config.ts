@@ -42,7 +42,7 @@ export interface ConfigRequest {
   /** For the locations of includes and for `expand_vars`. It has no private variables. */
   readonly variables: ReadonlyMap<string, string>;
   /**
-   * Whether the `rules` of an include let it in.
+   * Whether the `rules` of an include allow it.
    * @param repository that of the including file, in which `exists` searches
    * @throws Rejection for an invalid rule
    */

@@ -72,7 +72,7 @@ function readJob(name: string, written: Tree): Entry {
   return { name, tree, problems };
 }
 
-/** A mistake in a template is reported only for the first job that uses it. */
+/** An error in a template is reported only for the first job that uses it. */
 function withoutInherited(entries: readonly Entry[]): readonly Problem[] {
   const reported = new Set<string>();
   const placeOf = ({ file, line, column }: Problem): string => `${file}:${line}:${column}`;

@@ -35,7 +35,7 @@ export async function awaitAll<Result>(promises: readonly Promise<Result>[]): Pr
   });
 }
 
-/** For code that knows no position. */
+/** For errors that have no position. */
 export function reject(message: string): never {
   throw new Rejection('invalidRequest', message);
 }

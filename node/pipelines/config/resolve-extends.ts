@@ -15,17 +15,17 @@ export function resolveExtends(root: MapTree): MapTree {
   const resolved = new Map<string, Extended>();
   let copied = 0;
 
-  function extend(name: string, own: MapTree, heirs: readonly string[]): Extended {
+  function extend(name: string, own: MapTree, extenders: readonly string[]): Extended {
     const keyword = childOf(own, 'extends');
     if (keyword === undefined) return { map: own, levels: 0 };
-    if (heirs.includes(name)) fail(keyword.at, `${name}: circular dependency detected in \`extends\``);
+    if (extenders.includes(name)) fail(keyword.at, `${name}: circular dependency detected in \`extends\``);
     const known = resolved.get(name);
-    if (heirs.length + (known?.levels ?? 1) > EXTENDS_LEVELS) {
-      fail(keyword.at, `${heirs[0] ?? name}: nesting too deep in \`extends\` (more than ${EXTENDS_LEVELS} levels)`);
+    if (extenders.length + (known?.levels ?? 1) > EXTENDS_LEVELS) {
+      fail(keyword.at, `${extenders[0] ?? name}: nesting too deep in \`extends\` (more than ${EXTENDS_LEVELS} levels)`);
     }
     if (known !== undefined) return known;
     const found = mapAll(itemsOf(keyword), (item) => findBase(root, name, item));
-    const bases = found.map(([key, base]) => extend(key, base, [...heirs, name]));
+    const bases = found.map(([key, base]) => extend(key, base, [...extenders, name]));
     for (const { map } of bases) checkSize((copied += map.size), keyword.at);
     const extended = {
       map: merge([...bases.map(({ map }) => map), without(own, 'extends')], own.at),
@@ -42,9 +42,9 @@ export function resolveExtends(root: MapTree): MapTree {
   return mapTree(pairs, root.at);
 }
 
-function findBase(root: MapTree, heir: string, item: Tree): readonly [string, MapTree] {
-  const name = stringOf(item) ?? fail(item.at, `${heir}: extends should be an array of strings or a string`);
-  const base = root.entries.get(name) ?? fail(item.at, `${heir}: unknown keys in \`extends\` (${name})`);
-  if (base.kind !== 'map') fail(item.at, `${heir}: invalid base hashes in \`extends\` (${name})`);
+function findBase(root: MapTree, extender: string, item: Tree): readonly [string, MapTree] {
+  const name = stringOf(item) ?? fail(item.at, `${extender}: extends should be an array of strings or a string`);
+  const base = root.entries.get(name) ?? fail(item.at, `${extender}: unknown keys in \`extends\` (${name})`);
+  if (base.kind !== 'map') fail(item.at, `${extender}: invalid base hashes in \`extends\` (${name})`);
   return [name, base];
 }

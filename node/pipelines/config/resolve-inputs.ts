@@ -79,8 +79,8 @@ function resolveInput(name: string, spec: Tree, { values, form, at }: GivenInput
   if (written === undefined) fail(at, `\`${name}\` input: required value has not been provided`);
   if (isNull(written)) return written;
   const value = convert(written, type, isGiven ? form : 'typed');
-  const mistake = findMistake(value, type, spec);
-  if (mistake !== null) fail(value.at, `\`${name}\` input: ${isGiven ? 'provided' : 'default'} value ${mistake}`);
+  const violation = findViolation(value, type, spec);
+  if (violation !== null) fail(value.at, `\`${name}\` input: ${isGiven ? 'provided' : 'default'} value ${violation}`);
   return value;
 }
 
@@ -96,7 +96,7 @@ function convert(value: Tree, type: string, form: GivenInputs['form']): Tree {
   }
 }
 
-function findMistake(value: Tree, type: string, spec: Tree): string | null {
+function findViolation(value: Tree, type: string, spec: Tree): string | null {
   const hasType = value.kind === 'scalar' ? typeof value.value === type : value.kind === 'list' && type === 'array';
   if (!hasType) return `is not ${type === 'array' ? 'an' : 'a'} ${type}`;
   const options = itemsOf(childOf(spec, 'options')).map(textOf);

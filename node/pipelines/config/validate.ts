@@ -3,7 +3,7 @@ import type { Problem } from './problem.ts';
 import { schemaAt } from './schema.ts';
 import { positionIn, toJson, type Tree } from './tree.ts';
 
-interface Mistake {
+interface Violation {
   readonly path: readonly string[];
   readonly reason: string;
   /** The key of the map at `path` that is wrong. */
@@ -23,9 +23,9 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
 const IGNORED = ['minItems', 'uniqueItems', 'format'];
 /**
  * These replace the keywords of ajv. They compile a part of the schema only when a value needs it, which saves most of
- * the start-up time, and they report the mistakes of one alternative instead of all.
+ * the start-up time, and they report the violations of one alternative instead of all.
  */
-const DEFERRED: Readonly<Record<string, (schema: never, value: unknown) => readonly Mistake[]>> = {
+const DEFERRED: Readonly<Record<string, (schema: never, value: unknown) => readonly Violation[]>> = {
   $ref: (pointer: string, value) => check(schemaAt(pointer), value),
   anyOf: checkClosest,
   oneOf: checkClosest,
@@ -58,23 +58,23 @@ function createAjv(): Ajv {
   return created;
 }
 
-function check(schema: SchemaObject, value: unknown): readonly Mistake[] {
+function check(schema: SchemaObject, value: unknown): readonly Violation[] {
   const accepts = ajv.compile(dereference(schema));
   if (accepts(value)) return [];
-  const mistakes = (accepts.errors ?? []).flatMap(explain);
-  const byPlace = Map.groupBy(mistakes, ({ path, key }) => JSON.stringify([path, key]));
+  const violations = (accepts.errors ?? []).flatMap(explain);
+  const byPlace = Map.groupBy(violations, ({ path, key }) => JSON.stringify([path, key]));
   return [...byPlace.values()].flatMap((same) => same.slice(0, 1));
 }
 
-/** The mistakes according to the alternative that the author most likely meant. */
-function checkClosest(alternatives: readonly SchemaObject[], value: unknown): readonly Mistake[] {
+/** The violations of the alternative that the author most likely meant. */
+function checkClosest(alternatives: readonly SchemaObject[], value: unknown): readonly Violation[] {
   const schemas = alternatives.map(dereference);
-  const cost = (mistakes: readonly Mistake[]): number => mistakes.filter(({ path }) => path.length === 0).length;
-  let closest: readonly Mistake[] | undefined;
+  const cost = (violations: readonly Violation[]): number => violations.filter(({ path }) => path.length === 0).length;
+  let closest: readonly Violation[] | undefined;
   for (const schema of schemas.filter((one) => fitsType(one, value))) {
-    const mistakes = check(schema, value);
-    if (mistakes.length === 0) return [];
-    if (closest === undefined || cost(mistakes) < cost(closest)) closest = mistakes;
+    const violations = check(schema, value);
+    if (violations.length === 0) return [];
+    if (closest === undefined || cost(violations) < cost(closest)) closest = violations;
   }
   return closest ?? [{ path: [], reason: describeTypes(schemas.flatMap(typesOf), value) }];
 }
@@ -97,7 +97,7 @@ function fitsType(schema: SchemaObject, value: unknown): boolean {
   return types.length === 0 || types.includes(typeOf(value)) || (types.includes('integer') && Number.isInteger(value));
 }
 
-function explain(error: ErrorObject): readonly Mistake[] {
+function explain(error: ErrorObject): readonly Violation[] {
   // The failed branch has its own error.
   if (error.keyword === 'if') return [];
   const path = error.instancePath
@@ -106,10 +106,10 @@ function explain(error: ErrorObject): readonly Mistake[] {
     .map((key) => key.replaceAll('~1', '/').replaceAll('~0', '~'));
   const inner = DEFERRED[error.keyword]?.(error.schema as never, error.data);
   if (inner === undefined) return [{ path, ...describe(error as DefinedError) }];
-  return inner.map((mistake) => ({ ...mistake, path: [...path, ...mistake.path] }));
+  return inner.map((violation) => ({ ...violation, path: [...path, ...violation.path] }));
 }
 
-function describe(error: DefinedError): Omit<Mistake, 'path'> {
+function describe(error: DefinedError): Omit<Violation, 'path'> {
   switch (error.keyword) {
     case 'additionalProperties': {
       const key = error.params.additionalProperty;

@@ -1,8 +1,8 @@
 import { createHash, hash } from 'node:crypto';
 import type { Repository } from '../config/repository.ts';
+import type { Variables } from '../variables/variables.ts';
 import type { CacheKeyword } from './keywords.ts';
 import { globMatcher } from './path-patterns.ts';
-import type { Variables } from '../variables/variables.ts';
 
 const DEFAULT_KEY = 'default';
 

@@ -1,9 +1,9 @@
 // What GitLab rejects for every event, although its schema accepts it.
 import type { KeyPath } from '../config/config.ts';
+import { parseExpression, parsePattern } from '../variables/expression.ts';
 import type { Definition } from './definitions.ts';
 import { durationMs } from './duration.ts';
 import { checkEnvironment } from './environment.ts';
-import { parseExpression, parsePattern } from '../variables/expression.ts';
 import type { Findings } from './findings.ts';
 import { fileConditionOf, GLOBAL_DEFAULTS, listOf, type Rule } from './keywords.ts';
 import type { GraphContext } from './needs.ts';

@@ -1,9 +1,9 @@
 import type { Repository } from '../config/repository.ts';
 import { type Expression, parseExpression } from '../variables/expression.ts';
+import type { Variables } from '../variables/variables.ts';
 import { type FileCondition, fileConditionOf, type Rule } from './keywords.ts';
 import { matchesGlobs, matchesRegexp } from './path-patterns.ts';
 import type { PlanRequest } from './plan.ts';
-import type { Variables } from '../variables/variables.ts';
 
 export const CLAUSES = ['if', 'changes', 'exists'] as const;
 export type Clause = (typeof CLAUSES)[number];

@@ -18,7 +18,7 @@ export interface Instance extends Variant {
   readonly definition: Definition;
 }
 
-/** All that a configuration defines, whatever the event is. */
+/** Everything that a configuration defines, for any event. */
 export interface Definitions {
   readonly config: Config;
   readonly globals: GlobalKeywords;

@@ -1,7 +1,7 @@
+import { slugOf, Variables, type GivenVariables, type JobVariables, type Variable } from '../variables/variables.ts';
 import type { Instance } from './definitions.ts';
 import { environmentSlug, guessTier } from './environment.ts';
 import { environmentOf, inherits, type Rule, variablesOf } from './keywords.ts';
-import { slugOf, Variables, type GivenVariables, type JobVariables, type Variable } from '../variables/variables.ts';
 
 export interface VariableContext {
   readonly given: GivenVariables;
@@ -10,7 +10,7 @@ export interface VariableContext {
   readonly pipelineName: string | null;
 }
 
-/** The end of a name by which GitLab groups jobs, also those that are numbered by hand. */
+/** The end of a name by which GitLab groups jobs, also those that are numbered manually. */
 const GROUP_SUFFIX = /(?:[\s:]+(?:\[.*\]|\d+[\s:/\\]+\d+)){1,3}\s*$/;
 
 /** What the conditions of a job can use. The slug of an environment is only known once the job exists. */

@@ -1,4 +1,5 @@
 import type { Config } from '../config/config.ts';
+import { Variables } from '../variables/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
 import type { Definition, Instance } from './definitions.ts';
 import { durationMs } from './duration.ts';
@@ -11,7 +12,6 @@ import { decideByPolicy, type PolicyContext } from './policy.ts';
 import { type Decision, decideByRules, type Inclusion } from './rules.ts';
 import { scriptFieldsOf } from './script-job.ts';
 import { unsupportedTrigger } from './support.ts';
-import { Variables } from '../variables/variables.ts';
 
 export interface JobContext extends GraphContext, PolicyContext, VariableContext {
   readonly cacheKeys: CacheKeys;

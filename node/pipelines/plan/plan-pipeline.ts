@@ -1,6 +1,7 @@
 import type { Config } from '../config/config.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { Problem } from '../config/problem.ts';
+import { Variables, type Variable } from '../variables/variables.ts';
 import { CacheKeys } from './cache-keys.ts';
 import { checkKeywords } from './check-keywords.ts';
 import { Conditions } from './conditions.ts';
@@ -14,7 +15,6 @@ import type { Plan, Planned, PlannedJob, PlanRequest, TriggerJob } from './plan.
 import { eventOf } from './policy.ts';
 import { allowsInclude, type Decision, decideByRules, includedWithoutRule, type RuleContext } from './rules.ts';
 import { warningsOf } from './support.ts';
-import { Variables, type Variable } from '../variables/variables.ts';
 
 interface Checked {
   readonly warnings: Problem[];
@@ -41,7 +41,7 @@ export async function planPipeline(request: PlanRequest): Promise<Planned> {
   return { plan: planOf(context, workflow.rule, jobs), reason: workflow.reason, excluded, warnings };
 }
 
-/** Makes the checks that do not depend on the event, for all defined jobs. @throws InvalidConfig */
+/** Runs the checks that do not depend on the event, for all defined jobs. @throws InvalidConfig */
 export async function checkPipeline(request: PlanRequest): Promise<Checked> {
   const defined = await loadDefinitions(request);
   const triggers = [...defined.jobs.values()].filter(({ kind }) => kind === 'trigger');

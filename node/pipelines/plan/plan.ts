@@ -41,7 +41,7 @@ export interface Plan {
 export type PlannedJob = ScriptJob | TriggerJob;
 
 interface AnyJob extends JobVariables {
-  /** As `test 1/3` or `build: [linux, static]`. */
+  /** Such as `test 1/3` or `build: [linux, static]`. */
   readonly name: string;
   /** Its key in the configuration, which the instances of `parallel` share. */
   readonly definition: string;
@@ -60,7 +60,7 @@ interface AnyJob extends JobVariables {
   /** Expanded. */
   readonly resourceGroup: string | null;
   readonly interruptible: boolean;
-  /** What a person confirms before playing it. */
+  /** The text that the user must confirm before playing it. */
   readonly confirmation: string | null;
 }
 

@@ -1,10 +1,10 @@
 // `only` and `except`, which also decide about jobs that have no conditions.
-import type { Definition } from './definitions.ts';
 import { parsePattern } from '../variables/expression.ts';
+import type { Variables } from '../variables/variables.ts';
+import type { Definition } from './definitions.ts';
 import { placeOf } from './findings.ts';
 import { type GlobalKeywords, isList, type Policy } from './keywords.ts';
 import { type Decision, includedWithoutRule, type RuleContext } from './rules.ts';
-import type { Variables } from '../variables/variables.ts';
 
 /** What `refs` can select. */
 export interface TriggerEvent {

@@ -1,8 +1,8 @@
 import type { Config, KeyPath } from '../config/config.ts';
+import type { Variables } from '../variables/variables.ts';
 import { type Clause, CLAUSES, type Conditions } from './conditions.ts';
 import { type Findings, placeOf } from './findings.ts';
 import { fileConditionOf, type Rule } from './keywords.ts';
-import type { Variables } from '../variables/variables.ts';
 
 export interface RuleContext {
   readonly config: Config;

@@ -1,3 +1,4 @@
+import type { Variables } from '../variables/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
 import type { Definition } from './definitions.ts';
 import { durationMs } from './duration.ts';
@@ -12,7 +13,6 @@ import {
 } from './keywords.ts';
 import type { Cache, Image, KeptFiles, PlannedJob, ScriptJob, Service } from './plan.ts';
 import { unsupportedScript } from './support.ts';
-import type { Variables } from '../variables/variables.ts';
 
 type ScriptFields = Omit<ScriptJob, Exclude<keyof PlannedJob, 'kind'>>;
 

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
-import { UsageError } from '../../client/usage-error.ts';
 import { folderRepository, type FolderRepository } from '../../client/folder-repository.ts';
 import { askGit, git, gitPaths } from '../../client/git.ts';
+import { UsageError } from '../../client/usage-error.ts';
 
 export const CONFIG_FILE = '.gitlab-ci.yml';
 
@@ -45,26 +45,26 @@ export class Checkout {
     return new Checkout(cleanup, { folder, ref, commit, files: folderRepository(copy) });
   }
 
-  /** Null if git has no answer, also without a repository. */
-  async ask(...args: readonly string[]): Promise<string | null> {
+  /** The output of a git command. Null if it fails or prints nothing, or if there is no repository. */
+  async query(...args: readonly string[]): Promise<string | null> {
     return this.commit === null ? null : askGit(this.folder, args);
   }
 
-  /** The last commit in common with a ref, or that of the ref if there is none. Null: git does not know the ref. */
+  /** The merge base with a ref, or the commit of the ref if there is none. Null: git does not know the ref. */
   async baseWith(ref: string): Promise<string | null> {
     const { folder, commit } = this;
     if (commit === null) return null;
     const other =
       (await commitOf(folder, `refs/remotes/origin/${ref.replace(/^refs\/heads\//, '')}`)) ??
       (await commitOf(folder, ref));
-    return other && ((await this.ask('merge-base', other, commit)) ?? other);
+    return other && ((await this.query('merge-base', other, commit)) ?? other);
   }
 
-  /** What has changed since the last commit in common with a ref. @throws Rejection `notFound` */
+  /** The paths that changed since the merge base with a ref. @throws Rejection `notFound` */
   async changesSince(ref: string): Promise<readonly string[]> {
     const { folder, commit } = this;
     const base = await this.baseWith(ref);
-    if (commit === null || base === null) throw new Rejection('notFound', `git knows no ref ${ref} in ${folder}`);
+    if (commit === null || base === null) throw new Rejection('notFound', `the ref ${ref} does not exist in ${folder}`);
     const diff = ['diff', '--name-only', '--no-renames', '-z', base];
     if (this.ref !== null) return gitPaths(folder, [...diff, commit, '--']);
     const added = ['ls-files', '-z', '--others', '--exclude-standard'];
@@ -80,7 +80,7 @@ export class Checkout {
     try {
       return await this.#fetchHistory(depth, origin);
     } catch (error) {
-      if ((await this.ask('config', '--get-regexp', '^remote\\..*\\.promisor$')) === null) throw error;
+      if ((await this.query('config', '--get-regexp', '^remote\\..*\\.promisor$')) === null) throw error;
       return await this.#fetchHistory(1, origin);
     }
   }
@@ -90,7 +90,7 @@ export class Checkout {
     if (commit === null) return [];
     const copy = await temporaryFolder(this.#cleanup);
     await git(copy, ['init', '--quiet', '--template=', `--object-format=${commit.length > 40 ? 'sha256' : 'sha1'}`]);
-    // With one thread, the same commits give the same pack, which the cluster then has already.
+    // With one thread, the same commits give the same pack, which the cluster then already has.
     const source = ['--upload-pack=git -c pack.threads=1 upload-pack', folder, `${commit}:refs/pipelines/head`];
     const quiet = ['-c', 'maintenance.auto=false', '-c', 'core.logAllRefUpdates=false', '-c', 'core.fsync=none'];
     const limit = depth > 0 ? `--depth=${depth}` : '--update-shallow';

@@ -8,7 +8,7 @@ const REDIRECTS = 5;
 interface DownloadOptions {
   /** Called before each request. @throws Rejection for an address that is not allowed */
   readonly check: (url: URL) => void;
-  /** Names the proxies. */
+  /** For the proxy variables. */
   readonly env: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
 }
@@ -29,14 +29,14 @@ export async function download(location: string, options: DownloadOptions): Prom
 }
 
 async function follow(url: URL, options: DownloadOptions, redirects: number): Promise<Uint8Array> {
-  if (!/^https?:$/.test(url.protocol)) throw new Error('its address must begin with https:// or http://');
+  if (!/^https?:$/.test(url.protocol)) throw new Error('its URL must begin with https:// or http://');
   options.check(url);
   const response = await get(url, options);
   const { statusCode = 0, headers } = response;
   if (statusCode === 200) return readBody(response);
   response.destroy();
   if (statusCode < 300 || statusCode >= 400 || headers.location === undefined)
-    throw new Error(`HTTP code ${statusCode}`);
+    throw new Error(`HTTP status ${statusCode}`);
   if (redirects === REDIRECTS) throw new Error(`more than ${REDIRECTS} redirects`);
   const next = new URL(headers.location, url);
   if (url.protocol === 'https:' && next.protocol === 'http:') throw new Error('it redirects from HTTPS to HTTP');

@@ -1,14 +1,14 @@
 import { basename, posix } from 'node:path';
 import type { Remote } from '../../client/git-remote.ts';
-import type { Checkout } from './checkout.ts';
 import { slugOf } from '../variables/variables.ts';
+import type { Checkout } from './checkout.ts';
 
 /** What GitLab would know about the push or merge request, found in git or given by the user. */
 
 export type Values = Readonly<Record<string, string>>;
 
-/** These variables describe the event. If a user gives one, the others follow it. */
-export const OF_EVENT =
+/** These variables describe the event. If the user sets one, the others are derived from it. */
+export const EVENT_VARIABLE =
   /^CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|PROJECT_|SERVER_|DEFAULT_BRANCH$|OPEN_MERGE_REQUESTS$)/;
 
 const NO_COMMIT = '0'.repeat(40);
@@ -74,21 +74,21 @@ async function refVariables(checkout: Checkout, given: Values): Promise<Values> 
   return { ...common, CI_COMMIT_BRANCH: name, CI_COMMIT_REF_PROTECTED: String(name === defaultBranch) };
 }
 
-/** As `refs/heads/main`. Checking out a tag detaches HEAD, so a detached HEAD stands for its tag if it has one. */
+/** Such as `refs/heads/main`. Checking out a tag detaches HEAD, so a detached HEAD stands for its tag if it has one. */
 async function findFullRef(checkout: Checkout): Promise<string | null> {
   const ref = checkout.ref ?? 'HEAD';
-  const full = await checkout.ask('rev-parse', '--verify', '--symbolic-full-name', '--end-of-options', ref);
+  const full = await checkout.query('rev-parse', '--verify', '--symbolic-full-name', '--end-of-options', ref);
   if (full !== 'HEAD') return full;
   return (
-    (await checkout.ask('for-each-ref', '--count=1', '--points-at=HEAD', '--format=%(refname)', 'refs/tags')) ?? full
+    (await checkout.query('for-each-ref', '--count=1', '--points-at=HEAD', '--format=%(refname)', 'refs/tags')) ?? full
   );
 }
 
 async function findDefaultBranch(checkout: Checkout): Promise<string> {
-  const remote = await checkout.ask('symbolic-ref', '--short', 'refs/remotes/origin/HEAD');
+  const remote = await checkout.query('symbolic-ref', '--short', 'refs/remotes/origin/HEAD');
   if (remote !== null) return remote.replace('origin/', '');
   return (
-    (await checkout.ask(
+    (await checkout.query(
       'for-each-ref',
       '--count=1',
       '--format=%(refname:lstrip=2)',
@@ -100,7 +100,7 @@ async function findDefaultBranch(checkout: Checkout): Promise<string> {
 
 async function commitVariables(checkout: Checkout, given: Values): Promise<Values> {
   const commit = checkout.commit ?? NO_COMMIT;
-  const shown = await checkout.ask('log', '-1', '--no-show-signature', '--format=%an <%ae>%x00%cI%x00%B', commit);
+  const shown = await checkout.query('log', '-1', '--no-show-signature', '--format=%an <%ae>%x00%cI%x00%B', commit);
   const [author = '', time = '', written = ''] = shown?.split('\0') ?? [];
   const { CI_COMMIT_SHA: sha = commit, CI_COMMIT_MESSAGE: message = written } = given;
   const [title = '', ...description] = message.split('\n');
@@ -124,7 +124,7 @@ async function baseVariables(checkout: Checkout, event: Values): Promise<Values>
   return { CI_COMMIT_BEFORE_SHA: before ?? NO_COMMIT, ...(base !== null && { CI_MERGE_REQUEST_DIFF_BASE_SHA: base }) };
 }
 
-/** Null: the event is no merge request. */
+/** Null: the event is not a merge request. */
 function targetOf({
   CI_PIPELINE_SOURCE: source,
   CI_MERGE_REQUEST_TARGET_BRANCH_NAME: target = '',
@@ -132,23 +132,26 @@ function targetOf({
   return source === 'merge_request_event' ? target : null;
 }
 
-/** Null: the event is no push of a branch. */
+/** Null: the event is not a push to a branch. */
 function branchOf({ CI_PIPELINE_SOURCE: source, CI_COMMIT_BRANCH: branch }: Values): string | null {
   return source === 'push' && branch ? branch : null;
 }
 
-/** Where `origin` has the branch of a push. Null for a new branch and for other events. */
+/** The commit of the pushed branch on `origin`. Null for a new branch and for other events. */
 async function pushedCommit(checkout: Checkout, event: Values): Promise<string | null> {
   const branch = branchOf(event);
-  return branch && checkout.ask('rev-parse', '--quiet', '--verify', `refs/remotes/origin/${branch}`);
+  return branch && checkout.query('rev-parse', '--quiet', '--verify', `refs/remotes/origin/${branch}`);
 }
 
 function parentOf(checkout: Checkout): Promise<string | null> {
-  return checkout.ask('rev-parse', '--quiet', '--verify', `${checkout.commit}^`);
+  return checkout.query('rev-parse', '--quiet', '--verify', `${checkout.commit}^`);
 }
 
 async function userVariables(checkout: Checkout): Promise<Values> {
-  const [name, email] = await Promise.all([checkout.ask('config', 'user.name'), checkout.ask('config', 'user.email')]);
+  const [name, email] = await Promise.all([
+    checkout.query('config', 'user.name'),
+    checkout.query('config', 'user.email'),
+  ]);
   return { ...(name !== null && { GITLAB_USER_NAME: name }), ...(email !== null && { GITLAB_USER_EMAIL: email }) };
 }
 
@@ -186,8 +189,8 @@ function mergeRequestDetails({ CI_PROJECT_PATH: path = '', CI_COMMIT_TITLE: titl
 
 /**
  * What `rules:changes` sees. For a branch that is what a push would change, or else its last commit.
- * @param given by the user, instead of what git finds
- * @returns null if every pattern matches: for tags, new branches, and events that are no push
+ * @param given the paths that the user specified, which replace those from git
+ * @returns null if every pattern matches: for tags, new branches, and events other than pushes
  */
 export async function changesOf(
   checkout: Checkout,

@@ -48,7 +48,7 @@ export async function openClone(folder: string, revision: Revision): Promise<Rep
   return openCommit(folder, ref, [ref, `origin/${ref}`]);
 }
 
-/** A redirect could lead to a host that is not allowed, and ssh would ask its questions on the terminal. */
+/** A redirect could lead to a host that is not allowed, and ssh would prompt on the terminal. */
 async function networkSettings(folder: string): Promise<readonly string[]> {
   const hasOwnSsh = 'GIT_SSH' in process.env || (await askGit(folder, ['config', 'core.sshCommand'])) !== null;
   return ['-c', 'http.followRedirects=false', ...(hasOwnSsh ? [] : ['-c', 'core.sshCommand=ssh -o BatchMode=yes'])];

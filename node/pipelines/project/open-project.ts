@@ -7,7 +7,7 @@ import { variableOfSecret } from '../variables/private-variables.ts';
 import type { VariablesFile } from '../variables/variables-file.ts';
 import type { Variable } from '../variables/variables.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
-import { changesOf, eventVariables, OF_EVENT, type Values } from './event-variables.ts';
+import { changesOf, eventVariables, EVENT_VARIABLE, type Values } from './event-variables.ts';
 import { openOtherSources } from './other-sources.ts';
 
 /** The settings that are not stored with a pipeline, so they are needed again to resume it. */
@@ -52,7 +52,7 @@ export interface Project extends AsyncDisposable {
   readonly privateFiles: readonly string[];
 }
 
-/** @param env names the temporary folder and the proxies for includes @throws UsageError */
+/** @param env provides TMPDIR and the proxy variables for includes @throws UsageError */
 export async function openProject(settings: ProjectSettings, env: NodeJS.ProcessEnv): Promise<Project> {
   const { variablesFiles = [], variables: given = [], inputs = {} } = settings;
   await using cleanup = new AsyncDisposableStack();
@@ -96,7 +96,7 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
 }
 
 export async function remoteOf(checkout: Checkout): Promise<Remote | null> {
-  return parseRemote((await checkout.ask('config', 'remote.origin.url')) ?? '');
+  return parseRemote((await checkout.query('config', 'remote.origin.url')) ?? '');
 }
 
 export function otherSourcesOf(
@@ -123,7 +123,7 @@ async function openCheckout(
 }
 
 function describesEvent(variable: Variable): boolean {
-  return OF_EVENT.test(variable.key) && !variable.private && variable.scope === undefined;
+  return EVENT_VARIABLE.test(variable.key) && !variable.private && variable.scope === undefined;
 }
 
 function givenEvent(variables: readonly Variable[], { mergeRequest }: ProjectSettings): Values {

@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { folderRepository } from '../../client/folder-repository.ts';
-import { download } from './download.ts';
-import { fetchProject, openClone, type Revision } from './git-project.ts';
 import { reject } from '../config/report.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
+import { download } from './download.ts';
+import { fetchProject, openClone, type Revision } from './git-project.ts';
 
 export interface OtherSourcesOptions {
   /** The hosts of `--allow-include`. One without a port stands for all its ports. */
@@ -21,7 +21,7 @@ const TEMPLATES = { project: 'gitlab-org/gitlab', folder: 'lib/gitlab/ci/templat
 /** No part of it can be an option or lead to a parent folder. */
 const PLAIN_PATH = /^\.?\w[\w.+-]*(?:\/\.?\w[\w.+-]*)*$/;
 
-/** Each source is fetched once. @param env names the temporary folder and proxies */
+/** Each source is fetched once. @param env provides TMPDIR and the proxy variables */
 export function openOtherSources(options: OtherSourcesOptions, env: NodeJS.ProcessEnv): OtherSources & AsyncDisposable {
   return new Sources(env, options);
 }
@@ -89,7 +89,7 @@ class Sources implements OtherSources, AsyncDisposable {
 
   async #fetch(server: string | null, path: string, revision: Revision): Promise<Repository> {
     if (!PLAIN_PATH.test(path)) reject(`\`${path}\` is not the path of a project`);
-    const remedy = `name a local copy with --include-project ${path}=DIR`;
+    const remedy = `specify a local copy with --include-project ${path}=DIR`;
     const address = server === null ? null : addressOf(server);
     if (server === null || address === null) reject(`the server of the project \`${path}\` is unknown: ${remedy}`);
     const { hostname } = address;

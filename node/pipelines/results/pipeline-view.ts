@@ -1,10 +1,10 @@
 import type { Planned, PlannedJob } from '../plan/plan.ts';
-import { Variables } from '../variables/variables.ts';
 import { variablesOfScript } from '../run/job-script.ts';
 import type { PipelineRecord } from '../run/record.ts';
 import type { Status } from '../run/status.ts';
+import { Variables } from '../variables/variables.ts';
 
-/** What `--json` prints: docs/guides/pipelines.md. Fields with their default value are left out. */
+/** The format of `pipeline status --json`: docs/guides/pipelines.md. Fields with their default value are left out. */
 export interface PipelineView {
   readonly name?: string;
   readonly jobs: readonly PipelineJobView[];

@@ -3,14 +3,14 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { Plan, Planned, PlanRequest, TriggerJob } from '../plan/plan.ts';
+import { unpackPrivate } from '../variables/private-variables.ts';
 import { Variables, type GivenVariables, type Variable } from '../variables/variables.ts';
 import { numberOf, type Start } from './job-spec.ts';
-import { unpackPrivate } from '../variables/private-variables.ts';
 
 /** Where the configuration of a child pipeline comes from. */
 export interface ChildSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes'> {
   readonly readArtifact: Extract<ConfigRoot, { readonly kind: 'trigger' }>['readArtifact'];
-  /** The variables of the project whose values this command knows. */
+  /** The variables of the project whose values this process knows. */
   readonly known: readonly Variable[];
 }
 

@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import type { JobView } from '../../../src/api/views/views.ts';
-import { parseName } from '../../../src/content/cas/digest.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
 import { decodeText } from '../../../src/base/decode-text.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
 import type { Variable } from '../variables/variables.ts';
 import { FOLDERS } from './job-script.ts';

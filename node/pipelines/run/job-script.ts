@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
+import { quote } from '../../../src/base/quote.ts';
 import { RUN_STEP, shownCommands, wholeScript } from '../../../src/gitlab/job-shell.ts';
 import { expandBraces } from '../../../src/jobs/path-pattern.ts';
-import { quote } from '../../../src/base/quote.ts';
 import type { Cache, KeptFiles, ScriptJob } from '../plan/plan.ts';
-import type { Part, Variables, Variable } from '../variables/variables.ts';
 import { placeOf } from '../variables/private-variables.ts';
+import type { Part, Variables, Variable } from '../variables/variables.ts';
 import { SHELL_FUNCTIONS } from './shell-functions.ts';
 
 /** Below the work folder of a job. `caches` and `dependencies` have numbered folders, `reports` one for each kind. */
@@ -38,7 +38,7 @@ export function scriptOf(job: ScriptJob, { variables, caches, dependencies, noti
   const report = { exclude: [], untracked: false, when: 'always' } as const;
   return wholeScript([
     SETUP,
-    ...notices.map(say),
+    ...notices.map(printLine),
     ...Object.entries(job.idTokens).map(([key, [audience = '']]) => identityToken(key, variables.expand(audience))),
     defineVariables(job, variables),
     `${step(job.preGetSourcesScript)}\n[ "$_code" = 0 ] || return "$_code"`,
@@ -76,7 +76,7 @@ function step(commands: readonly string[]): string {
   return commands.length === 0 ? '_code=0' : `_run ${quote(`_variables\n${shownCommands(commands)}`)}\n_code=$?`;
 }
 
-function say(line: string): string {
+function printLine(line: string): string {
   return `printf '%s\\n' ${quote(line)}`;
 }
 
@@ -116,7 +116,8 @@ const CONDITIONS = { on_success: '[ "$_exit" = 0 ]', on_failure: '[ "$_exit" != 
 function keepFiles(folder: string, { paths, exclude, untracked, when }: KeptFiles, variables: Variables): string {
   const match = (command: string, path: string): readonly string[] =>
     patternsOf(variables.expand(path)).map((pattern) => `_match ${command} . ${quote(pattern)} || exit`);
-  const missing = (path: string): string => say(`WARNING: ${variables.expand(path)}: no matching files in the project`);
+  const missing = (path: string): string =>
+    printLine(`WARNING: ${variables.expand(path)}: no matching files in the project`);
   return [
     `if ${CONDITIONS[when]}; then (`,
     `_to="$_root"/${quote(folder)}\nmkdir -p "$_to" && cd ${FOLDERS.project} || exit`,

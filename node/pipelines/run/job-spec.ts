@@ -1,20 +1,20 @@
 import { hash } from 'node:crypto';
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { identifier } from '../../../src/base/fields.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { SHELL } from '../../../src/gitlab/job-shell.ts';
 import type { JobCache } from '../../../src/jobs/caches.ts';
-import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import type { Cache, Image, PlannedJob, ScriptJob, Service } from '../plan/plan.ts';
+import { placeOf } from '../variables/private-variables.ts';
 import { slugOf, Variables, type GivenVariables, type Variable } from '../variables/variables.ts';
 import { FOLDERS, scriptOf, variablesOfScript } from './job-script.ts';
 import { fullName } from './pipeline-state.ts';
-import { placeOf } from '../variables/private-variables.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';
 
 /** Translates the jobs of a pipeline to jobs of the cluster. */
 
-/** That of a new project at GitLab. */
+/** GitLab's default for new projects. */
 const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 
 export interface Start<Job extends PlannedJob = PlannedJob> {
@@ -96,7 +96,7 @@ function waitingFields({ job, given, now }: Start): Pick<JobSpec, 'notBefore' | 
   };
 }
 
-/** A number for `CI_JOB_ID` and the id of a child pipeline, which every command derives alike. */
+/** A number for `CI_JOB_ID` and the id of a child pipeline, which every process derives in the same way. */
 export function numberOf({ predefined }: GivenVariables, name: string): string {
   const pipeline = new Variables(predefined).expand('$CI_PIPELINE_ID');
   return String(hash('sha256', `${pipeline} ${name}`, 'buffer').readUIntBE(0, 5));

@@ -1,7 +1,7 @@
 import { isFinalView } from '../../../src/api/views/views.ts';
-import { parseName } from '../../../src/content/cas/digest.ts';
-import { ApiError } from '../../../src/client/http/client-error.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
 import { InvalidConfig } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
@@ -15,12 +15,12 @@ import { allPipelines, type JobState, type PipelineState } from './pipeline-stat
 import { storeRecord } from './record.ts';
 import type { StoredRun } from './stored-run.ts';
 
-/** What child pipelines need from the machine of the command. */
+/** What child pipelines need from the machine that follows the pipeline. */
 export interface LocalSources {
   readonly others: OtherSources;
   /** For `compare_to`. */
   readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
-  /** Those of `--variables-file`, for rules: the record does not have private values. */
+  /** The project variables, for rules: the record does not contain private values. */
   readonly variables: readonly Variable[];
 }
 
@@ -30,7 +30,7 @@ export interface ActivePipeline {
   readonly starter: JobStarter;
 }
 
-/** Submits the jobs of a run. Doing that twice has the same effect as doing it once. */
+/** Submits the jobs of a run. Submitting is idempotent. */
 export class JobStarter {
   readonly #run: StoredRun;
   readonly #local: LocalSources;
@@ -42,7 +42,7 @@ export class JobStarter {
     this.#local = local;
   }
 
-  /** @param manual the variables of the person who plays it */
+  /** @param manual the variables of the user who plays it */
   async start(
     pipeline: PipelineState,
     { planned: job, path }: JobState,
@@ -130,7 +130,7 @@ function isInfeasible(error: unknown): error is ApiError {
   return error instanceof ApiError && error.code === 'infeasible';
 }
 
-/** @throws the error if the job is not its cause, so that another try or another token may succeed */
+/** @throws the error if the job is not its cause, so that a retry or another token may succeed */
 function reasonOf(error: unknown): string {
   if (isInfeasible(error)) return `${error.message}; see --no-images and --wait-for-runners`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;

@@ -102,12 +102,12 @@ export function keyOf(path: readonly string[]): string {
   return hash('sha256', JSON.stringify(path)).slice(0, 32);
 }
 
-/** As people read and type it. */
+/** The name that users see and type. */
 export function fullName({ path }: Pick<JobState, 'path'>): string {
   return path.join(' > ');
 }
 
-/** Whether a person means this job: by its own name, with the trigger jobs above it, or as all of a `parallel`. */
+/** Whether a name selects this job: its full name, or the name of its `parallel` definition. */
 export function isNamed({ path, planned }: Pick<JobState, 'path' | 'planned'>, name: string): boolean {
   return [planned.name, planned.definition].some((own) => fullName({ path: path.with(-1, own) }) === name);
 }

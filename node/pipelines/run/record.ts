@@ -1,9 +1,9 @@
-import { parseName } from '../../../src/content/cas/digest.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
-import { Rejection } from '../../../src/base/errors.ts';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { GivenVariables } from '../variables/variables.ts';
@@ -42,7 +42,7 @@ export interface RunRecord extends PipelineRecord {
   readonly changes: readonly string[] | null;
   /** The secrets that only this run has. */
   readonly secrets: readonly string[];
-  /** Manual jobs that start without waiting for a person. */
+  /** Manual jobs that start automatically. */
   readonly played: readonly string[];
   readonly settings: JobSettings;
 }

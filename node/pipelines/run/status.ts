@@ -4,14 +4,14 @@ import type { Plan, PlannedJob } from '../plan/plan.ts';
 /** GitLab's rules for when a job starts and how a pipeline ends. */
 
 /**
- * `blocked`: it waits for other jobs. `ready`: it is to be submitted now. `manual`: it waits for a person. `running`
+ * `blocked`: it waits for other jobs. `ready`: it is to be submitted now. `manual`: it waits to be played. `running`
  * includes waiting in the cluster.
  */
 export type Status = 'blocked' | 'ready' | 'manual' | 'running' | 'success' | 'failed' | 'canceled' | 'skipped';
 
 export interface Outcome {
   readonly status: Status;
-  /** Others continue although it failed, or although it waits for a person. */
+  /** Others continue although it failed, or although it waits to be played. */
   readonly optional: boolean;
 }
 
@@ -39,7 +39,7 @@ export function outcomesOf(plan: Plan, submitted: (job: PlannedJob) => Outcome |
 
 /**
  * The names of the jobs in the order in which they start if all take equally long.
- * @param endOf how a job ends whose turn has come; null: it does not start
+ * @param endOf the outcome of a job that is due; null: it does not start
  */
 export function startOrder(
   plan: Plan,

@@ -1,14 +1,14 @@
-import type { GroupView, JobView } from '../../../src/api/views/views.ts';
-import { ApiError } from '../../../src/client/http/client-error.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
-import { Rejection } from '../../../src/base/errors.ts';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import type { GroupView, JobView } from '../../../src/api/views/views.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { keyOf, type PipelineState, stateOf, type Submitted } from './pipeline-state.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import { deleteSecrets } from '../variables/private-variables.ts';
+import { keyOf, type PipelineState, stateOf, type Submitted } from './pipeline-state.ts';
 import { LABELS, readRecord, RETENTION, type RunRecord } from './record.ts';
 
-/** A pipeline with its children as the cluster has it: one group of jobs. Any number of commands may work on it. */
+/** A pipeline with its children as stored in the cluster: one group of jobs. Any number of processes may use it. */
 export class StoredRun {
   readonly client: QuorateClient;
   readonly record: RunRecord;
@@ -44,7 +44,7 @@ export class StoredRun {
     let found = 0;
     for await (const view of this.client.jobs.all({ group: group.id, limit: LIMITS.listMax })) {
       found += 1;
-      await this.#note(view);
+      await this.#update(view);
     }
     // A job that was purged would look like one that has not run yet.
     if (found < Object.values(group.counts).reduce((sum, count) => sum + count, 0)) {
@@ -54,16 +54,16 @@ export class StoredRun {
   }
 
   async reloadJob(id: string): Promise<void> {
-    await this.#note(await this.client.jobs.get(id));
+    await this.#update(await this.client.jobs.get(id));
   }
 
-  /** Submits a job, unless another command has submitted it or has cancelled the pipeline. */
+  /** Submits a job, unless another process has submitted it or has cancelled the pipeline. */
   async submit(path: readonly string[], spec: JobSpec): Promise<void> {
     const key = keyOf(path);
     const { id: group, project } = this.#group;
     const whole = { ...spec, group, project, labels: { ...spec.labels, [LABELS.job]: key }, retention: RETENTION };
     try {
-      await this.#note(await this.client.jobs.submit(whole, { idempotencyKey: key, keyScope: 'group' }));
+      await this.#update(await this.client.jobs.submit(whole, { idempotencyKey: key, keyScope: 'group' }));
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== CONFLICT) throw error;
       await this.reload();
@@ -84,7 +84,7 @@ export class StoredRun {
     await deleteSecrets(this.client, project, this.record.secrets);
   }
 
-  async #note(view: JobView): Promise<void> {
+  async #update(view: JobView): Promise<void> {
     const { [LABELS.job]: key, [LABELS.child]: digest } = view.spec.labels ?? {};
     // Jobs can add their own children to their group, with any labels.
     if (key === undefined || view.parent !== null) return;

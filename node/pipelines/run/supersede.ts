@@ -1,14 +1,14 @@
 import { type GroupView, isFinalView } from '../../../src/api/views/views.ts';
-import { isClientError } from '../../../src/client/http/client-error.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { PipelineListener } from './pipeline-event.ts';
 import { allJobs, hasStarted } from './pipeline-state.ts';
 import { LABELS } from './record.ts';
 import { StoredRun } from './stored-run.ts';
 
 /**
- * Does what a new push does at GitLab: cancels the interruptible work of running pipelines that came from the same
+ * Like a new push in GitLab, it cancels the interruptible work of running pipelines that came from the same
  * working copy and ref with other files. A failure is only reported, because the new pipeline can run regardless.
  */
 export async function cancelSuperseded({ client, group, record }: StoredRun, onEvent: PipelineListener): Promise<void> {

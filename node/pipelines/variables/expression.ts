@@ -106,7 +106,7 @@ function valueOf(variable: Variable | undefined): Value {
 /** @throws Rejection `invalidRequest`, because a guess could start a job that the rule is meant to prevent */
 function known(value: Value): Value {
   if (value === null || typeof value !== 'object' || value instanceof RE2JS) return value;
-  const advice = 'give it with --variables-file instead of --secret, also to play and resume';
+  const advice = 'pass it with --variables-file instead of --secret, also for play and resume';
   throw new Rejection('invalidRequest', `needs the value of ${value.key}, which is in a secret: ${advice}`);
 }
 

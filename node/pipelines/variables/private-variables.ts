@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { ApiError } from '../../../src/client/http/client-error.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { Variable } from './variables.ts';
 
 /**
- * Everybody who may read a job can read its spec, so private variables reach it in secrets. The number of secrets is
+ * Anyone who may read a job can read its spec, so private variables reach it in secrets. The number of secrets is
  * limited, so the variables of one environment scope share them, each on lines of its own.
  */
 
@@ -39,7 +39,7 @@ export function packPrivate(given: readonly Variable[]): Packed {
   return { variables, secrets };
 }
 
-/** The variable for a secret that the project of the cluster has already. */
+/** The variable for a secret that already exists in the project of the cluster. */
 export function variableOfSecret(name: string): Variable {
   return { key: name, value: name, private: true, stored: true };
 }
@@ -59,7 +59,7 @@ export function placeOf({ value }: Variable): { readonly secret: string; readonl
   return { secret, lines: lines.length === 0 ? null : lines.join(' ') };
 }
 
-/** Also deletes those of pipelines that nobody has ended and that can no longer be continued. */
+/** Also deletes the secrets of abandoned pipelines that have expired. */
 export async function storeSecrets(client: QuorateClient, project: string, { secrets }: Packed): Promise<void> {
   if (secrets.size === 0) return;
   const all = await client.secrets.list({ project }).catch(ignoreDenied);

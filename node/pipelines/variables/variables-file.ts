@@ -17,7 +17,7 @@ export interface VariablesFile {
   readonly variables: readonly ProjectVariable[];
 }
 
-const NAME_RULE = 'a name has only letters, digits and _';
+const NAME_RULE = 'a name may contain only letters, digits and _';
 const key = z.string().regex(/^\w+$/, NAME_RULE);
 const flag = z.union([z.boolean(), z.stringbool()]).nullish();
 const attributes = { masked: flag, hidden: flag, protected: flag, raw: flag };
@@ -98,7 +98,7 @@ function check<Value>(schema: z.ZodType<Value>, data: unknown, file: string): Va
   if (issue.code === 'invalid_key') throw new UsageError(`${file}: ${NAME_RULE}`);
   const message =
     issue.code === 'unrecognized_keys'
-      ? `has an unknown key; known are ${Object.keys(described.shape).join(', ')}`
+      ? `has an unknown key; the valid keys are ${Object.keys(described.shape).join(', ')}`
       : issue.message;
   throw new UsageError(`${file}: ${z.core.toDotPath(issue.path)}: ${message}`);
 }

@@ -1,15 +1,15 @@
 import { open, readdir } from 'node:fs/promises';
 import { join, normalize } from 'node:path';
 import type { StepResult } from '../frameworks/common/framework.ts';
+import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 import type { CoverageEvent } from '../results/test-run-event.ts';
 import { coberturaXml } from './cobertura-xml.ts';
 import { GoProfile } from './go-profile.ts';
 import { lcovText, readLcov } from './lcov.ts';
 import { fileIn, type LineCoverage, type Tally, tally } from './line-coverage.ts';
 import { readXmlCoverage } from './read-xml-coverage.ts';
-import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 
-/** The format of a file is recognized by so many bytes. */
+/** The format of a file is detected from this many bytes. */
 const BEGINNING_BYTES = 1024;
 
 /** Adds up the coverage of all batches. It never throws, because coverage does not decide the result of a run. */
@@ -49,7 +49,7 @@ export class CoverageMerger {
     if (beginning.startsWith('mode: ')) await this.#go.add(file.readLines(), root);
     else if (beginning.startsWith('<')) this.#merge(await readXmlCoverage(path), root);
     else if (/^(?:TN|SF):/m.test(beginning)) this.#merge(await readLcov(file.readLines()), root);
-    else if (beginning !== '') throw new Error('it is not LCOV, Cobertura, JaCoCo XML or a profile of Go');
+    else if (beginning !== '') throw new Error('it is not LCOV, Cobertura, JaCoCo XML or a Go coverage profile');
   }
 
   #merge(coverage: LineCoverage, root: string): void {

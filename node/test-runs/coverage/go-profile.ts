@@ -38,7 +38,7 @@ export class GoProfile {
   }
 }
 
-/** Without the leading `./`, Go would take the path for that of a package. */
+/** Without the leading `./`, Go would interpret the path as a package. */
 function relativeTo(root: string, path: string): string {
   return path.startsWith(`${root}/`) ? `.${path.slice(root.length)}` : path;
 }

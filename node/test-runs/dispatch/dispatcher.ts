@@ -3,15 +3,15 @@ import { sleep } from '../../../src/async/sleep.ts';
 import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
 import type { Test } from '../../../src/testing/test.ts';
 import type { TestRunListener } from '../results/test-run-event.ts';
-import type { Steps } from './steps.ts';
 import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import type { Steps } from './steps.ts';
 
-/** A slot is given up after so many workers in a row that finished no batch. */
-const TRIES = 5;
-const PAUSE_MS = 1000;
+/** A slot is abandoned after this many consecutive workers that finished no batch. */
+const MAX_TRIES = 5;
+const RETRY_DELAY_MS = 1000;
 /** How long workers may take at the end to return their last results. A frozen machine never does. */
 const GRACE_MS = 5000;
-/** If so many batches report nothing and none reports anything, dividing them further is pointless. */
+/** After this many batches without any result, splitting them further is pointless. */
 const SILENT_BATCHES = 100;
 
 export interface DispatcherDependencies {
@@ -70,8 +70,8 @@ export class Dispatcher {
   async #serve(slot: Slot, id: string): Promise<void> {
     const { signal } = this.#end;
     try {
-      for (let tries = 0; tries < TRIES; tries += 1) {
-        await sleep(Math.max(tries - 1, 0) * PAUSE_MS, { signal });
+      for (let tries = 0; tries < MAX_TRIES; tries += 1) {
+        await sleep(Math.max(tries - 1, 0) * RETRY_DELAY_MS, { signal });
         if ((await this.#runWorker(slot, id, () => (tries = 0))) !== 'replace') break;
       }
     } catch (error) {
@@ -137,7 +137,7 @@ export class Dispatcher {
         const batch = scheduler.next(worker, this.#dependencies.now(), starting);
         if (batch !== null) yield batch;
         else if (scheduler.open() === 0) this.#finish();
-        // A device stays taken, or a worker that is meant for another pool would get it.
+        // A device stays reserved, because otherwise a worker that is meant for another pool would get it.
         else if (slot.pool !== null && this.#isSpare(scheduler, worker)) return;
         else if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
         else await this.#changed.promise;
@@ -147,7 +147,7 @@ export class Dispatcher {
     }
   }
 
-  /** Others can use its room if the idle workers of its machine are enough for all that may have to run again. */
+  /** Its resources can be released if the idle workers of its machine are enough for all that may have to run again. */
   #isSpare(scheduler: Scheduler, { machine, pool }: Worker): boolean {
     return [...this.#idle].filter((one) => one.machine === machine && one.pool === pool).length >= scheduler.open(pool);
   }

@@ -6,11 +6,11 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { BatchOutcome } from '../../../src/testing/scheduler.ts';
 import type { BatchResults, CaseResult, Test } from '../../../src/testing/test.ts';
 import { hasFailure } from '../../../src/testing/verdicts.ts';
-import type { Framework, Step } from '../frameworks/common/framework.ts';
 import type { CoverageMerger } from '../coverage/coverage-merger.ts';
-import { type RanStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import type { Framework, Step } from '../frameworks/common/framework.ts';
+import { type FinishedStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from '../workers/workspace.ts';
 
-/** What a shell ends with if it cannot start a program. */
+/** The exit codes of a shell that cannot start a program. */
 const NOT_STARTED: readonly (number | null)[] = [126, 127];
 
 export interface StepsOptions extends Omit<StepLimits, 'signal'> {
@@ -96,7 +96,7 @@ export class Steps {
     workspace: Workspace,
     step: Step,
     limits: StepLimits,
-    read: (ran: RanStep) => Promise<Result>,
+    read: (ran: FinishedStep) => Promise<Result>,
   ): Promise<Result> {
     await using folder = await mkdtempDisposable(join(tmpdir(), 'quorate-step-'));
     const ran = await workspace.run(step, folder.path, limits);

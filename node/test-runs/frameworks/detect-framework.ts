@@ -33,7 +33,7 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
   }
   const next = `use --framework with one of ${Object.keys(FRAMEWORKS).join(', ')}, or --list with a command that prints one test per line`;
   const candidates = Object.entries(FRAMEWORKS).filter(([known]) => name === null || known === name);
-  if (candidates.length === 0) throw new UsageError(`there is no framework ${name}`, next);
+  if (candidates.length === 0) throw new UsageError(`unknown framework ${name}`, next);
   for (const [, detect] of candidates) {
     const framework = await detect(request);
     if (framework !== null) return framework;

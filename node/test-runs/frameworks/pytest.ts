@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { quote } from '../../../src/base/quote.ts';
 import type { Test } from '../../../src/testing/test.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import { readList, readResults, requestFile } from './common/plugin-events.ts';
 import type { Framework, FrameworkRequest, Step } from './common/framework.ts';
 import { findProgram } from './common/invocation.ts';
+import { readList, readResults, requestFile } from './common/plugin-events.ts';
 
 const PYTEST_PLUGIN = readFileSync(new URL('./plugins/quorate_plugin.py', import.meta.url), 'utf8');
 
@@ -13,7 +13,7 @@ const HASH_SEEDS = 2 ** 32;
 /** Rewriting the assertions would take two thirds of the time of a listing, during which all other workers wait. */
 const PLAIN_ASSERTS = 'export PYTEST_ADDOPTS="$PYTEST_ADDOPTS --assert=plain"';
 
-/** The plugin is loaded through the environment, which also reaches a pytest behind `make` or a script. */
+/** The plugin is loaded through the environment, which also reaches a pytest that `make` or a script starts. */
 export async function detectPytest({ command, name, split }: FrameworkRequest): Promise<Framework | null> {
   const found = findProgram(command, /^(-m)?py\.?test(-3)?$/);
   if (found === null && name !== 'pytest') return null;

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { basename, posix, resolve } from 'node:path';
-import { askGit } from '../../client/git.ts';
 import { parseRemote } from '../../client/git-remote.ts';
+import { askGit } from '../../client/git.ts';
 
 export interface SuiteIdentity {
   readonly suite: string;
@@ -17,7 +17,7 @@ const BRANCH_VARIABLES = {
   jenkins: ['CHANGE_BRANCH', 'BRANCH_NAME', 'GIT_BRANCH'],
 };
 
-/** Under which names the history of a folder is kept. The defaults are the same in every clone and in CI. */
+/** The names under which the history of a folder is stored. The defaults are the same in every clone and in CI. */
 export async function identifySuite(
   folder: string,
   env: NodeJS.ProcessEnv,
@@ -27,7 +27,7 @@ export async function identifySuite(
   return { suite: shorten(suite), branch };
 }
 
-/** What the default branch may be called, the most likely name first. */
+/** The possible names of the default branch, the most likely first. */
 export function defaultBranches(env: NodeJS.ProcessEnv): readonly string[] {
   const named = env['CI_DEFAULT_BRANCH'] || env['BUILDKITE_PIPELINE_DEFAULT_BRANCH'];
   return [...(named ? [named] : []), 'main', 'master'];

@@ -60,7 +60,7 @@ async function readFiles(paths: readonly string[], known: ReadonlySet<string>): 
     }
     const junit = await readJunit(file);
     if (junit.problem === null) segments.set(id, await segmentOfFile(file, id, junit));
-    else if (paths.includes(file)) throw new UsageError(junit.problem, 'nothing was imported; leave this file out');
+    else if (paths.includes(file)) throw new UsageError(junit.problem, 'nothing was imported; omit this file');
     else problems.push(junit.problem);
   }
   return { segments: [...segments.values()], duplicates, problems };

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { Report } from '../../../src/testing/report.ts';
 import type { CaseResult, History, Sample } from '../../../src/testing/test.ts';
 import type { RunReport } from '../results/run-report.ts';
@@ -19,7 +19,7 @@ export interface SuiteHistory {
   record(report: Results): Promise<void>;
 }
 
-export interface HistoryPlace extends SuiteIdentity {
+export interface HistoryLocation extends SuiteIdentity {
   readonly project?: string | undefined;
 }
 
@@ -33,7 +33,7 @@ interface HistoryDependencies {
 /** The history does not decide the result of a run, so failures to read or write it are only reported as events. */
 export async function openHistory(
   { client, env, onEvent }: HistoryDependencies,
-  place: HistoryPlace,
+  place: HistoryLocation,
 ): Promise<SuiteHistory> {
   const stored = locateHistory(env, client, place);
   const report = (operation: 'read' | 'write', error: unknown): void => {
@@ -56,7 +56,7 @@ export async function openHistory(
 export function locateHistory(
   env: NodeJS.ProcessEnv,
   client: QuorateClient | null,
-  { suite, branch, project }: HistoryPlace,
+  { suite, branch, project }: HistoryLocation,
 ): StoredHistory {
   const store = client === null ? localStore(env, suite) : clusterStore(client, suite, project);
   return new StoredHistory(store, { branch, defaults: defaultBranches(env) });

@@ -2,11 +2,11 @@ import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { parseName } from '../../../src/content/cas/digest.ts';
-import { ApiError } from '../../../src/client/http/client-error.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
 import { FORMAT } from './segment-codec.ts';
 
@@ -76,7 +76,7 @@ export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore 
   };
 }
 
-/** A file that vanishes meanwhile stays in the list, so that the reader notices it and looks for its replacement. */
+/** A file that is deleted concurrently stays in the list, so that the reader notices it and looks for its replacement. */
 async function listFiles(folder: string): Promise<readonly StoredSegment[]> {
   const names = (await readdir(folder).catch(nullIfMissing)) ?? [];
   return Promise.all(

@@ -21,7 +21,7 @@ export interface Segment {
 
 const TICKS_PER_MS = 10;
 /** With the result, they fit into 32 bits. That is 59 hours. */
-const MOST_TICKS = 2 ** 31 - 1;
+const MAX_TICKS = 2 ** 31 - 1;
 
 /** @param entries each key once, with its samples in their order. Only the newest are kept */
 export function buildSegment(entries: Iterable<readonly [key: string, samples: readonly RunSample[]]>): Segment {
@@ -32,7 +32,7 @@ export function buildSegment(entries: Iterable<readonly [key: string, samples: r
     const numbers: number[] = [];
     for (const { run, ms, passed } of samples.slice(-LIMITS.testHistorySamples)) {
       const index = indexes.getOrInsertComputed(run.id, () => runs.push(run) - 1);
-      const ticks = ms > 0 ? Math.min(Math.round(ms * TICKS_PER_MS), MOST_TICKS) : 0;
+      const ticks = ms > 0 ? Math.min(Math.round(ms * TICKS_PER_MS), MAX_TICKS) : 0;
       numbers.push(index, 2 * ticks + Number(passed));
     }
     if (numbers.length > 0) series.set(key, numbers);
@@ -63,7 +63,7 @@ export function mergeSamples(lists: readonly (readonly RunSample[])[]): readonly
   return merged.sort((a, b) => compareRuns(a.run, b.run)).slice(-LIMITS.testHistorySamples);
 }
 
-/** A total order, so that all who merge keep the same samples. */
+/** A total order, so that all processes that merge keep the same samples. */
 function compareRuns(a: Run, b: Run): number {
   return a.at - b.at || Number(a.id > b.id) - Number(a.id < b.id);
 }

@@ -5,7 +5,7 @@ import { decodeSegment, encodeSegment } from './segment-codec.ts';
 import { type SegmentStore, shortHash, type StoredSegment } from './segment-store.ts';
 import type { Segment } from './segment.ts';
 
-/** So many segments of a branch are merged into one. */
+/** When a branch has this many segments, they are merged into one. */
 const MERGED_SEGMENTS = 8;
 /** Each segment expires by itself. Merging renews the old ones of a branch that is in use. */
 const RENEWED_AFTER_MS = 24 * 60 * 60 * 1000;
@@ -56,7 +56,7 @@ export class StoredHistory {
       const branch = choose(branches);
       const listed = branch === undefined ? [] : (branches.get(branch) ?? []);
       const found = await this.#load(listed);
-      if (found.length === listed.length || attempt === READ_ATTEMPTS) return this.#unite(found);
+      if (found.length === listed.length || attempt === READ_ATTEMPTS) return this.#union(found);
     }
   }
 
@@ -64,7 +64,7 @@ export class StoredHistory {
   async #compact(listed: readonly StoredSegment[]): Promise<void> {
     const found = await this.#load(listed);
     if (!needsCompaction(found)) return;
-    await this.#write(this.#unite(found).toSegment());
+    await this.#write(this.#union(found).toSegment());
     await this.#remove(found);
   }
 
@@ -90,7 +90,7 @@ export class StoredHistory {
   }
 
   /** With the oldest segment first, the samples are usually in their order already. */
-  #unite(found: readonly StoredSegment[]): BranchHistory {
+  #union(found: readonly StoredSegment[]): BranchHistory {
     return new BranchHistory(found.flatMap(({ name }) => this.#loaded.get(name) ?? []).toReversed());
   }
 

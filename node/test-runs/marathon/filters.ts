@@ -43,7 +43,10 @@ const byName = kind(Object.keys(NAMES_OF) as NameType[], {
     (one) => [one.regex, one.values, one.file].filter(Boolean).length === 1,
     'needs exactly one of regex, values and file',
   )
-  .refine(({ type, subpackages }) => type === 'package' || !subpackages, 'has subpackages only for the type package');
+  .refine(
+    ({ type, subpackages }) => type === 'package' || !subpackages,
+    'can have subpackages only with the type package',
+  );
 
 const fragmentation = kind('fragmentation', { enabled, index: whole(0), count: whole(1) })
   .refine(({ index, count }) => index < count, { path: ['index'], error: 'must be less than count' })
@@ -121,6 +124,6 @@ function methodOf(test: Test): string {
 
 function refuse({ id }: Test, what: string): never {
   throw new UsageError(
-    `the Marathonfile filters by ${what}, but those of ${id} are not listed; select them in the command of the tests instead`,
+    `the Marathonfile filters by ${what}, but the framework does not list them for ${id}; select the tests in the test command instead`,
   );
 }

@@ -1,5 +1,4 @@
 import { type Attempt, type CaseReport, countVerdicts } from '../../../src/testing/report.ts';
-import type { RunReport } from '../results/run-report.ts';
 import {
   decidingAttempt,
   durationOf,
@@ -9,6 +8,7 @@ import {
   withPool,
 } from '../results/describe-case.ts';
 import { type Content, element, type Markup, startTag, XML_DECLARATION } from '../results/markup.ts';
+import type { RunReport } from '../results/run-report.ts';
 
 /** Each case is one string in memory, and with `--count` it can have thousands of failures. */
 const RERUNS_MAX = 100;

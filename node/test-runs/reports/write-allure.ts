@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import type { Attempt, CaseReport } from '../../../src/testing/report.ts';
 import { qualifiedName } from '../../../src/testing/test.ts';
 import { makeWhole } from '../../client/write-whole.ts';
-import type { RunReport } from '../results/run-report.ts';
 import { decidingAttempt, NOT_RUN_MESSAGE, textOf, titleOf } from '../results/describe-case.ts';
+import type { RunReport } from '../results/run-report.ts';
 
 const NOT_RUN: Attempt = { status: 'skipped', ms: 0, message: NOT_RUN_MESSAGE, batch: -1 };
 
-/** Creates the folder with one file for each attempt. Allure takes those with one `historyId` as retries. */
+/** Creates the folder with one file for each attempt. Allure treats those with the same `historyId` as retries. */
 export function writeAllure(report: RunReport, folder: string): Promise<void> {
   return makeWhole(folder, async (part) => {
     for (const result of resultsOf(report)) {

@@ -2,13 +2,13 @@ import { access, constants, lstat, mkdir, open, rm, stat, truncate } from 'node:
 import { dirname, join } from 'node:path';
 import { countVerdicts, type Verdict } from '../../../src/testing/report.ts';
 import { UsageError } from '../../client/usage-error.ts';
+import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 import { junitXml } from './junit-xml.ts';
 import { reportPage } from './page/report-page.ts';
-import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 import { writeAllure } from './write-allure.ts';
 
-/** The root element of a JUnit file is expected within so many bytes. */
+/** The root element of a JUnit file is expected within this many bytes. */
 const PROLOG_BYTES = 4096;
 
 export interface ReportTargets {
@@ -24,14 +24,14 @@ export interface JsonReport extends Omit<RunReport, 'tests'> {
 }
 
 /**
- * Removes the reports of an earlier run, so that none is taken for the result of a run that ends without reports.
+ * Removes the reports of an earlier run, so that none is mistaken for the result of a run that ends without reports.
  * @throws UsageError if the JUnit file cannot be written, or would replace a file of another kind
  */
 export async function clearReports({ folder, junit }: ReportTargets): Promise<void> {
   for (const name of Object.values(REPORT_FILES)) await rm(join(folder, name), { recursive: true, force: true });
   if (junit === null) return;
   await clearJunit(junit).catch((error: Error) => {
-    throw new UsageError(`--junit ${junit} cannot be written: ${error.message}`, 'name another file');
+    throw new UsageError(`--junit ${junit} cannot be written: ${error.message}`, 'specify another file');
   });
 }
 

@@ -2,7 +2,7 @@ import { writeWhole } from '../../client/write-whole.ts';
 
 const CHUNK_LENGTH = 256 * 1024;
 
-/** All that a run writes into the folder of its reports. */
+/** Everything that a run writes into the folder of its reports. */
 export const REPORT_FILES = {
   page: 'report.html',
   junit: 'junit.xml',

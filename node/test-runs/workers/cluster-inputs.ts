@@ -3,9 +3,9 @@ import { existsSync, realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
-import { formatName } from '../../../src/content/cas/digest.ts';
-import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import { formatName } from '../../../src/content/cas/digest.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../../src/content/names/content-name.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
@@ -120,7 +120,7 @@ export class ClusterInputs {
   }
 }
 
-/** A file, or a folder with all in it. The path itself may be a link, as to packages that several projects share. */
+/** A file, or a folder with its contents. The path itself may be a link, as to packages that several projects share. */
 async function entriesAt(folder: string, given: string, signal: AbortSignal): Promise<readonly ScannedEntry[]> {
   const path = relative(folder, resolve(folder, given));
   if (path.split('/')[0] === '..') throw new UsageError(`--include ${given} is not in ${folder}`);

@@ -1,7 +1,7 @@
 import { isFinalView } from '../../../src/api/views/views.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
-import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
 import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
 import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
@@ -13,13 +13,13 @@ import type { SiteRequest } from './site-request.ts';
 import { type Site, type Slot, WorkerLost } from './workspace.ts';
 
 const QUEUE_TIMEOUT = '30m';
-/** The outputs of these jobs are large, and of no use after their run. */
+/** The outputs of these jobs are large, and useless after their run. */
 const RETENTION = '1d';
 /** How long workers may take to end by themselves, so that they count as succeeded. */
 const END_MS = 300;
 const EXPLAIN_EVERY_MS = 5_000;
 
-/** Runs tests in the jobs of one group. Each worker is a job that holds its room and its files for many batches. */
+/** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site> {
   const { suite, project, workers, poolBy, cleanup, signal, onEvent } = request;
   const common = templateOf(request);

@@ -28,7 +28,7 @@ export function scriptInJob(step: Step, number: number, { env }: Pick<JobSpec, '
   return `_work=$(pwd -P)\n${home}${scriptOf(step, folders)}`;
 }
 
-/** Python's virtual environments and editable installations contain their own path, which is another in each job. */
+/** Python's virtual environments and editable installations contain their own path, which differs in each job. */
 export const RELOCATE = `_work=$(pwd -P)
 if [ -f ${ORIGIN} ] && read -r _old <${ORIGIN} && [ "$_old" != "$_work" ]; then
   for _config in ${PROJECT}/*/pyvenv.cfg ${PROJECT}/.[!.]*/pyvenv.cfg; do

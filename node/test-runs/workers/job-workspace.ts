@@ -1,17 +1,17 @@
 import { pipeline } from 'node:stream/promises';
 import { unpackTar } from 'modern-tar/fs';
-import type { JobView } from '../../../src/api/views/views.ts';
-import { isClientError } from '../../../src/client/http/client-error.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
-import type { ExecSession } from '../../../src/client/streams/exec-in-job.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { maskedLines } from '../../../src/access/secrets/secret.ts';
+import type { JobView } from '../../../src/api/views/views.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { isClientError } from '../../../src/client/http/client-error.ts';
+import type { ExecSession } from '../../../src/client/streams/exec-in-job.ts';
 import { HOLD } from '../../client/held-job.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import { PROJECT, RELOCATE, scriptInJob, stepFolder } from './job-layout.ts';
 import { type Shell, supervise } from './run-step.ts';
-import { type RanStep, type StepLimits, WorkerLost, type Workspace } from './workspace.ts';
+import { type FinishedStep, type StepLimits, WorkerLost, type Workspace } from './workspace.ts';
 
 /** @param device the labels of the device of the job */
 export type Naming = (runner: string, device: Readonly<Record<string, string>>) => Pick<Workspace, 'machine' | 'pool'>;
@@ -31,7 +31,7 @@ interface Attached extends Pick<Workspace, 'machine' | 'pool'> {
   readonly secrets: readonly string[];
 }
 
-/** Runs steps as commands in a running job. The job ends when this program is gone. */
+/** Runs steps as commands in a running job. The job ends when this process exits. */
 export class JobWorkspace implements Workspace {
   readonly machine: string;
   readonly pool: string;
@@ -74,7 +74,7 @@ export class JobWorkspace implements Workspace {
     return this.#attached.secrets.reduce((masked, secret) => masked.replaceAll(secret, '***'), text);
   }
 
-  async run(step: Step, folder: string, limits: StepLimits): Promise<RanStep> {
+  async run(step: Step, folder: string, limits: StepLimits): Promise<FinishedStep> {
     const { job, root } = this.#attached;
     const number = (this.#steps += 1);
     try {
@@ -124,10 +124,10 @@ export class JobWorkspace implements Workspace {
       const code = yield* output;
       if (code !== 0 && code !== 1) throw new WorkerLost(`tar could not return the results (exit code ${code})`);
     }
-    let room: number = LIMITS.testResultBytes;
+    let remaining: number = LIMITS.testResultBytes;
     const filter = ({ type, size }: { readonly type?: string; readonly size: number }): boolean => {
-      if (type !== 'file' || size > room) return false;
-      room -= size;
+      if (type !== 'file' || size > remaining) return false;
+      remaining -= size;
       return true;
     };
     await pipeline(archive(), unpackTar(folder, { filter, fmode: 0o600 }));
@@ -141,7 +141,7 @@ async function* stdoutOf({ output }: ExecSession, stderr: Uint8Array[] = []): Sh
     else stderr.push(next.value.data);
   }
   const { exitCode, signal, jobEnded } = next.value;
-  if (jobEnded) throw new WorkerLost('its job has ended');
+  if (jobEnded) throw new WorkerLost('its job ended');
   return exitCode ?? exitCodeOfSignal(signal);
 }
 
@@ -155,7 +155,7 @@ async function readFields(session: ExecSession, count: number): Promise<readonly
     if (fields.length > count) return fields.slice(0, count);
   }
   throw new WorkerLost(
-    `its shell has ended at once: ${Buffer.concat(stderr).toString().trim() || 'it printed no error'}`,
+    `its shell exited immediately: ${Buffer.concat(stderr).toString().trim() || 'it printed no error'}`,
   );
 }
 

@@ -15,7 +15,7 @@ import { type Site, type Slot, StepFailed, type Workspace } from './workspace.ts
 
 /** How long a daemon that has left the process group may keep the output open. */
 const LINGER_MS = 1000;
-/** Descriptor 3 ends with this program, even if that is killed. The processes of the step are killed then. */
+/** Descriptor 3 closes when this process exits, even if it is killed. The guard then kills the processes of the step. */
 const GUARDED_SHELL = '({ read -r _ <&3; kill -KILL 0; } >/dev/null &); exec /bin/sh -s 3<&-';
 
 /** Runs tests in the folder itself, with the environment of the caller. @param stamp a file for the key of the last preparation */
@@ -54,7 +54,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   return { pools: [''], slots: Array.from({ length }, (_, at) => slotOf(join(temporary, `worker-${at}`))) };
 }
 
-/** Ignoring them would run the tests elsewhere than the user wants. */
+/** Ignoring them would run the tests in another environment than the user requested. */
 function expectNoClusterSettings({ workers, poolBy }: SiteRequest): void {
   const { image, isolation, secrets, constraints, device } = workers;
   const byFlag = { 'pool-by': poolBy[0], image, isolation, secret: secrets?.[0], constraint: constraints?.[0], device };

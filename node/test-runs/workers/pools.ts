@@ -1,10 +1,10 @@
 import type { RunnerView } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { isolationConstraint, isolationOf } from '../../../src/jobs/isolation.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { expandSizeUnit, parseSize } from '../../../src/base/units.ts';
+import { isolationConstraint, isolationOf } from '../../../src/jobs/isolation.ts';
 import { formatConstraint, matches, parseConstraint } from '../../../src/resources/constraint.ts';
 import { devicesOf } from '../../../src/resources/devices.ts';
-import { expandSizeUnit, parseSize } from '../../../src/base/units.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import type { SiteRequest } from './site-request.ts';
@@ -122,7 +122,7 @@ function noRunner(labels: readonly string[]): Rejection {
   );
 }
 
-/** Names for people by the id of the runner: its host, and a part of its id if several have that host. */
+/** The display name of a runner: its host, plus the end of its id if several runners share that host. */
 export function machineNames(runners: readonly RunnerView[]): (id: string) => string {
   const hosts = new Map(runners.map(({ id, labels }) => [id, labels['host']]));
   return (id) => {

@@ -3,13 +3,13 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { quote } from '../../../src/base/quote.ts';
 import { formatDuration } from '../../client/format.ts';
 import type { Step } from '../frameworks/common/framework.ts';
-import type { RanStep, StepLimits } from './workspace.ts';
+import type { FinishedStep, StepLimits } from './workspace.ts';
 
 /** A longer timer would expire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const EXCEEDED = { duration: 'did not end within', silence: 'printed nothing for' } as const;
 
-/** Words of a shell for the folders that a step finds. */
+/** The folders of a step, quoted for a shell. */
 export interface StepFolders {
   readonly project: string;
   readonly build: string;
@@ -17,7 +17,7 @@ export interface StepFolders {
   readonly out: string;
 }
 
-/** For `sh -s`: unlike an argument, standard input has room for the names of any number of tests. */
+/** For `sh -s`: unlike an argument, standard input can hold the names of any number of tests. */
 export function scriptOf({ script, files = {} }: Step, folders: StepFolders): string {
   return [
     'exec 2>&1',
@@ -43,8 +43,8 @@ export interface Shell {
 export async function supervise(
   shell: Shell,
   { signal, batchTimeoutMs, outputTimeoutMs }: StepLimits,
-): Promise<Pick<RanStep, 'exitCode' | 'output' | 'timeout' | 'isHung'>> {
-  let end: Pick<RanStep, 'timeout' | 'isHung'> = { timeout: null, isHung: false };
+): Promise<Pick<FinishedStep, 'exitCode' | 'output' | 'timeout' | 'isHung'>> {
+  let end: Pick<FinishedStep, 'timeout' | 'isHung'> = { timeout: null, isHung: false };
   const limit = (ms: number | undefined, what: keyof typeof EXCEEDED): NodeJS.Timeout | null => {
     if (ms === undefined) return null;
     const expire = (): void => {

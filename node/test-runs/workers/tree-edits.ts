@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
+import type { QuorateClient } from '../../../src/client/client.ts';
 import { type BlobName, type Digest, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type Directory, encodeDirectory } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
 import { readBlob } from '../../client/stored-content.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 

@@ -6,7 +6,7 @@ export interface Site {
   readonly slots: readonly Slot[];
 }
 
-/** Room for one worker at a time. */
+/** The capacity for one worker at a time. */
 export interface Slot {
   /** Null: it depends on the device that the worker gets. */
   readonly pool: string | null;
@@ -21,7 +21,7 @@ export interface Workspace extends AsyncDisposable {
   /** Replaces the values of secrets. */
   mask(text: string): string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
-  run(step: Step, folder: string, limits: StepLimits): Promise<RanStep>;
+  run(step: Step, folder: string, limits: StepLimits): Promise<FinishedStep>;
 }
 
 export interface StepLimits {
@@ -31,7 +31,7 @@ export interface StepLimits {
   readonly outputTimeoutMs?: number | undefined;
 }
 
-export interface RanStep extends StepResult {
+export interface FinishedStep extends StepResult {
   /** Which limit has stopped it, as a part of a sentence. */
   readonly timeout: string | null;
   /** Whether that limit was the one for silence. */
@@ -41,7 +41,7 @@ export interface RanStep extends StepResult {
 /** The machine or the connection has failed, which says nothing about the tests. */
 export class WorkerLost extends Error {
   override readonly name = 'WorkerLost';
-  /** Whether another worker is to be started in its place. */
+  /** Whether to start a replacement. */
   readonly next: 'replace' | 'giveUp';
 
   /** @param options the `cause` is a refusal by the cluster, with which the run ends if it gets no worker at all */

@@ -250,17 +250,17 @@ const CASES: Readonly<Record<string, Case>> = {
 
 /** Those that no fake node can answer, with where they are seen to; and those without --json, with the reason. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
-  'pipeline check': 'test/node/cli/commands/pipelines/dry-run.test.ts',
+  'pipeline check': 'test/node/cli/commands/pipelines/pipeline.test.ts',
   'pipeline run': 'test/e2e/clients/pipelines.test.ts',
   'pipeline play': 'test/e2e/clients/pipelines.test.ts',
   'pipeline resume': 'test/e2e/clients/pipelines.test.ts',
   'pipeline status': 'test/e2e/clients/pipelines.test.ts',
   'pipeline cancel': 'test/e2e/clients/pipelines.test.ts',
-  test: 'test/node/cli/commands/tests/run-tests.test.ts',
-  'tests flaky': 'test/node/cli/commands/tests/tests-commands.test.ts',
-  'tests slowest': 'test/node/cli/commands/tests/tests-commands.test.ts',
-  'tests history': 'test/node/cli/commands/tests/tests-commands.test.ts',
-  'tests import': 'test/node/cli/commands/tests/tests-commands.test.ts',
+  test: 'test/node/cli/commands/tests/test.test.ts',
+  'tests flaky': 'test/node/cli/commands/tests/tests.test.ts',
+  'tests slowest': 'test/node/cli/commands/tests/tests.test.ts',
+  'tests history': 'test/node/cli/commands/tests/tests.test.ts',
+  'tests import': 'test/node/cli/commands/tests/tests.test.ts',
   dev: 'test/node/cli/nodes.test.ts',
   up: 'test/node/cli/nodes.test.ts',
   login: 'test/node/cli/commands/identities/login.test.ts',

@@ -178,7 +178,7 @@ describe('a batch without results', () => {
     expect(play('abcd', { retries: 0 }, failsWith('c')).verdicts).toBe('passed passed failed passed');
   });
 
-  it('runs again without a retry if its worker was lost, but not for ever', () => {
+  it('runs again without a retry if its worker was lost, but only a limited number of times', () => {
     const lost = { ...exited(''), end: 'lost' } as const;
     expect(play('a', { retries: 0 }, (ids, batch) => (batch < 3 ? lost : exited(ids))).verdicts).toBe('passed');
     expect(play('a', { lostRetries: 1 }, () => lost)).toMatchObject({ log: '0a 0a', verdicts: 'notRun' });

@@ -1,21 +1,21 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { JobView } from '../../../../src/api/views/views.ts';
-import { isClientError } from '../../../../src/client/http/client-error.ts';
-import type { QuorateClient } from '../../../../src/client/client.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
-import { describeExplanation } from '../jobs/explain.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { isClientError } from '../../../../src/client/http/client-error.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { logLines } from '../../../client/log-lines.ts';
-import type { Output } from '../../terminal/output.ts';
 import { plain } from '../../../client/plain-text.ts';
-import { padEnd, widthOf } from '../../terminal/text-width.ts';
-import { statusOf, timeOf } from './results.ts';
 import { allJobs, fullName, type JobState, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
 import { LABELS } from '../../../pipelines/run/record.ts';
 import { hasEnded } from '../../../pipelines/run/status.ts';
+import type { Output } from '../../terminal/output.ts';
+import { padEnd, widthOf } from '../../terminal/text-width.ts';
+import { describeExplanation } from '../jobs/explain.ts';
+import { statusOf, timeOf } from './results.ts';
 
 /** The logs of further jobs are shown when one of these has ended. */
-const FOLLOWED_AT_ONCE = 128;
+const MAX_FOLLOWED_LOGS = 128;
 const NAME_COLUMNS = 32;
 /** If no job runs for this long, the reason is shown. */
 const EXPLAIN_AFTER_MS = 5_000;
@@ -23,7 +23,7 @@ const EXPLAIN_AFTER_MS = 5_000;
 interface Shown {
   attempts: number;
   hasEnded: boolean;
-  /** Settles when all is written that is known of the job. */
+  /** Settles when everything known about the job is written. */
   written: Promise<void>;
 }
 
@@ -34,7 +34,7 @@ export class LiveOutput implements Disposable {
   readonly #logs: 'all' | 'failed';
   readonly #width: number;
   readonly #shown = new Map<string, Shown>();
-  readonly #following = new Semaphore(FOLLOWED_AT_ONCE);
+  readonly #following = new Semaphore(MAX_FOLLOWED_LOGS);
   /** Each write that waits for a slow reader adds listeners to the stream, and Node warns about more than ten. */
   readonly #writing = new Semaphore(1);
   readonly #stop = new AbortController();
@@ -101,7 +101,7 @@ export class LiveOutput implements Disposable {
   async #showAttempt(job: JobState, { id, attempts }: JobView, attempt: number): Promise<void> {
     const previous = attempts[attempt - 2];
     if (previous !== undefined)
-      await this.#write(job, [`attempt ${attempt}; the one before ended as ${previous.state}`]);
+      await this.#write(job, [`attempt ${attempt}; the previous one ended as ${previous.state}`]);
     try {
       const log = this.#client.jobs.logs(id, { attempt, follow: true, signal: this.#stop.signal });
       for await (const lines of logLines(log))

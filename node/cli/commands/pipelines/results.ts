@@ -1,14 +1,14 @@
 import type { JobView } from '../../../../src/api/views/views.ts';
+import { formatCommand, formatDuration } from '../../../client/format.ts';
+import { plain } from '../../../client/plain-text.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';
 import { flatten, type PipelineJobView, type PipelineView } from '../../../pipelines/results/pipeline-view.ts';
 import { type Coverage, readCoverage, viewOfRun } from '../../../pipelines/results/run-view.ts';
-import { formatCommand, formatDuration } from '../../../client/format.ts';
-import { plain } from '../../../client/plain-text.ts';
-import type { Result } from '../../terminal/result.ts';
-import { table } from '../../terminal/table.ts';
 import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
+import type { Result } from '../../terminal/result.ts';
+import { table } from '../../terminal/table.ts';
 
 /** The state of all jobs of a pipeline, and the commands that continue it. */
 export async function runResult(run: StoredRun): Promise<Result> {

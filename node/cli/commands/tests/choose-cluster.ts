@@ -1,8 +1,8 @@
 import { connect as connectSocket } from 'node:net';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
 import { addressesOf, connect } from '../../flags/connect.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
 
 interface PlaceOptions extends ConnectionOptions {
   readonly local?: true;

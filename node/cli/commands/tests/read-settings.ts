@@ -2,13 +2,13 @@ import { LIMITS, type LimitName } from '../../../../src/base/limits.ts';
 import { fixedSize } from '../../../../src/testing/batching.ts';
 import { preventive, type Strategies, times } from '../../../../src/testing/strategies.ts';
 import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
+import { UsageError } from '../../../client/usage-error.ts';
+import type { Settings, TestRunSettings, WorkerSettings } from '../../../test-runs/settings/settings.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
+import { durationOf } from '../../flags/duration-flag.ts';
 import { expectUtf8Variable } from '../../flags/raw-arguments.ts';
 import { pairs } from '../../flags/spec-from-flags.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
-import { durationOf } from '../../flags/duration-flag.ts';
-import { UsageError } from '../../../client/usage-error.ts';
-import type { Settings, TestRunSettings, WorkerSettings } from '../../../test-runs/settings/settings.ts';
 import type { TEST } from './test-commands.ts';
 
 /** With `--preventive`, the desired probability that at least one run of a flaky test passes. */

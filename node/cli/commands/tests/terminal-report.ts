@@ -1,15 +1,15 @@
 import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/testing/report.ts';
 import type { Batch } from '../../../../src/testing/scheduler.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
-import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
-import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
-import type { QuietOption } from '../../flags/options.ts';
-import type { Output } from '../../terminal/output.ts';
 import { plain } from '../../../client/plain-text.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
 import { textOf, titleOf, VERDICT_WORDS } from '../../../test-runs/results/describe-case.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
+import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
+import type { QuietOption } from '../../flags/options.ts';
+import type { Output } from '../../terminal/output.ts';
+import { Progress } from '../../terminal/progress.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { describeExplanation } from '../jobs/explain.ts';
 

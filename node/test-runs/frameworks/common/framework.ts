@@ -5,7 +5,7 @@ import type { BatchResults, Test } from '../../../../src/testing/test.ts';
  *
  * - `$QUORATE_TEST_IN`: its `files`.
  * - `$QUORATE_TEST_OUT`: empty. The files directly in it are returned, also after a crash or a timeout. Those whose
- *   names begin with `coverage` are merged, if they are LCOV, Cobertura, JaCoCo XML or a profile of Go.
+ *   names begin with `coverage` are merged, if they are LCOV, Cobertura, JaCoCo XML or a Go coverage profile.
  * - `$QUORATE_TEST_BUILD`: what the step `build` has left there.
  * - `$QUORATE_TEST_CACHE`: only for `build` on a cluster, as it left the folder in an earlier run.
  *
@@ -45,7 +45,7 @@ export interface Framework {
   /** `build` changes nothing in the project, so the sources need not be stored again after it. */
   readonly buildsOutsideProject?: true;
   readonly list: Step;
-  /** @returns none for an empty suite @throws Rejection if listing has failed; the caller shows the output */
+  /** @returns no tests for an empty suite @throws Rejection if listing has failed; the caller shows the output */
   readList(result: StepResult): Promise<readonly Test[]>;
   /** Runs exactly these tests on one processor, and prints something at least for each of them. */
   run(tests: readonly Test[]): Step;
@@ -58,11 +58,11 @@ export interface FrameworkRequest {
   readonly command: readonly string[];
   /** The project on this machine. */
   readonly folder: string;
-  /** `--framework`. Null: detect it. */
+  /** The name of the framework. Null: detect it. */
   readonly name: string | null;
-  /** `--list`: a shell command that prints the tests of any other framework. */
+  /** A shell command that prints the tests of any other framework. */
   readonly list: string | null;
-  /** `--split`, for frameworks that can do both: whether files and classes stay whole. Null: the framework decides. */
+  /** For frameworks that can do both: whether files and classes stay whole. Null: the framework decides. */
   readonly split: 'file' | 'test' | null;
 }
 

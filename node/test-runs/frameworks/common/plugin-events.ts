@@ -94,6 +94,6 @@ function parseEvent(line: string): Event {
   try {
     return Event.parse(JSON.parse(line));
   } catch {
-    return { event: 'problem', text: 'the file with the results is truncated or damaged' };
+    return { event: 'problem', text: 'the results file is truncated or damaged' };
   }
 }

@@ -66,7 +66,7 @@ export class Transcript {
     return { results };
   }
 
-  /** A test that has failed is complete even if some of its cases never got their turn. */
+  /** A test that has failed is complete even if some of its cases never started. */
   #completed(): Map<string, TestResult> {
     const results = new Map<string, TestResult>();
     for (const [{ id }, cases] of Map.groupBy(this.#cases, ({ test }) => test)) {

@@ -3,8 +3,8 @@ import { join, normalize } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import { readJunit } from '../../results/read-junit.ts';
-import { isFailed, unexplainedExit } from '../common/plugin-events.ts';
 import type { StepResult } from '../common/framework.ts';
+import { isFailed, unexplainedExit } from '../common/plugin-events.ts';
 import { readTap, type ReportedCases } from './read-tap.ts';
 
 type Format = 'junit' | 'tap';
@@ -39,7 +39,7 @@ export async function readTogether(tests: readonly Test[], step: StepResult, for
   if (problem !== null) return { results, problem };
   const ids = new Map(tests.map(({ id }) => [normalize(id), id]));
   const byTest = Map.groupBy(cases, (one) => testOf(one, ids, step.root));
-  if (byTest.has(undefined)) return { results, problem: 'the report has cases that match no listed name' };
+  if (byTest.has(undefined)) return { results, problem: 'the report has cases that match no listed test' };
   if (exitCode !== 0 && byTest.size < tests.length && !cases.some(isFailed))
     return { results, problem: `the exit code was ${exitCode}` };
   for (const test of tests) {

@@ -4,12 +4,12 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/quote.ts';
 import type { Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { fillTemplate, placeholdersOf } from './command-template.ts';
 import type { Framework, StepResult } from '../common/framework.ts';
-import { readSeparate, readTogether } from './generic-results.ts';
 import { shellWords } from '../common/invocation.ts';
+import { fillTemplate, placeholdersOf } from './command-template.ts';
+import { readSeparate, readTogether } from './generic-results.ts';
 
-/** So many names as long as a path fit into the arguments of a process, and so many results into a folder. */
+/** This many names of the length of a path fit into the arguments of a process, and their results into a folder. */
 const BATCH_TESTS = 200;
 
 /**

@@ -2,8 +2,8 @@ import { Parser, type Result } from 'tap-parser';
 import { stringify } from 'yaml';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/clip-output.ts';
-import { isFailed } from '../common/plugin-events.ts';
 import { linesIn } from '../common/lines-in.ts';
+import { isFailed } from '../common/plugin-events.ts';
 
 /** A failure counts even without a plan, which a program that ends early may never print. */
 const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|not ok($| )|Bail out!)/;

@@ -3,9 +3,9 @@ import { quote } from '../../../../src/base/quote.ts';
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
 import { readGoOutput } from './go-output.ts';
 import { GoSelection } from './go-selection.ts';
-import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
 
 /** The names of the tests of one process. Linux allows 128 KiB in one argument. */
 const NAMES_BYTES = 16 * 1024;
@@ -87,7 +87,7 @@ function buildStep(program: string, args: readonly string[]): Step {
   const own = end === -1 ? args : args.slice(0, end);
   const unsupported = own.find((word) => UNSUPPORTED.test(word));
   if (unsupported !== undefined)
-    throw new UsageError(`go test ${unsupported} cannot be divided into batches`, 'run it with `quorate run`');
+    throw new UsageError(`go test ${unsupported} cannot be split into batches`, 'run it with `quorate run`');
   const words = [
     ...[program, 'test', ...own.filter((word) => word !== '-json')].map(quote),
     `-exec "sh '$QUORATE_TEST_IN/keep'" $portable`,

@@ -2,9 +2,9 @@ import { z } from 'zod';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/clip-output.ts';
 import type { StepResult } from '../common/framework.ts';
-import { crashOf, isHook, ownerOf } from './java-classes.ts';
 import { linesOf } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
+import { crashOf, isHook, ownerOf } from './java-classes.ts';
 
 const EVENT = z.object({
   kind: z.enum(['started', 'output', 'case', 'ended', 'complete']),
@@ -39,7 +39,7 @@ export async function readGradleEvents(batch: readonly Test[], result: StepResul
   const byTask = Map.groupBy(batch, ({ group }) => group);
   for await (const line of linesOf(result, 'events')) {
     const event = eventOf(line);
-    if (event === null) return { results: new Map(), problem: 'the events of Gradle are damaged' };
+    if (event === null) return { results: new Map(), problem: 'the Gradle event file is damaged' };
     apply(progress, event, byTask.get(event.task) ?? []);
   }
   const { results, last, complete, errors } = progress;

@@ -5,21 +5,21 @@ import type { Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { LIST_CLASSES, QUICK_JVM, readClasses, selectionOf } from './java-classes.ts';
 import { logged } from '../common/step-files.ts';
+import { LIST_CLASSES, QUICK_JVM, readClasses, selectionOf } from './java-classes.ts';
 import { readSurefireReports } from './surefire-reports.ts';
 
 const MAVEN_EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
 
 const LATER_GOAL = /^(?:package|integration-test|verify|install|deploy|failsafe:.*)$/;
-const TAKES_NAME = /^(?:-P|-pl|-rf|-f|--activate-profiles|--projects|--resume-from|--file)$/;
+const FLAG_WITH_VALUE = /^(?:-P|-pl|-rf|-f|--activate-profiles|--projects|--resume-from|--file)$/;
 
 export async function detectMaven({ command, name }: FrameworkRequest): Promise<Framework | null> {
   const [program = '', ...args] = command;
   if (name !== 'maven' && !/^mvnw?$/.test(basename(program))) return null;
-  const goals = args.filter((_, at) => !TAKES_NAME.test(args[at - 1] ?? ''));
+  const goals = args.filter((_, at) => !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
   if (!goals.includes('test') || goals.some((goal) => LATER_GOAL.test(goal)))
-    throw new UsageError('only the phase `test` of Maven can be divided', `quorate test -- ${program} test`);
+    throw new UsageError('only the phase `test` of Maven can be split into batches', `quorate test -- ${program} test`);
   // The log shows which class is running.
   const maven = mavenFunction(command.filter((word) => word !== '-q' && word !== '--quiet'));
   return {

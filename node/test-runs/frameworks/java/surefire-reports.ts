@@ -4,8 +4,8 @@ import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src
 import { hasFailure } from '../../../../src/testing/verdicts.ts';
 import { readJunit } from '../../results/read-junit.ts';
 import type { StepResult } from '../common/framework.ts';
-import { crashOf, isHook, ownerOf } from './java-classes.ts';
 import { linesOf } from '../common/step-files.ts';
+import { crashOf, isHook, ownerOf } from './java-classes.ts';
 
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)/;
 const CLASS_END = /Tests run: .* Time elapsed: (?<seconds>[\d.]+)?.* in (?<name>[^\s(]+)/;

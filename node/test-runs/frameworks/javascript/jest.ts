@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { Test } from '../../../../src/testing/test.ts';
-import { readList, readResults } from '../common/plugin-events.ts';
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import { readList, readResults } from '../common/plugin-events.ts';
 import { findNodeTool } from './node-invocation.ts';
 import { batchFiles, RETURN_COVERAGE } from './node-plugin.ts';
 

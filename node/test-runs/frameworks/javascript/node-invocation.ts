@@ -38,7 +38,7 @@ export async function findNodeTool(request: FrameworkRequest, tool: string): Pro
   const { command, before, opaque } = expand({ command: request.command, before: [] }, await readScripts(folder));
   if (name === null && opaque?.split(/\s+/).includes(tool)) {
     throw new UsageError(
-      `the script \`${opaque}\` is more than a plain call of ${tool}`,
+      `the script \`${opaque}\` does more than call ${tool}`,
       `call ${tool} directly, or add --framework ${tool} to run the whole script for each batch`,
     );
   }
@@ -46,7 +46,7 @@ export async function findNodeTool(request: FrameworkRequest, tool: string): Pro
   if (found === null && name !== tool) return null;
   const { program, args } = withSeparator(found ?? { program: command, args: [] });
   if (args.some((word) => /^--shard(=|$)/.test(word)))
-    throw new UsageError('--shard cannot be used, because quorate divides the tests', 'remove it');
+    throw new UsageError('--shard cannot be used, because quorate splits the tests itself', 'remove it');
   // npx needs longer to start than many tests need to run.
   const isInstalled = program.join(' ') === `npx ${tool}` && existsSync(join(folder, 'node_modules/.bin', tool));
   const launcher = existsSync(join(folder, '.pnp.cjs')) && program[0] !== 'yarn' ? ['yarn', 'exec'] : [];

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Test } from '../../../../src/testing/test.ts';
-import { requestFile } from '../common/plugin-events.ts';
 import type { FrameworkRequest } from '../common/framework.ts';
+import { requestFile } from '../common/plugin-events.ts';
 
 const BATCH = readFileSync(new URL('../plugins/batch.cjs', import.meta.url), 'utf8');
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
-import { readList, readResults } from '../common/plugin-events.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import { readList, readResults } from '../common/plugin-events.ts';
 import { findNodeTool } from './node-invocation.ts';
 import { batchFiles } from './node-plugin.ts';
 
@@ -21,7 +21,7 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
   const found = await findNodeTool(request, 'playwright');
   if (found === null) return null;
   if (found.args.includes('--last-failed'))
-    throw new UsageError('--last-failed cannot be used', 'use --failed-first of quorate');
+    throw new UsageError('--last-failed cannot be used', 'use `quorate test --failed-first`');
   const command = `${found.start} ${shellWords(withoutFlags(found.args, REMOVED))} ${REPORTER}`;
   const reporter = { 'reporter.cjs': PLAYWRIGHT_REPORTER };
   return {

@@ -78,7 +78,7 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     if ((Boolean) call(mojo, "isSkipExecution")) return;
     Object[] suites = (Object[]) get(mojo, "suiteXmlFiles");
     if (suites != null && suites.length > 0 && get(mojo, "test") == null)
-      throw new IOException("suiteXmlFiles cannot be divided; select classes with -Dtest");
+      throw new IOException("suiteXmlFiles cannot be split; select classes with -Dtest");
     Object found = call(mojo, "scanForTestClasses");
     Method nameAt = found.getClass().getMethod("getClassName", int.class);
     for (int at = 0; at < (Integer) call(found, "size"); at++)

@@ -30,7 +30,7 @@ module.exports = class {
   }
 
   allFailedTests() {
-    throw new Error('--onlyFailures cannot be used; use --failed-first of quorate');
+    throw new Error('--onlyFailures cannot be used; use `quorate test --failed-first`');
   }
 
   cacheResults() {}

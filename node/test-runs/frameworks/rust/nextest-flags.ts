@@ -37,7 +37,7 @@ export function sortNextestFlags(args: readonly string[]): NextestFlags {
   while (rest[0] !== undefined && rest[0] !== '--') {
     const flag = /^--[^=]+|^-./.exec(rest[0])?.[0];
     const use = flag === undefined ? 'filter' : (USES.get(flag) ?? USES.get(`${flag}=`) ?? 'build');
-    if (use === 'unsupported') throw new UsageError(`cargo nextest run ${flag} cannot be divided into batches`);
+    if (use === 'unsupported') throw new UsageError(`cargo nextest run ${flag} cannot be split into batches`);
     sorted[use].push(...rest.splice(0, USES.has(`${rest[0]}=`) ? 2 : 1));
   }
   sorted.filter.push(...rest);

@@ -5,9 +5,9 @@ import { parseJson } from '../../../../src/base/parse-json.ts';
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { type NextestFlags, sortNextestFlags } from './nextest-flags.ts';
 import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
 import { type StartedCase, Transcript } from '../common/transcript.ts';
+import { type NextestFlags, sortNextestFlags } from './nextest-flags.ts';
 
 /** Each test is an argument, and macOS allows 1 MiB for all of them. */
 const BATCH_TESTS = 1000;
@@ -69,7 +69,7 @@ dirname "\${manifest#"$(pwd -P)"/}" >"$QUORATE_TEST_BUILD/workspace"`;
 
 async function readList(result: StepResult): Promise<readonly Test[]> {
   const { data } = LISTING.safeParse(parseJson((await listedLines(result)).join('\n')));
-  if (data === undefined) throw new Rejection('notSupported', 'the list of nextest has an unknown format');
+  if (data === undefined) throw new Rejection('notSupported', 'nextest listed the tests in an unknown format');
   return Object.entries(data['rust-suites']).flatMap(([suite, { testcases }]) =>
     Object.entries(testcases)
       .filter(([, one]) => one['filter-match'].status === 'matches')

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 import { type CaseReport, countVerdicts, type Verdict } from '../../../../src/testing/report.ts';
 import { formatCommand, formatCount, formatDuration } from '../../../client/format.ts';
-import type { RunReport } from '../../results/run-report.ts';
 import { durationOf, titleOf, VERDICT_WORDS } from '../../results/describe-case.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
+import type { RunReport } from '../../results/run-report.ts';
 import { FailureDetails } from './failure-details.ts';
 import { type Row, searchTests } from './search-tests.ts';
 import { STYLE } from './style.ts';

@@ -1,8 +1,8 @@
 import type { BatchReport } from '../../../../src/testing/report.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
-import type { RunReport } from '../../results/run-report.ts';
 import { withPool } from '../../results/describe-case.ts';
 import { type Content, element, type Markup } from '../../results/markup.ts';
+import type { RunReport } from '../../results/run-report.ts';
 
 /** Batches that are alike and together shorter than this share of the run are drawn as one bar. */
 const THINNEST_BAR = 1 / 200;
@@ -33,7 +33,7 @@ export function timeline({ batches, totalMs, lowerBoundMs }: RunReport): Content
   return [
     element('p', {}, [
       `${workers} on ${formatCount(machines.length, 'machine')} ran ${formatCount(batches.length, 'batch', 'batches')}. `,
-      `The run took ${formatDuration(totalMs)}; no schedule needs less than ${formatDuration(lowerBoundMs)}.`,
+      `The run took ${formatDuration(totalMs)}; the lower bound for any schedule is ${formatDuration(lowerBoundMs)}.`,
     ]),
     machines,
     element('div', { class: 'axis', 'aria-hidden': 'true' }, ticks),

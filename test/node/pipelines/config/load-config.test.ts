@@ -13,7 +13,7 @@ test.each(['utf8', 'utf16le'] as const)('reads %s with a byte-order mark', async
   expect(await jobsOf(Buffer.from('\ufeffa:\r\n  script: é\r\n', encoding))).toEqual({ a: { script: 'é' } });
 });
 
-test('variables become the text that GitLab makes of them', async () => {
+test('variables are converted to text as in GitLab', async () => {
   const { globals } = await load('variables: {A: 1.0, B: 12345678901234567890, C: yes, D: null, E: {value: 3.10}}');
   expect(globals['variables']).toEqual({ A: '1.0', B: '12345678901234567890', C: 'true', D: '', E: { value: '3.1' } });
 });
@@ -43,7 +43,7 @@ test('references see inherited values of other files, which keep their positions
   expect(config.positionOf(['job', 'needs', 0])).toEqual({ file: 'ci.yml', line: 2, column: 1 });
 });
 
-test('reports all mistakes, and an inherited one once', async () => {
+test('reports all errors, and an inherited one once', async () => {
   const files = { 'a.yml': '.a:\n  scrpt: a' };
   const problems = await problemsOf('include: a.yml\na: {extends: .a}\nb: {extends: .a, tags: b}', { files });
   expect(problems.split('\n')).toEqual([

@@ -4,9 +4,9 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { openOtherSources, type OtherSourcesOptions } from '../../../../node/pipelines/project/other-sources.ts';
-import type { Repository } from '../../../../node/pipelines/config/repository.ts';
 import { git } from '../../../../node/client/git.ts';
+import type { Repository } from '../../../../node/pipelines/config/repository.ts';
+import { openOtherSources, type OtherSourcesOptions } from '../../../../node/pipelines/project/other-sources.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 
@@ -79,7 +79,7 @@ test('does not contact a host that is not allowed, even after a redirect', async
 });
 
 test.each([
-  [404, 'HTTP code 404'],
+  [404, 'HTTP status 404'],
   [302, 'more than 5 redirects'],
   [200, 'pipelineFileBytes'],
 ])('rejects a big response with the status %i', async (status, message) => {

@@ -28,7 +28,7 @@ it.each([
   ['A: *s3cret', 'alias'],
   ['A: [s3cret]', 'f: A: must be a value'],
   ['A: {value: a,s3cret, masked: true}', 'f: A: has an unknown key'],
-  ['A: 1\nB=s3cret: 2', 'a name has only letters'],
+  ['A: 1\nB=s3cret: 2', 'a name may contain only letters'],
   ['s3cret', 'expected lines'],
   ['A: {value: s3cret, masked: true}', 'f: A cannot be masked'],
   ['[{"key": "A", "value": "s3cret", "hidden": true}]', 'f: A cannot be masked'],

@@ -73,7 +73,7 @@ it.each([
   ['<coverage><class filename="a"><line number="1" hits="1"/>', 'it is truncated'],
   ['<coverage generated="1"/>', 'it is neither Cobertura nor JaCoCo XML'],
   ['mode: set\na.go:1.2,3.4 3 1\na.go:5.', 'a line is incomplete'],
-  ['{}', 'it is not LCOV, Cobertura, JaCoCo XML or a profile of Go'],
+  ['{}', 'it is not LCOV, Cobertura, JaCoCo XML or a Go coverage profile'],
 ])('leaves out all of %j', async (file, why) => {
   expect((await merge(file, lcov('SF:a DA:1,0'))).notes).toEqual([
     'coverage: 0.0% of 1 line, in lcov.info and cobertura.xml',

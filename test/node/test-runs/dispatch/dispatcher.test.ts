@@ -1,14 +1,19 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Dispatcher } from '../../../../node/test-runs/dispatch/dispatcher.ts';
-import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { CoverageMerger } from '../../../../node/test-runs/coverage/coverage-merger.ts';
+import { Dispatcher } from '../../../../node/test-runs/dispatch/dispatcher.ts';
 import { Steps } from '../../../../node/test-runs/dispatch/steps.ts';
-import { type RanStep, type Slot, type StepLimits, WorkerLost } from '../../../../node/test-runs/workers/workspace.ts';
+import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
+import {
+  type FinishedStep,
+  type Slot,
+  type StepLimits,
+  WorkerLost,
+} from '../../../../node/test-runs/workers/workspace.ts';
 import { isolate } from '../../../../src/testing/batching.ts';
 import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
 import { times } from '../../../../src/testing/strategies.ts';
 
-type Answer = Partial<RanStep> | ((limits: StepLimits) => Promise<Partial<RanStep>>);
+type Answer = Partial<FinishedStep> | ((limits: StepLimits) => Promise<Partial<FinishedStep>>);
 
 const OK = { exitCode: 0 };
 const FAILS = { exitCode: 1 };

@@ -33,7 +33,7 @@ test('detects the `npm test` of this project', async () => {
   expect(framework.list.script).toContain("'vitest' 'run' '--project' 'unit' --run");
 });
 
-test('keeps the files of jest whole when a filter asks for single tests', async () => {
+test('keeps the files of jest whole when a filter requires single tests', async () => {
   const { framework } = await suiteOf({}, ['jest'], { split: 'test' });
   expect(framework.list.files?.['request.json']).toContain('"split":"file"');
 });

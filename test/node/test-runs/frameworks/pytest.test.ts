@@ -23,7 +23,7 @@ def test_unwanted(): pass`,
 
 beforeEach(({ skip }) => skip(!isInstalled, 'pytest is not installed'));
 
-test('runs exactly the batch, within the selection of the user and past failures', async () => {
+test('runs exactly the batch, within the selection of the user, continuing after failures', async () => {
   const suite = await suiteOf(FILES, [...PYTEST, 't', '-x', '-k', 'not unwanted', '--junitxml=own.xml']);
   const tests = await suite.list();
   const { summary, cases, error } = await suite.run(tests.slice(0, -1));

@@ -59,7 +59,7 @@ describe('strategies', () => {
     ['{type: class-name}', 2],
     ['{type: fixed-size, size: 9, lastMileLength: 1}', 3],
     ['{type: fixed-size, size: 9, durationMillis: 50, percentile: 90.0, timeLimit: -PT1H}', 2],
-  ])('the batching %j takes %i tests', async (text, size) => {
+  ])('the batching %j selects %i tests', async (text, size) => {
     const { strategies } = await read(`batchingStrategy: ${text}`);
     const queue = TESTS.map((test) => ({ test, samples: SAMPLES, expectedMs: 1 }));
     expect(strategies.batching?.(queue, { workers: 1, queuedMs: 4, runningMs: [], startupMs: 0 })).toEqual(
@@ -121,7 +121,7 @@ describe('filters', () => {
     expect(await Promise.all(fragments)).toEqual(['', 'list', 'add pay open']);
   });
 
-  it.each(['method', 'annotation'])('asks for single tests, and rejects those without a %s', async (type) => {
+  it.each(['method', 'annotation'])('requires single tests, and rejects those without a %s', async (type) => {
     const { split, filter } = await read(`filteringConfiguration: {blocklist: [{type: ${type}, regex: x}]}`);
     expect(split).toBe('test');
     expect(() => filter?.([testOfLine('a.sh')])).toThrow(`filters by ${type}s, but those of a.sh are not listed`);

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { readJunit } from '../../../../node/test-runs/results/read-junit.ts';
 import { clearReports, jsonOf, writeReports } from '../../../../node/test-runs/reports/write-reports.ts';
+import { readJunit } from '../../../../node/test-runs/results/read-junit.ts';
 import type { CaseReport } from '../../../../src/testing/report.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 import { BATCH, caseOf, EACH_VERDICT, failure, PASS, runOf } from '../results/report-builders.ts';

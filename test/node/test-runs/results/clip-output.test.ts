@@ -8,6 +8,6 @@ it('keeps the beginning and the end, also of a text that comes in pieces', () =>
   expect(pieces.reduce((text, piece) => clipOutput(text + piece, 35))).toBe(expected);
 });
 
-it('leaves no half of a character', () => {
+it('does not cut a character in half', () => {
   expect(clipOutput('🙂'.repeat(100), 33).isWellFormed()).toBe(true);
 });

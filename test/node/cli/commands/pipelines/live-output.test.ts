@@ -2,8 +2,8 @@ import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Output } from '../../../../../node/cli/terminal/output.ts';
 import { LiveOutput } from '../../../../../node/cli/commands/pipelines/live-output.ts';
+import { Output } from '../../../../../node/cli/terminal/output.ts';
 import type { PipelineState } from '../../../../../node/pipelines/run/pipeline-state.ts';
 import type { QuorateClient } from '../../../../../src/client/client.ts';
 

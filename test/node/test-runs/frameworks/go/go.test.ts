@@ -105,7 +105,7 @@ test('fails the tests of a package whose TestMain fails before them', async () =
   expect(results.get('m.TestA')?.cases).toMatchObject([{ status: 'failed', output: 'no db\n' }]);
 });
 
-test('divides a long list of names among several processes', async () => {
+test('splits a long list of names among several processes', async () => {
   const names = Array.from({ length: 20_000 }, (_, at) => `TestNumber${at}`);
   const { script } = (await frameworkFor(detectGo, 'go test')).run(names.map(testOf));
   expect(script.match(/TestNumber\d+/g)).toEqual(names);
@@ -113,7 +113,7 @@ test('divides a long list of names among several processes', async () => {
 });
 
 test('rejects benchmarks and invalid patterns, and ignores other commands', async () => {
-  await expect(detectGo(requestFor('go test -bench=.'))).rejects.toThrow('-bench=. cannot be divided');
+  await expect(detectGo(requestFor('go test -bench=.'))).rejects.toThrow('-bench=. cannot be split');
   const go = await frameworkFor(detectGo, 'go test -args -bench');
   await expect(go.readList(await recorded(0, { flags: '-test.run=(' }))).rejects.toThrow('-run or -skip');
   expect(await detectGo(requestFor('cargo test'))).toBeNull();

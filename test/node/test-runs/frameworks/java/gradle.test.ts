@@ -33,9 +33,9 @@ test('names the class that hangs or crashes', async () => {
 
 test('reports a failure after the tests, and damaged events', async () => {
   expect((await read(1, COMPLETE)).error).toBe('Gradle ended with exit code 1\nthe output');
-  expect(await read(0, [{}])).toEqual({ results: new Map(), problem: 'the events of Gradle are damaged' });
+  expect(await read(0, [{}])).toEqual({ results: new Map(), problem: 'the Gradle event file is damaged' });
 });
 
-test('gives no result to the classes of a task that Gradle has skipped', async () => {
+test('reports no result for the classes of a task that Gradle has skipped', async () => {
   expect(await read(0, [])).toEqual({ results: new Map() });
 });

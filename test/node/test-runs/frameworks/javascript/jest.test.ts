@@ -12,7 +12,7 @@ describe('d', () => {
 
 beforeEach(({ skip }) => skip(!succeeds('command -v jest'), 'jest is not installed'));
 
-test('runs exactly the files of the batch, past failures and with coverage', async () => {
+test('runs exactly the files of the batch, continuing after failures and with coverage', async () => {
   const jest = { bail: 1, cacheDirectory: 'cache', coverageThreshold: { global: { lines: 100 } } };
   const files = {
     'package.json': JSON.stringify({ scripts: { test: 'jest --watchAll --max-workers 2 --coverage' }, jest }),

@@ -27,7 +27,7 @@ beforeEach(({ skip }) =>
   skip(!succeeds('grep -q "env node" "$(command -v playwright)"'), 'Playwright for Node is not installed'),
 );
 
-test('divides the files that allow it, and runs exactly the batch', async () => {
+test('splits the files that allow it, and runs exactly the batch', async () => {
   const suite = await suiteWith('');
   const tests = await suite.list();
   expect(tests.map(({ id }) => id)).toEqual([
@@ -56,7 +56,7 @@ test('fails the tests whose setup project fails', async () => {
   expect(cases[0]).toMatchObject({ status: 'failed', output: expect.stringContaining('no login') });
 });
 
-test('gives no result to a test that was left out after the failure of another', async () => {
+test('reports no result for a test that was left out after the failure of another', async () => {
   const source = `${IMPORT} test.beforeAll(() => { throw new Error('no'); }); test('a', () => {}); test('b', () => {});
     test.skip('c', () => {});`;
   const suite = await suiteOf({ 'a.spec.js': source }, ['playwright', 'test'], { split: 'test' });

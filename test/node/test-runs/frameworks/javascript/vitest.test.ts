@@ -10,7 +10,7 @@ const SOURCE = `describe('d', () => {
   test.skip('skipped', () => {});
 });`;
 
-test('runs exactly the files of the batch, past failures', async () => {
+test('runs exactly the files of the batch, continuing after failures', async () => {
   const files = { 't/a.test.js': SOURCE, 't/a.test.jsx': SOURCE, 't/b.test.js': 'missing()', 'c.test.js': SOURCE };
   const flags = ['t/', '--watch', '--bail', '1', '--reporter', 'junit', '--outputFile.junit=own.xml'];
   const suite = await suiteOf(files, [...VITEST, ...flags]);
@@ -49,7 +49,7 @@ test('reports an unhandled error', async () => {
   expect((await suite.run([FILE])).error).toContain('Error: stray');
 });
 
-test('gives no result to a file that crashes', async () => {
+test('reports no result for a file that crashes', async () => {
   const suite = await suiteOf({ [FILE.id]: `test('a', () => process.kill(process.pid, 'SIGKILL'))` }, VITEST);
   const ran = await suite.run([FILE]);
   expect(ran).toMatchObject({ summary: [], unfinished: { test: FILE.id } });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { sortNextestFlags } from '../../../../../node/test-runs/frameworks/rust/nextest-flags.ts';
 
-test('gives each step its flags with their values', () => {
+test('assigns each flag and its value to a step', () => {
   expect(sortNextestFlags('-p a --release name -j 4 -Pci --retries=2 -E all() -- --skip x'.split(' '))).toEqual({
     build: ['-p', 'a', '--release'],
     filter: ['name', '-E', 'all()', '--', '--skip', 'x'],
@@ -9,5 +9,5 @@ test('gives each step its flags with their values', () => {
     config: ['-Pci'],
     replaced: ['-j', '4'],
   });
-  expect(() => sortNextestFlags(['--archive-file=a'])).toThrow('--archive-file cannot be divided');
+  expect(() => sortNextestFlags(['--archive-file=a'])).toThrow('--archive-file cannot be split');
 });

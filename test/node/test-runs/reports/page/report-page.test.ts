@@ -35,12 +35,12 @@ it('shows failures first, with the output of each attempt', () => {
   expect(page).toContain('style="left:25.00%;width:50.00%" title="Worker 1: 6 tests in 1s, 0 failed"');
 });
 
-it('keeps all text of the user as text', () => {
+it('escapes all text from the user', () => {
   const run = runOf([caseOf(MARKUP, 'failed', failure(MARKUP))], [{ ...BATCH, machine: MARKUP, pool: MARKUP }]);
   expect(pageOf({ ...run, suite: MARKUP, branch: MARKUP, command: [MARKUP] })).not.toMatch(/<img|<!--/);
 });
 
-it('limits failures, attempts and bars, and says what it left out', () => {
+it('limits failures, attempts and bars, and reports what it omitted', () => {
   const cases = Array.from({ length: 501 }, (_, at) => caseOf(`t${at}`, 'failed', failure('no')));
   const repeated = caseOf('often', 'flaky', ...Array.from({ length: 30 }, () => PASS), failure('rare'));
   const batches = Array.from({ length: 2000 }, (_, at) => ({ ...BATCH, startMs: at, endMs: at + 1 }));

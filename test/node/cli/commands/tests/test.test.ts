@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { FLAKY, shellSuite, UNTIL_GO } from '../../../../support/workloads/shell-suite.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
+import { FLAKY, shellSuite, UNTIL_GO } from '../../../../support/workloads/shell-suite.ts';
 
 describe('quorate test on this machine', () => {
   it('reports a flaky test without failing, and writes each case once', async () => {

@@ -147,7 +147,7 @@ describe('openHistory', () => {
     expect([stored().length, readFileSync(join(path, newer), 'utf8')]).toEqual([2, 'new']);
   });
 
-  it('warns and continues if the history cannot be read', async () => {
+  it('reports an event and continues if the history cannot be read', async () => {
     const { open, events } = await setUp({ cache: 'not a folder' });
     expect((await open()).samplesOf(CASE)).toEqual([]);
     expect(events).toEqual([{ kind: 'historyFailed', operation: 'read', reason: expect.stringContaining('ENOTDIR') }]);

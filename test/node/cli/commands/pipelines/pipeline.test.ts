@@ -19,7 +19,7 @@ describe('a dry run', () => {
     expect(comparable(actual, expected)).toEqual(comparable(expected, expected));
   });
 
-  it('says why each job is included or excluded', async () => {
+  it('explains why each job is included or excluded', async () => {
     const { path } = await projectFolder({
       '.gitlab-ci.yml': 'a: {script: x, rules: [if: $CI]}\nb: {script: x, rules: [if: $NO]}',
     });
@@ -52,7 +52,7 @@ describe('a dry run', () => {
     expect((await dryRun('-C', path, '--job', 'b')).stderr).toContain('$NO');
   });
 
-  it('takes a tag that is checked out for the event', async () => {
+  it('derives the event from a tag that is checked out', async () => {
     const { path, commit, git } = await projectFolder({
       '.gitlab-ci.yml': 'tag: {script: x, only: [v1]}\nbranch: {script: x, only: [branches]}',
     });
@@ -63,7 +63,7 @@ describe('a dry run', () => {
     expect(namesOf(await planOf('-C', path))).toEqual(['tag']);
   });
 
-  it('takes the event and its changes from git', async () => {
+  it('derives the event and its changes from git', async () => {
     const config = `
       variables: {EVENT: $CI_PROJECT_URL $CI_COMMIT_BRANCH/$CI_COMMIT_TAG/$CI_MERGE_REQUEST_SOURCE_BRANCH_NAME $CI_COMMIT_TITLE}
       a: {script: x, rules: [changes: [a]]}
