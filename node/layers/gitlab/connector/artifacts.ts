@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { ZipFile } from 'yazl';
 import { type Digest, parseName } from '../../../../src/content/cas/digest.ts';
 import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -9,6 +8,7 @@ import { pathPattern } from '../../../../src/jobs/path-pattern.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobStore } from '../../../blobs/port/port.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
+import { writeZip, type ZipEntry } from '../zip.ts';
 import { FOLDERS } from './translation/script.ts';
 
 /** What a job wants to leave at GitLab. Its paths have no variables any more. */
@@ -26,10 +26,9 @@ export interface ArtifactPlan {
 type Blobs = Pick<BlobStore, 'open'>;
 
 /** Equal files must give equal archives: GitLab recognizes by its hash what another node has uploaded already. */
-const MADE_AT = new Date(Date.UTC(1980, 0, 1));
+const ZIP_TIME = { mtime: new Date(Date.UTC(1980, 0, 1)), forceDosTimestamp: true };
 const PROJECT = `${FOLDERS.project}/`;
 const UNTRACKED = `${FOLDERS.untracked}/`;
-const LINK_MODE = 0o120777;
 
 /** The files and links of a job's outputs that belong to an artifact, relative to the project's folder. */
 export async function entriesOf(blobs: Blobs, rootDigest: string, plan: ArtifactPlan): Promise<readonly TreeEntry[]> {
@@ -71,7 +70,7 @@ export function uploadOf(blobs: Blobs, plan: ArtifactPlan, entries: readonly Tre
   const isZip = plan.format === 'zip' || plan.format === '';
   const extension = isZip ? 'zip' : plan.format === 'gzip' ? 'gz' : 'raw';
   const filename = `${plan.name.replaceAll(/[^\w.-]/g, '_') || 'artifacts'}.${extension}`;
-  const content = isZip ? zipOf(blobs, entries) : filesOf(blobs, entries, plan.format);
+  const content = isZip ? writeZip(zipEntriesOf(blobs, entries), ZIP_TIME) : filesOf(blobs, entries, plan.format);
   return {
     contentType: `multipart/form-data; boundary=${boundary}`,
     body: partOf(boundary, filename, content),
@@ -85,26 +84,16 @@ async function* partOf(boundary: string, filename: string, content: AsyncIterabl
   yield Buffer.from(`\r\n--${boundary}--\r\n`);
 }
 
-function zipOf(blobs: Blobs, entries: readonly TreeEntry[]): AsyncIterable<Uint8Array> {
-  const zip = new ZipFile();
+function* zipEntriesOf(blobs: Blobs, entries: readonly TreeEntry[]): Generator<ZipEntry, void> {
   for (const entry of entries) {
-    const common = { mtime: MADE_AT, forceDosTimestamp: true };
+    const { path } = entry;
     if (entry.kind === 'symlink') {
-      zip.addBuffer(Buffer.from(entry.target), entry.path, { ...common, mode: LINK_MODE });
+      yield { kind: 'symlink', path, size: Buffer.byteLength(entry.target), target: async () => entry.target };
     } else if (entry.kind === 'file') {
-      const mode = 0o100000 + (entry.mode ?? (entry.executable ? 0o755 : 0o644));
-      zip.addReadStreamLazy(entry.path, { ...common, mode, size: entry.digest.size }, (pass) => {
-        readFile(blobs, entry.digest).then(
-          (stream) => pass(null, stream),
-          (error: unknown) => zip.emit('error', error),
-        );
-      });
+      const permissions = entry.mode ?? (entry.executable ? 0o755 : 0o644);
+      yield { kind: 'file', path, size: entry.digest.size, permissions, open: () => readFile(blobs, entry.digest) };
     }
   }
-  zip.end();
-  const output = zip.outputStream as Readable;
-  zip.on('error', (error: Error) => output.destroy(error));
-  return output;
 }
 
 /** Several reports are sent as one: the parts of a gzip file can follow each other. */

@@ -2,17 +2,16 @@ import { createWriteStream } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { type Entry, openPromise, type ZipFile } from 'yauzl';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry } from '../../../../src/content/cas/tree.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import { blobHash, digester } from '../../../blobs/bytes/blob-hash.ts';
 import { bodyOf, discard, sendRequest } from '../../../blobs/mirror/web-request.ts';
 import type { BlobStore } from '../../../blobs/port/port.ts';
+import { singleChunk } from '../../../platform/streams/single-chunk.ts';
+import { openZip, type ZipEntry, type ZipReader } from '../zip.ts';
 import { DownloadBudget } from './download-budget.ts';
 import { GitlabTrouble, gitlabUrl } from './gitlab-client.ts';
 import type { Dependency, ReceivedJob } from './translation/received-job.ts';
@@ -36,9 +35,6 @@ const FILES_AT_ONCE = 8;
 const KEPT_MS = 60 * 60_000;
 /** Of one archive, however slowly it arrives. */
 const DOWNLOAD_MAX_MS = 60 * 60_000;
-const LINK_BYTES_MAX = 4096;
-const FILE_TYPE = 0o170000;
-const LINK = 0o120000;
 
 /**
  * Stores the artifacts that a job gets from others as a tree.
@@ -64,7 +60,7 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
   }
   const { root, directories } = buildTree(entries.values(), await digester('sha256'));
   for (const { digest, bytes } of directories.values()) {
-    await options.blobs.put(digest, oneChunk(bytes), { size: bytes.length, keepUntil: Date.now() + KEPT_MS });
+    await options.blobs.put(digest, singleChunk(bytes), { size: bytes.length, keepUntil: Date.now() + KEPT_MS });
   }
   return formatName(root);
 }
@@ -112,56 +108,30 @@ function throwTrouble(cause: unknown): never {
 
 /** Reads each file twice, because the store needs its hash first. */
 async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadOptions): Promise<readonly TreeEntry[]> {
-  const zip = await openPromise(file, { autoClose: false, lazyEntries: true }).catch(refuseArchive);
-  try {
-    const found = await entriesOf(zip, budget).catch(refuseArchive);
-    const store = async (entry: Entry): Promise<TreeEntry> => {
-      const path = `${FOLDERS.dependencies}/${entry.fileName.replace(/\/+$/, '')}`;
-      const mode = entry.externalFileAttributes >>> 16;
-      if (entry.fileName.endsWith('/')) return { kind: 'directory', path };
-      const open = async () => await zip.openReadStreamPromise(entry);
-      if ((mode & FILE_TYPE) === LINK) {
-        if (entry.uncompressedSize > LINK_BYTES_MAX)
-          throw new Rejection('invalidRequest', `the link ${path} is too long`);
-        return { kind: 'symlink', path, target: await text(await open()) };
-      }
-      const hasher = await blobHash('sha256');
-      for await (const bytes of (await open()) as AsyncIterable<Uint8Array>) hasher.update(bytes);
-      const digest = { function: 'sha256', hash: hasher.digest(), size: entry.uncompressedSize } as const;
-      await blobs.put(digest, await open(), { size: digest.size, keepUntil: Date.now() + KEPT_MS });
-      return { kind: 'file', path, digest, executable: (mode & 0o100) !== 0, mode: null };
-    };
-    return await Readable.from(found).map(store, { concurrency: FILES_AT_ONCE }).toArray();
-  } finally {
-    zip.close();
-  }
+  using zip = await openZip(file).catch(refuseArchive);
+  const found = await entriesOf(zip, budget).catch(refuseArchive);
+  const store = async (entry: ZipEntry): Promise<TreeEntry> => {
+    const path = `${FOLDERS.dependencies}/${entry.path}`;
+    if (entry.kind === 'directory') return { kind: 'directory', path };
+    if (entry.kind === 'symlink') return { kind: 'symlink', path, target: await entry.target() };
+    const hasher = await blobHash('sha256');
+    for await (const bytes of (await entry.open()) as AsyncIterable<Uint8Array>) hasher.update(bytes);
+    const digest = { function: 'sha256', hash: hasher.digest(), size: entry.size } as const;
+    await blobs.put(digest, await entry.open(), { size: digest.size, keepUntil: Date.now() + KEPT_MS });
+    return { kind: 'file', path, digest, executable: (entry.permissions & 0o100) !== 0, mode: null };
+  };
+  return await Readable.from(found).map(store, { concurrency: FILES_AT_ONCE }).toArray();
 }
 
-async function entriesOf(zip: ZipFile, budget: DownloadBudget): Promise<readonly Entry[]> {
-  const found: Entry[] = [];
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  zip.on('error', reject);
-  zip.on('end', resolve);
-  zip.on('entry', (entry: Entry) => {
-    found.push(entry);
-    try {
-      budget.unpack(entry.uncompressedSize);
-    } catch (error) {
-      return reject(error);
-    }
-    if (found.length <= LIMITS.treeEntries) zip.readEntry();
-    else reject(new Rejection('tooLarge', `the artifacts have more than ${LIMITS.treeEntries} files (treeEntries)`));
+/** Checks the whole archive against the budget before any file is stored. */
+async function entriesOf(zip: ZipReader, budget: DownloadBudget): Promise<readonly ZipEntry[]> {
+  return await Array.fromAsync(zip.entries, (entry) => {
+    budget.unpack(entry.size);
+    return entry;
   });
-  zip.readEntry();
-  await promise;
-  return found;
 }
 
 function refuseArchive(cause: unknown): never {
   if (cause instanceof Rejection) throw cause;
   throw new Rejection('invalidRequest', `the artifacts are no zip archive: ${(cause as Error).message}`);
-}
-
-async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  yield bytes;
 }

@@ -6,14 +6,13 @@ import { pipeline } from 'node:stream/promises';
 import { Busboy, type BusboyFileStream, type BusboyHeaders, type BusboyInstance } from '@fastify/busboy';
 import type { JobAttempt } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Core } from '../../../server/service/core.ts';
 import { readChunks } from '../../../server/http/requests/body.ts';
 import type { Answer } from '../../../server/http/requests/route.ts';
+import { unzip, zipFolder } from '../zip.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
 import { currentJob } from './runner-access.ts';
 import { OUTPUTS_FOLDER } from './translation/script.ts';
-import { unzip, zipOf } from './zip-files.ts';
 
 /** The inputs of a job, as the artifacts of a job that it depends on. */
 export async function sendInputs(
@@ -34,7 +33,7 @@ export async function sendInputs(
   }
   async function* pieces(): AsyncGenerator<Uint8Array, void> {
     try {
-      yield* zipOf(join(folder, 'inputs'));
+      yield* zipFolder(join(folder, 'inputs'));
     } finally {
       await files.remove(folder);
     }
@@ -66,7 +65,7 @@ export async function receiveOutputs(
     ];
     await receiveFile(raw, archive, { most, refuse });
     await mkdir(work);
-    await unzip(archive, work, { entries: LIMITS.treeEntries, bytes: most, refuse });
+    await unzip(archive, work, { maxBytes: most, tooLarge: refuse });
     await rename(join(work, OUTPUTS_FOLDER), outputs).catch(() => mkdir(outputs));
     // It may have been cancelled or lost meanwhile.
     const job = await currentJob(core, attempt, number);

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ZipFile } from 'yazl';
-import { unzip, zipOf } from '../../../../../node/layers/gitlab/runner-api/zip-files.ts';
+import { unzip, zipFolder } from '../../../../../node/layers/gitlab/zip.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
 import { HOSTED_FOLDER } from '../../../server/hosted/hosting-replica.ts';
 import { type GivenJob, serveRunners } from './serve-runners.ts';
 
-const LIMITS = { entries: 10, bytes: 1000, refuse: () => new Error('too large') };
+const LIMITS = { maxBytes: 1000, tooLarge: () => new Error('too large') };
 const KEPT = { rootDigest: `sha256:${'a'.repeat(64)}`, entries: 2, bytes: 5 };
 
 async function tempFolder(): Promise<string> {
@@ -128,7 +128,7 @@ describe('an archive', () => {
     await writeFile(join(from, 'run'), '#!/bin/sh\n');
     await chmod(join(from, 'run'), 0o555);
     await symlink('run', join(from, 'link'));
-    await writeFile(join(folder, 'zip'), await buffer(zipOf(from)));
+    await writeFile(join(folder, 'zip'), await buffer(zipFolder(from)));
     await unzip(join(folder, 'zip'), to, LIMITS);
     expect((await readdir(to)).toSorted()).toEqual(['empty', 'link', 'run']);
     expect([(await lstat(join(to, 'run'))).mode & 0o111, await readlink(join(to, 'link'))]).toEqual([0o111, 'run']);
