@@ -1,3 +1,4 @@
+import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { consume, gather, readFile, tooLarge } from '../bytes/blob-bytes.ts';
@@ -7,7 +8,6 @@ import { compareUpload } from './compare-upload.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { PutOptions, Stored } from './local-store.ts';
-import type { NameLocks } from './name-locks.ts';
 import { SharedPuts } from './shared-puts.ts';
 import type { Reservation, Space } from '../bytes/space.ts';
 import type { StoredBlobs } from './stored-blobs.ts';
@@ -18,7 +18,7 @@ export interface BlobPutsDependencies {
   readonly disk: Disk;
   readonly index: BlobIndex;
   readonly files: BlobFiles;
-  readonly locks: NameLocks;
+  readonly locks: KeyedLock<BlobName>;
   readonly space: Space;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
@@ -33,7 +33,7 @@ export class BlobPuts {
   readonly #disk: Disk;
   readonly #index: BlobIndex;
   readonly #files: BlobFiles;
-  readonly #locks: NameLocks;
+  readonly #locks: KeyedLock<BlobName>;
   readonly #space: Space;
   readonly #now: () => number;
   readonly #limits: BlobLimits;

@@ -1,3 +1,4 @@
+import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { type ByteRange, cutRange, verified } from '../bytes/blob-bytes.ts';
@@ -9,7 +10,6 @@ import type { Disk } from '../bytes/disk.ts';
 import { Eviction, type EvictionDependencies } from './eviction.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { NameLocks } from './name-locks.ts';
 import { Pins } from './pins.ts';
 import { Space } from '../bytes/space.ts';
 import { StoredBlobs } from './stored-blobs.ts';
@@ -83,7 +83,7 @@ export class LocalStore {
   readonly #now: () => number;
   readonly #limits: BlobLimits;
   readonly #files: BlobFiles;
-  readonly #locks = new NameLocks();
+  readonly #locks = new KeyedLock(formatName);
   readonly #stored: StoredBlobs;
   readonly #puts: BlobPuts;
   readonly #pins: Pins;

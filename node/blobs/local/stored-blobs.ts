@@ -1,3 +1,4 @@
+import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { gather } from '../bytes/blob-bytes.ts';
@@ -5,12 +6,11 @@ import type { BlobFiles } from './blob-files.ts';
 import type { BlobIndex, BlobRow } from './blob-index.ts';
 import type { StoredBytes } from './compare-upload.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { NameLocks } from './name-locks.ts';
 
 export interface StoredBlobsDependencies {
   readonly index: BlobIndex;
   readonly files: BlobFiles;
-  readonly locks: NameLocks;
+  readonly locks: KeyedLock<BlobName>;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
   /** Called for a blob that was damaged or removed by hand. */
@@ -24,7 +24,7 @@ export interface StoredBlobsDependencies {
 export class StoredBlobs {
   readonly #index: BlobIndex;
   readonly #files: BlobFiles;
-  readonly #locks: NameLocks;
+  readonly #locks: KeyedLock<BlobName>;
   readonly #now: () => number;
   readonly #onLost: (name: BlobName, size: number) => void;
   readonly #limits: BlobLimits;

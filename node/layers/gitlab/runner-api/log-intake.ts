@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import type { JobAttempt } from '../../../../src/access/auth.ts';
-import { Semaphore } from '../../../../src/async/semaphore.ts';
+import { KeyedLock } from '../../../../src/async/keyed-lock.ts';
+import { createLru } from '../../../platform/lru.ts';
 import { BEGINNING, type LogReading } from './translation/log-lines.ts';
 
 /** What this node has received of the log of one attempt. */
@@ -15,46 +16,31 @@ export interface Received {
 
 const NOTHING: Received = { size: 0, crc: 0, reading: BEGINNING, tail: '' };
 const TAIL_CHARACTERS = 500;
-/** Above this, those that were used longest ago are forgotten, and their runners send the whole log again. */
-const MOST = 10_000;
+/** Beyond this, the least recently updated attempts are evicted, and their runners resend the whole log. */
+const MAX_ATTEMPTS = 10_000;
 
 /**
  * How far this node has received the logs of running attempts. Nothing of it is stored: after a restart, or when another
  * node gets the next piece, the runner is asked for the whole log.
  */
 export class LogIntake {
-  readonly #received = new Map<string, Received>();
-  readonly #turns = new Map<string, { readonly semaphore: Semaphore; users: number }>();
+  readonly #received = createLru<string, Received>(MAX_ATTEMPTS);
+  readonly #locks = new KeyedLock(keyOf);
 
   get(attempt: JobAttempt): Received {
-    return this.#received.get(keyOf(attempt)) ?? NOTHING;
+    return this.#received.peek(keyOf(attempt)) ?? NOTHING;
   }
 
   /** Reports about one attempt are processed one after another: a runner repeats those that take long. */
   async inTurn<Result>(attempt: JobAttempt, work: () => Promise<Result>): Promise<Result> {
-    const key = keyOf(attempt);
-    const turns = this.#turns.get(key) ?? { semaphore: new Semaphore(1), users: 0 };
-    this.#turns.set(key, turns);
-    turns.users += 1;
-    try {
-      return await turns.semaphore.run(work);
-    } finally {
-      turns.users -= 1;
-      if (turns.users === 0) this.#turns.delete(key);
-    }
+    return await this.#locks.run(attempt, work);
   }
 
   add(attempt: JobAttempt, bytes: Uint8Array, reading: LogReading): Received {
     const { size, crc, tail: before } = this.get(attempt);
     const tail = (before + Buffer.from(bytes.subarray(-TAIL_CHARACTERS)).toString('latin1')).slice(-TAIL_CHARACTERS);
     const received = { size: size + bytes.length, crc: crc32(bytes, crc), reading, tail };
-    const key = keyOf(attempt);
-    this.#received.delete(key);
-    this.#received.set(key, received);
-    for (const oldest of this.#received.keys()) {
-      if (this.#received.size <= MOST) break;
-      this.#received.delete(oldest);
-    }
+    this.#received.set(keyOf(attempt), received);
     return received;
   }
 
