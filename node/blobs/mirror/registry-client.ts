@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { parseJson } from '../../../src/base/parse-json.ts';
+import { createLru } from '../../platform/lru.ts';
 import { concat } from '../bytes/blob-bytes.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { MirroredRegistry } from '../peers/mirror-port.ts';
@@ -47,7 +48,7 @@ export class RegistryClient {
   readonly #origins: ReadonlySet<string>;
   readonly #stallMs: number;
   /** The last token for each repository, which is used until the registry refuses it. */
-  readonly #tokens = new Map<string, string>();
+  readonly #tokens = createLru<string, string>(TOKENS_MAX);
 
   constructor({ registries, stallMs }: RegistryClientOptions) {
     this.#registries = new Map(registries.map((registry) => [registry.name, registry]));
@@ -74,7 +75,6 @@ export class RegistryClient {
     if (answer.statusCode === 401 && from.origin === url.origin) {
       discard(answer);
       const token = await this.#fetchToken(from, answer.headers['www-authenticate'] ?? '', request.signal);
-      if (this.#tokens.size >= TOKENS_MAX) this.#tokens.clear();
       this.#tokens.set(key, token);
       ({ answer, from } = await this.#follow(url, request, token));
     }

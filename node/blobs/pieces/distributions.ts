@@ -1,5 +1,7 @@
+import type { LRUCache } from 'lru-cache';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { createLru } from '../../platform/lru.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore } from '../local/local-store.ts';
@@ -42,12 +44,12 @@ interface Entry {
 export class Distributions {
   readonly #parts: DistributionsDependencies;
   readonly #limits: BlobLimits;
-  /** Least recently used first. */
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries: LRUCache<string, Entry>;
 
   constructor(dependencies: DistributionsDependencies, limits: BlobLimits) {
     this.#parts = dependencies;
     this.#limits = limits;
+    this.#entries = createLru(limits.distributions);
   }
 
   async assign(to: NodeId, request: PiecesRequest): Promise<Assignment> {
@@ -74,12 +76,7 @@ export class Distributions {
       checkedAt: Number.NEGATIVE_INFINITY,
       found: null,
     };
-    this.#entries.delete(key);
     this.#entries.set(key, entry);
-    for (const oldest of this.#entries.keys()) {
-      if (this.#entries.size <= this.#limits.distributions) break;
-      this.#entries.delete(oldest);
-    }
     return entry;
   }
 

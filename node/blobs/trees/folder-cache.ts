@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { LRUCache } from 'lru-cache';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 
 export interface FolderCacheOptions {
@@ -7,34 +8,29 @@ export interface FolderCacheOptions {
 }
 
 /** The cache yields to the event loop after this many reads, since reads from memory or from the index do not. */
-const READS_A_TURN = 64;
+const READS_PER_TURN = 64;
 
 /** Caches recently read folders of trees: the jobs of a graph share most of them. */
 export class FolderCache {
   readonly #read: (name: BlobName) => Promise<Uint8Array>;
-  readonly #maxBytes: number;
-  /** By hash, least recently used first. */
-  readonly #known = new Map<string, Uint8Array>();
+  /** By hash. */
+  readonly #known: LRUCache<string, Uint8Array>;
   readonly #reading = new Map<string, Promise<Uint8Array>>();
-  #bytes = 0;
   #reads = 0;
 
   /** @param read returns the verified bytes of a folder */
   constructor(read: (name: BlobName) => Promise<Uint8Array>, { maxBytes }: FolderCacheOptions) {
     this.#read = read;
-    this.#maxBytes = maxBytes;
+    // An empty folder has no bytes, but the cache requires a positive size.
+    this.#known = new LRUCache({ maxSize: maxBytes, sizeCalculation: ({ length }) => Math.max(1, length) });
   }
 
   /** @throws the errors of `read`, which are not cached */
   async read(name: BlobName): Promise<Uint8Array> {
-    if ((this.#reads += 1) % READS_A_TURN === 0) await nextTurn();
+    if ((this.#reads += 1) % READS_PER_TURN === 0) await nextTurn();
     const { hash } = name;
     const known = this.#known.get(hash);
-    if (known !== undefined) {
-      this.#known.delete(hash);
-      this.#known.set(hash, known);
-      return known;
-    }
+    if (known !== undefined) return known;
     const reading = this.#reading.get(hash) ?? this.#read(name).finally(() => this.#reading.delete(hash));
     this.#reading.set(hash, reading);
     const bytes = await reading;
@@ -44,13 +40,6 @@ export class FolderCache {
 
   /** Adds a folder whose bytes are already in memory. */
   remember({ hash }: BlobName, bytes: Uint8Array): void {
-    if (this.#known.has(hash) || bytes.length > this.#maxBytes) return;
-    this.#known.set(hash, bytes);
-    this.#bytes += bytes.length;
-    for (const [oldest, { length }] of this.#known) {
-      if (this.#bytes <= this.#maxBytes) return;
-      this.#known.delete(oldest);
-      this.#bytes -= length;
-    }
+    if (!this.#known.has(hash)) this.#known.set(hash, bytes);
   }
 }

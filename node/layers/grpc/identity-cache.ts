@@ -1,4 +1,5 @@
 import type { Identity } from '../../../src/access/auth.ts';
+import { createLru } from '../../platform/lru.ts';
 
 type Authenticate = (bearer: string | null) => Promise<Identity>;
 
@@ -10,27 +11,25 @@ export interface IdentityCacheOptions {
   readonly clock: () => number;
 }
 
+const NO_TOKEN = Symbol('no token');
+
 /** Caches identities, since clients make many calls within a short time. Refusals are not cached. */
 export function rememberIdentities(
   authenticate: Authenticate,
   { forMs, max, clock }: IdentityCacheOptions,
 ): Authenticate {
-  const known = new Map<string | null, { readonly identity: Promise<Identity>; readonly until: number }>();
+  const known = createLru<string | symbol, { readonly identity: Promise<Identity>; readonly until: number }>(max);
   return async (bearer) => {
-    const found = known.get(bearer);
+    const key = bearer ?? NO_TOKEN;
+    const found = known.peek(key);
     if (found !== undefined && clock() < found.until) return await found.identity;
     const identity = authenticate(bearer);
     const entry = { identity, until: clock() + forMs };
-    known.delete(bearer);
-    known.set(bearer, entry);
-    for (const oldest of known.keys()) {
-      if (known.size <= max) break;
-      known.delete(oldest);
-    }
+    known.set(key, entry);
     try {
       return await identity;
     } catch (error) {
-      if (known.get(bearer) === entry) known.delete(bearer);
+      if (known.peek(key) === entry) known.delete(key);
       throw error;
     }
   };

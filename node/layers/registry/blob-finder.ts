@@ -1,10 +1,11 @@
 import type { Repository } from '../../../src/content/images/repository.ts';
 import { type ContentName, IMAGE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
+import { createLru } from '../../platform/lru.ts';
 import { findManifest, manifestsOf, uploadName } from './repository.ts';
 
-/** Entries, of about 300 bytes. */
-const REMEMBERED = 100_000;
+/** An entry uses about 300 bytes. */
+const MAX_ENTRIES = 100_000;
 
 /**
  * Finds out whether a repository has a blob. Searching the manifests of a repository with tens of thousands of images
@@ -13,7 +14,7 @@ const REMEMBERED = 100_000;
  */
 export class BlobFinder {
   /** Names of manifests by repository and blob. */
-  readonly #manifests = new Map<string, string>();
+  readonly #manifests = createLru<string, string>(MAX_ENTRIES);
 
   has(state: ClusterState, repository: Repository, digest: string): boolean {
     const key = nameKey(uploadName(repository, digest));
@@ -29,7 +30,6 @@ export class BlobFinder {
 
   /** A client that reads this manifest or one of its blobs soon asks for the others. */
   remember(repository: Repository, { name, parts }: ContentName): void {
-    if (this.#manifests.size + parts.length > REMEMBERED) this.#manifests.clear();
     for (const part of parts) this.#manifests.set(nameKey(uploadName(repository, part)), name);
   }
 }
