@@ -1,4 +1,4 @@
-import { sleep } from '../../src/async/sleep.ts';
+import { TIMED_OUT, withTimeout } from '../../src/async/with-timeout.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { Fault, unreachable } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
@@ -173,14 +173,7 @@ export class PeerAnswers {
 
   /** Reports that the work continues, until it is done. */
   async *#progressOf(work: Promise<void>): AsyncGenerator<Uint8Array, void> {
-    let state: 'underWay' | 'durable' = 'underWay';
-    const done = work.then(() => {
-      state = 'durable';
-    });
-    while (isUnderWay(state)) {
-      await Promise.race([done, sleep(this.#limits.progressMs, { ref: false })]);
-      if (isUnderWay(state)) yield encodeProgress('underWay');
-    }
+    while ((await withTimeout(work, this.#limits.progressMs)) === TIMED_OUT) yield encodeProgress('underWay');
   }
 
   /** Several members may offer the same blob at the same time; it is fetched once. */
@@ -216,9 +209,4 @@ export class PeerAnswers {
 
 function sized(name: BlobName, size: number | null | undefined): WantedBlob {
   return typeof size === 'number' ? { ...name, size } : name;
-}
-
-/** A function call hides the narrowed type: the callback in `#progressOf` may have changed the state in the meantime. */
-function isUnderWay(state: 'underWay' | 'durable'): boolean {
-  return state === 'underWay';
 }

@@ -1,3 +1,4 @@
+import { retry } from '../../../../src/async/retry.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import type { GitlabTimes } from './times.ts';
@@ -132,25 +133,19 @@ export class JobCalls {
    */
   async repeat<Value>(action: () => Promise<Value>, tries = Infinity): Promise<Value> {
     const giveUpAt = performance.now() + this.#times.giveUpMs;
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        const value = await action();
-        this.#heardAt = performance.now();
-        return value;
-      } catch (error) {
-        if (!(error instanceof GitlabTrouble) || attempt >= tries) throw error;
-        if (performance.now() > giveUpAt) throw new JobGone(error.message);
-        await this.pause(this.#pauseAfter(error, attempt));
-      }
-    }
+    const { retryMs: minMs, retryMaxMs: maxMs } = this.#times;
+    const delayMs = (error: unknown, retries: number): number | null => {
+      if (!(error instanceof GitlabTrouble) || retries + 1 >= tries) return null;
+      if (performance.now() > giveUpAt) throw new JobGone(error.message);
+      return Math.max(error.pauseMs, backoffMs(retries, { minMs, maxMs }));
+    };
+    const value = await retry(action, { delayMs, signal: this.#signal });
+    this.#heardAt = performance.now();
+    return value;
   }
 
-  async pause(ms = this.#times.intervalMs): Promise<void> {
-    await sleep(ms, { signal: this.#signal });
-  }
-
-  #pauseAfter({ pauseMs }: GitlabTrouble, attempt: number): number {
-    return Math.max(pauseMs, backoffMs(attempt - 1, { minMs: this.#times.retryMs, maxMs: this.#times.retryMaxMs }));
+  async pause(): Promise<void> {
+    await sleep(this.#times.intervalMs, { signal: this.#signal });
   }
 
   async #heed({ status, headers }: GitlabAnswer): Promise<void> {

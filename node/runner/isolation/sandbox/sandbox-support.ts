@@ -1,3 +1,4 @@
+import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import type { Launcher } from '../../launch/launcher.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
@@ -60,20 +61,16 @@ async function tryOne(dependencies: SandboxDependencies, launcher: Launcher): Pr
   };
   const { request, start = (launch) => launch(), failure, release } = prepare(dependencies, wanted, { outputs: '' });
   try {
-    const isWorking = await new Promise<boolean>((resolve) => {
-      // It also keeps this process waiting, which a child does not.
-      const timer = setTimeout(() => resolve(false), TRIAL_MS);
-      function end(result: boolean): void {
-        clearTimeout(timer);
-        resolve(result);
-      }
+    const succeeded = new Promise<boolean>((resolve) => {
       start(() =>
         launcher.launch(
           { ...request, stdout: '/dev/null', stderr: '/dev/null' },
-          { failed: () => end(false), exited: ({ exitCode }) => end(exitCode === 0) },
+          { failed: () => resolve(false), exited: ({ exitCode }) => resolve(exitCode === 0) },
         ),
       );
     });
+    // The timer also keeps this process alive, which a child does not.
+    const isWorking = (await withTimeout(succeeded, TRIAL_MS)) === true;
     const problem = failure?.() ?? '';
     return isWorking ? null : explain(typeof problem === 'string' ? problem : (problem.reason ?? ''));
   } finally {

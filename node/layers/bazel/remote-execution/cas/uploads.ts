@@ -1,3 +1,4 @@
+import { TIMED_OUT, withTimeout } from '../../../../../src/async/with-timeout.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { CasStore } from './store.ts';
@@ -117,11 +118,9 @@ export class Upload {
   }
 
   async #more(): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
-    await new Promise<void>((resolve, reject) => {
-      this.#wake = resolve;
-      const over = new Fault('timedOut', 'the upload was aborted because no data arrived for too long');
-      timer = setTimeout(() => reject(over), this.#idleMs);
-    }).finally(() => clearTimeout(timer));
+    const woken = new Promise<void>((resolve) => (this.#wake = resolve));
+    if ((await withTimeout(woken, this.#idleMs)) === TIMED_OUT) {
+      throw new Fault('timedOut', 'the upload was aborted because no data arrived for too long');
+    }
   }
 }
