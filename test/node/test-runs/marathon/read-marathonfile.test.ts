@@ -121,10 +121,12 @@ describe('filters', () => {
     expect(await Promise.all(fragments)).toEqual(['', 'list', 'add pay open']);
   });
 
-  it.each(['method', 'annotation'])('requires single tests, and rejects those without a %s', async (type) => {
+  it.each(['method', 'annotation'])('requires single tests, and rejects those whose %s is not listed', async (type) => {
     const { split, filter } = await read(`filteringConfiguration: {blocklist: [{type: ${type}, regex: x}]}`);
     expect(split).toBe('test');
-    expect(() => filter?.([testOfLine('a.sh')])).toThrow(`filters by ${type}s, but those of a.sh are not listed`);
+    expect(() => filter?.([testOfLine('a.sh')])).toThrow(
+      `filters by ${type}s, but the framework does not list them for a.sh`,
+    );
   });
 });
 
