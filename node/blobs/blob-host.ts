@@ -3,10 +3,11 @@ import type { Logger } from 'pino';
 import type { NodeId } from '../../src/base/ids.ts';
 import { type BlobName, formatName } from '../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../src/base/errors.ts';
-import type { LogCall } from './port/logs-port.ts';
+import type { LogCall } from './api/log-packs.ts';
 import type { BulkHandlers } from './network/bulk-network.ts';
 import { type BlobNetwork, type StartNetwork, startNetwork } from './network/start-network.ts';
-import type { TreeCall } from './port/trees-port.ts';
+import type { BlobCall, BlobResults, BlobThreadData, UploadCall } from './thread-messages.ts';
+import type { TreeCall } from './api/job-trees.ts';
 import { FolderCache } from './trees/folder-cache.ts';
 import { readDirectory } from './trees/read-directory.ts';
 import { PeerAnswers } from './answer-peer.ts';
@@ -25,16 +26,7 @@ import { Assigners } from './pieces/assigners.ts';
 import { Distributions } from './pieces/distributions.ts';
 import { OtherReaders } from './pieces/other-readers.ts';
 import { PieceFetches } from './pieces/piece-fetches.ts';
-import type {
-  BlobCall,
-  BlobFigures,
-  BlobResults,
-  BlobThreadData,
-  HandOver,
-  PutResult,
-  BulkAddresses,
-  UploadCall,
-} from './port/port.ts';
+import type { BlobFigures, HandOver, PutResult, BulkAddresses } from './api/blob-store.ts';
 import { Repair } from './cluster/repair.ts';
 import { ResultTable } from './results/result-table.ts';
 import { Results, type ResultsDependencies } from './results/results.ts';

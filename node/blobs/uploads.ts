@@ -7,7 +7,7 @@ import { type BlobHash, blobHash } from './bytes/blob-hash.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import type { LocalStore, PutOptions } from './local/local-store.ts';
-import type { PutResult } from './port/port.ts';
+import type { PutResult } from './api/blob-store.ts';
 import type { Reservation } from './bytes/space.ts';
 import { SyncedFile } from './bytes/synced-file.ts';
 

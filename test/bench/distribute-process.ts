@@ -5,7 +5,7 @@ import { BlobHost } from '../../node/blobs/blob-host.ts';
 import { startNetwork } from '../../node/blobs/network/start-network.ts';
 import { RateLimiter } from '../../node/blobs/cluster/rate-limiter.ts';
 import type { BlobName } from '../../src/content/cas/digest.ts';
-import type { BlobFigures } from '../../node/blobs/port/port.ts';
+import type { BlobFigures } from '../../node/blobs/api/blob-store.ts';
 import type { DistributeAnswer, DistributeOrder, DistributePlan } from './distribute-member.ts';
 import { blocksOf } from './distribute-member.ts';
 

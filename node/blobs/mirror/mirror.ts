@@ -12,7 +12,7 @@ import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Peers } from '../peers/peers.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { MirroredContent, MirroredRegistry, RegistryMirror } from '../peers/mirror-port.ts';
+import type { MirroredContent, MirroredRegistry, RegistryMirror } from '../api/registry-mirror.ts';
 import { RegistryClient } from './registry-client.ts';
 
 export interface MirrorDependencies {

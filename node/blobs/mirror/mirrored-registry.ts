@@ -1,5 +1,5 @@
 import { isLoopback } from '../../platform/net/address.ts';
-import type { MirroredRegistry } from '../peers/mirror-port.ts';
+import type { MirroredRegistry } from '../api/registry-mirror.ts';
 
 /** Docker Hub does not answer under the name that its images have. */
 const ADDRESSES: Readonly<Record<string, string>> = { 'docker.io': 'registry-1.docker.io' };

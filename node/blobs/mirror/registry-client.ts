@@ -5,7 +5,7 @@ import { parseJson } from '../../../src/base/parse-json.ts';
 import { createLru } from '../../platform/lru.ts';
 import { concat } from '../bytes/blob-bytes.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { MirroredRegistry } from '../peers/mirror-port.ts';
+import type { MirroredRegistry } from '../api/registry-mirror.ts';
 import { bodyOf, discard, sendRequest, type WebRequest } from './web-request.ts';
 
 export interface RegistryClientOptions {

@@ -1,6 +1,17 @@
 import type { Logger } from 'pino';
-import type { BulkSettings } from '../port/port.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { BulkHandlers, BulkNetwork } from './bulk-network.ts';
+
+/** The configuration of the bulk network, which listens once there are other members. */
+export interface BulkSettings {
+  readonly self: NodeId;
+  /** The node's private key, encoded by `encodeNodeKey`. */
+  readonly privateKey: Uint8Array;
+  readonly clusterKey: Uint8Array;
+  readonly clusterId: string;
+  readonly listen: { readonly host: string; readonly port: number };
+  readonly advertise: readonly string[];
+}
 
 /** What the blob store needs of `BulkNetwork`. */
 export type BlobNetwork = Pick<

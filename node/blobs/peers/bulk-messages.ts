@@ -4,7 +4,7 @@ import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { count, text } from '../../platform/messages/message-shapes.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
-import type { MirroredContent } from './mirror-port.ts';
+import type { MirroredContent } from '../api/registry-mirror.ts';
 
 /** The maximum number of names in one request. */
 export const NAMES_MAX = 1024;

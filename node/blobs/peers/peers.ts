@@ -4,9 +4,15 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import { decodeHead, decodeHoldings, decodeProgress, encodeBulk, type Holding, NAMES_MAX } from './bulk-messages.ts';
 import type { PutOptions } from '../local/local-store.ts';
-import type { MirroredContent } from './mirror-port.ts';
-import type { Assignment, PiecesRequest } from '../pieces/distributions.ts';
-import { decodeAssignment, decodeResult, decodeShortBlob, encodeShort } from './short-messages.ts';
+import type { MirroredContent } from '../api/registry-mirror.ts';
+import {
+  type Assignment,
+  decodeAssignment,
+  decodeResult,
+  decodeShortBlob,
+  encodeShort,
+  type PiecesRequest,
+} from './short-messages.ts';
 
 /** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */
 export interface BulkOpener {

@@ -5,8 +5,34 @@ import { count, nodeId } from '../../platform/messages/message-shapes.ts';
 import type { Acknowledge } from '../local/local-store.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 import { blobNameText } from './bulk-messages.ts';
-import type { Transfer } from '../pieces/distribution.ts';
-import type { Assignment, PiecesRequest } from '../pieces/distributions.ts';
+
+/** A piece that a member receives, and the member that sends it. */
+export interface Transfer {
+  readonly piece: number;
+  readonly from: NodeId;
+}
+
+/** What a member that fetches a blob reports about itself. */
+export interface Receiver {
+  /** For each piece, 1 if the member has it and 0 otherwise. */
+  readonly have: Uint8Array;
+  readonly underWay: readonly Transfer[];
+  /** Members that recently failed to send it a piece. */
+  readonly avoid: readonly NodeId[];
+}
+
+export interface PiecesRequest extends Receiver {
+  readonly name: BlobName;
+  readonly pieceBytes: number;
+  /** The number of further pieces that the member can receive now. */
+  readonly wanted: number;
+}
+
+export interface Assignment {
+  readonly assigned: readonly Transfer[];
+  /** The number of other members that want the blob and do not have it yet. */
+  readonly receivers: number;
+}
 
 /** Well above the pieces of one blob, and the members of a cluster. */
 const PIECES_MAX = 4096;

@@ -4,7 +4,8 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Peers } from '../peers/peers.ts';
-import type { Assignment, Distributions, PiecesRequest } from './distributions.ts';
+import type { Assignment, PiecesRequest } from '../peers/short-messages.ts';
+import type { Distributions } from './distributions.ts';
 
 export interface AssignersDependencies {
   readonly self: NodeId;

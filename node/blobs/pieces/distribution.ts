@@ -1,21 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
+import type { Receiver, Transfer } from '../peers/short-messages.ts';
 import { type SlowTransferLimits, SlowTransfers } from './slow-transfers.ts';
-
-/** A piece that a member receives, and the member that sends it. */
-export interface Transfer {
-  readonly piece: number;
-  readonly from: NodeId;
-}
-
-/** What a member that fetches a blob reports about itself. */
-export interface Receiver {
-  /** For each piece, 1 if the member has it and 0 otherwise. */
-  readonly have: Uint8Array;
-  readonly underWay: readonly Transfer[];
-  /** Members that recently failed to send it a piece. */
-  readonly avoid: readonly NodeId[];
-}
 
 interface Member extends Receiver {
   /** Null for a member that has a complete copy, and therefore reports nothing. */

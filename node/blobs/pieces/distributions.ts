@@ -6,20 +6,8 @@ import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import type { Peers } from '../peers/peers.ts';
-import { Distribution, type Receiver, type Transfer } from './distribution.ts';
-
-export interface PiecesRequest extends Receiver {
-  readonly name: BlobName;
-  readonly pieceBytes: number;
-  /** The number of further pieces that the member can receive now. */
-  readonly wanted: number;
-}
-
-export interface Assignment {
-  readonly assigned: readonly Transfer[];
-  /** The number of other members that want the blob and do not have it yet. */
-  readonly receivers: number;
-}
+import type { Assignment, PiecesRequest } from '../peers/short-messages.ts';
+import { Distribution } from './distribution.ts';
 
 export interface DistributionsDependencies {
   readonly self: NodeId;

@@ -5,8 +5,8 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Peers } from '../peers/peers.ts';
+import type { Transfer } from '../peers/short-messages.ts';
 import type { Assigners } from './assigners.ts';
-import type { Transfer } from './distribution.ts';
 import type { PartialBlob } from './partial-blob.ts';
 
 export interface PieceReceiverDependencies {

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { Receiver, Transfer } from './distribution.ts';
+import type { Receiver, Transfer } from '../peers/short-messages.ts';
 
 export type SlowTransferLimits = Pick<BlobLimits, 'pieceOverdue' | 'pieceOverdueMs' | 'piecesReceived'>;
 

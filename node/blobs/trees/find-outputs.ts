@@ -2,7 +2,7 @@ import { lstatSync, realpathSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { type PathPattern, pathPattern } from '../../../src/jobs/path-pattern.ts';
-import type { OutputPlaces } from '../port/trees-port.ts';
+import type { OutputPlaces } from '../api/job-trees.ts';
 import { describeAt, scanFolder, type ScannedEntry } from './scan-folder.ts';
 
 const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP']);

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
-import type { InputSharing } from '../port/trees-port.ts';
+import type { InputSharing } from '../api/job-trees.ts';
 import { SMALL_BYTES } from './tree-of-folder.ts';
 
 export interface InputFilesOptions {

@@ -10,7 +10,7 @@ import { concat } from '../bytes/blob-bytes.ts';
 import { findOutputs, foldersOf } from './find-outputs.ts';
 import { InputFiles } from './input-files.ts';
 import { materialise, type TreeSource } from './materialise.ts';
-import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from '../port/trees-port.ts';
+import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from '../api/job-trees.ts';
 import { putTree } from './put-tree.ts';
 import { rethrowMissing } from './read-directory.ts';
 import { type FolderTree, SMALL_BYTES, treeOf } from './tree-of-folder.ts';

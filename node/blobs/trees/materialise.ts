@@ -7,7 +7,7 @@ import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from '../../../src/content/cas/tree.ts';
 import type { FileKind, InputFile } from './input-files.ts';
-import type { TreePart } from '../port/trees-port.ts';
+import type { TreePart } from '../api/job-trees.ts';
 
 type FileEntry = Extract<TreeEntry, { readonly kind: 'file' }>;
 

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import type { KeepOptions, TreeBlobs } from '../port/trees-port.ts';
+import type { KeepOptions, TreeBlobs } from '../api/job-trees.ts';
 import { type FolderFile, type FolderTree, READ_ONLY, SMALL_BYTES } from './tree-of-folder.ts';
 import { pathOf } from './user-outputs.ts';
 

@@ -2,7 +2,7 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { concat } from '../bytes/blob-bytes.ts';
-import type { TreeBlobs } from '../port/trees-port.ts';
+import type { TreeBlobs } from '../api/job-trees.ts';
 
 /** Maximum bytes of one folder of a tree: half a million names of usual length. */
 const DIRECTORY_BYTES_MAX = 64 * 1024 * 1024;

@@ -1,5 +1,5 @@
 import { unreachable } from '../../../src/base/errors.ts';
-import type { JobTrees, TreeCall, TreeResults } from '../port/trees-port.ts';
+import type { JobTrees, TreeCall, TreeResults } from '../api/job-trees.ts';
 
 /** Answers `JobTrees` calls from another thread. */
 export class TreeCalls {

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { assert } from '../../../src/base/errors.ts';
 import { foldersOf } from './find-outputs.ts';
-import type { OutputPlaces } from '../port/trees-port.ts';
+import type { OutputPlaces } from '../api/job-trees.ts';
 import { describeAt, type ScannedEntry } from './scan-folder.ts';
 
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;

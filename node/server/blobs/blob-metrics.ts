@@ -1,5 +1,5 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
-import type { BlobFigures } from '../../blobs/port/port.ts';
+import type { BlobFigures } from '../../blobs/api/blob-store.ts';
 
 /** @param blobs queried once per scrape */
 export function registerBlobMetrics(registry: Registry, blobs: { figures(): Promise<BlobFigures> }): void {

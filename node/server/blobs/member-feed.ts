@@ -4,7 +4,7 @@ import { decodeBulkAddresses, encodeDispatchRequest } from '../p2p/dispatch-mess
 import type { KnownMembers } from '../cluster/membership.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { BlobMember } from '../../blobs/peers/holders.ts';
-import type { BulkAddresses } from '../../blobs/port/port.ts';
+import type { BulkAddresses } from '../../blobs/api/blob-store.ts';
 
 const ASK_TIMEOUT_MS = 5000;
 const RETRY_MS = 1000;

@@ -10,8 +10,8 @@ import { nameKey, needsRenewal } from '../../../src/content/names/content-name.t
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import { changeNames } from '../../../src/state/commands/change-names.ts';
 import type { Command } from '../../../src/state/proposal.ts';
-import type { MirroredRegistry, RegistryMirror } from '../../blobs/peers/mirror-port.ts';
-import type { BlobStore } from '../../blobs/port/port.ts';
+import type { MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
+import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';

@@ -5,7 +5,7 @@ import { expectInside } from '../../../src/jobs/files.ts';
 import type { Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/limits.ts';
 import { reserveOf } from '../../blobs/bytes/space.ts';
-import type { JobTrees } from '../../blobs/port/trees-port.ts';
+import type { JobTrees } from '../../blobs/api/job-trees.ts';
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import { inputParts } from '../../worker/files/input-parts.ts';
 

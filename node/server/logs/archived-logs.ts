@@ -1,7 +1,7 @@
 import { Fault } from '../../../src/base/errors.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { LogRecord } from '../../../src/state/tables/records.ts';
-import type { BlobStore } from '../../blobs/port/port.ts';
+import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { findTail } from '../../worker/logs/find-tail.ts';
 import { parseMarks, type OutputStream } from '../../platform/attempts/output-times.ts';

@@ -13,7 +13,7 @@ import {
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
-import type { LogPacks } from '../../blobs/port/logs-port.ts';
+import type { LogPacks } from '../../blobs/api/log-packs.ts';
 
 export interface LogArchiverDependencies {
   readonly packs: LogPacks;

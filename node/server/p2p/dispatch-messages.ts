@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { MemberReport, ReportedDigest } from './member-messages.ts';
-import type { HandOver, BulkAddresses } from '../../blobs/port/port.ts';
+import type { HandOver, BulkAddresses } from '../../blobs/api/blob-store.ts';
 import { count, incarnation, jobId, nodeId, text } from '../../platform/messages/message-shapes.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 

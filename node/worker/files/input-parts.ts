@@ -4,7 +4,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import type { TreePart } from '../../blobs/port/trees-port.ts';
+import type { TreePart } from '../../blobs/api/job-trees.ts';
 
 /** The trees that a job finds in its work folder. @throws Rejection `notFound` for a job that is no longer kept */
 export async function inputParts(

@@ -1,5 +1,5 @@
 import type { Isolation } from '../../../src/jobs/isolation.ts';
-import type { InputSharing } from '../../blobs/port/trees-port.ts';
+import type { InputSharing } from '../../blobs/api/job-trees.ts';
 import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 
 /**

@@ -27,7 +27,7 @@ import {
   runnerRoot,
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
-import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/port/trees-port.ts';
+import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/api/job-trees.ts';
 
 export interface JobFilesDependencies {
   readonly trees: JobTrees;

@@ -4,9 +4,9 @@ import { type BlobName, type Digest, formatName, parseName } from '../../../src/
 import { encodeDirectory } from '../../../src/content/cas/directory.ts';
 import { type Descriptor, type ImageManifest, isForeign, mediaTypeOf } from '../../../src/content/images/manifest.ts';
 import { digester } from '../../blobs/bytes/blob-hash.ts';
-import type { BlobStore } from '../../blobs/port/port.ts';
+import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { JobTrees, TreePart } from '../../blobs/port/trees-port.ts';
+import type { JobTrees, TreePart } from '../../blobs/api/job-trees.ts';
 import { readImageMetadata } from './read-image-metadata.ts';
 
 export type RunnableImage = ImageManifest & { readonly config: Descriptor };

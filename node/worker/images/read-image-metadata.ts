@@ -2,7 +2,7 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { concat } from '../../blobs/bytes/blob-bytes.ts';
-import type { BlobStore } from '../../blobs/port/port.ts';
+import type { BlobStore } from '../../blobs/api/blob-store.ts';
 
 /**
  * Reads a manifest or a config of an image. Clients name it by its digest, which may be that of a blob of any size.

@@ -1,16 +1,16 @@
 import { BlobHost } from '../../../node/blobs/blob-host.ts';
 import type { BlobMember } from '../../../node/blobs/peers/holders.ts';
-import type { MirroredContent, RegistryMirror } from '../../../node/blobs/peers/mirror-port.ts';
+import type { MirroredContent, RegistryMirror } from '../../../node/blobs/api/registry-mirror.ts';
 import type { NeededChange } from '../../../node/blobs/local/needed-blobs.ts';
 import type {
   Blob,
   BlobFigures,
-  BlobThreadData,
   BulkAddresses,
   HandOver,
   PutRequest,
   PutResult,
-} from '../../../node/blobs/port/port.ts';
+} from '../../../node/blobs/api/blob-store.ts';
+import type { BlobThreadData } from '../../../node/blobs/thread-messages.ts';
 import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import type { Logger } from 'pino';

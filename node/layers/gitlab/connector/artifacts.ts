@@ -6,7 +6,7 @@ import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/c
 import { Rejection } from '../../../../src/base/errors.ts';
 import { pathPattern } from '../../../../src/jobs/path-pattern.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { BlobStore } from '../../../blobs/port/port.ts';
+import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import { writeZip, type ZipEntry } from '../zip.ts';
 import { FOLDERS } from './translation/script.ts';

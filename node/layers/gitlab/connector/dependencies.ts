@@ -9,7 +9,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
 import { blobHash, digester } from '../../../blobs/bytes/blob-hash.ts';
 import { bodyOf, discard, sendRequest } from '../../../blobs/mirror/web-request.ts';
-import type { BlobStore } from '../../../blobs/port/port.ts';
+import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { openZip, type ZipEntry, type ZipReader } from '../zip.ts';
 import { DownloadBudget } from './download-budget.ts';

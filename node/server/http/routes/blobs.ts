@@ -3,7 +3,7 @@ import { findBlob, findMissingBlobs, putBlob, putBlobs, readBlob } from '../../.
 import { type BlobName, blobName, type Digest, formatName, parseFileName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { BlobStore } from '../../../blobs/port/port.ts';
+import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { readChunks } from '../requests/body.ts';
 import { parseRange } from './byte-range.ts';
 import { checkPreconditions, rangeOf } from './preconditions.ts';

@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Mirror } from '../../../../node/blobs/mirror/mirror.ts';
-import type { MirroredContent } from '../../../../node/blobs/peers/mirror-port.ts';
+import type { MirroredContent } from '../../../../node/blobs/api/registry-mirror.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { digestOf } from '../../../support/digest-of.ts';

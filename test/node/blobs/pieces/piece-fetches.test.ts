@@ -3,7 +3,7 @@ import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { type Disk, systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import type { PiecesRequest } from '../../../../node/blobs/pieces/distributions.ts';
+import type { PiecesRequest } from '../../../../node/blobs/peers/short-messages.ts';
 import { PieceFetches, type PieceFetchesDependencies } from '../../../../node/blobs/pieces/piece-fetches.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';

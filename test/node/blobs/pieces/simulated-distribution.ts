@@ -1,5 +1,6 @@
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { Distribution, type Transfer } from '../../../../node/blobs/pieces/distribution.ts';
+import type { Transfer } from '../../../../node/blobs/peers/short-messages.ts';
+import { Distribution } from '../../../../node/blobs/pieces/distribution.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 
 interface Receiver {

@@ -7,7 +7,7 @@ import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
-import type { KeepOptions } from '../../../../node/blobs/port/trees-port.ts';
+import type { KeepOptions } from '../../../../node/blobs/api/job-trees.ts';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { openStore, sample } from '../support.ts';

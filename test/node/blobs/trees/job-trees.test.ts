@@ -8,7 +8,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
 import { materialise, type TreeSource } from '../../../../node/blobs/trees/materialise.ts';
 import { readDirectory } from '../../../../node/blobs/trees/read-directory.ts';
-import type { KeepOptions, TreeBlobs } from '../../../../node/blobs/port/trees-port.ts';
+import type { KeepOptions, TreeBlobs } from '../../../../node/blobs/api/job-trees.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parseMirroredRegistry } from '../../../../node/blobs/mirror/mirrored-registry.ts';
-import type { BlobStore } from '../../../../node/blobs/port/port.ts';
+import type { BlobStore } from '../../../../node/blobs/api/blob-store.ts';
 import { httpRoutes } from '../../../../node/layers/registry/http-routes.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';

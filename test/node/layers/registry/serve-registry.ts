@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import type { BlobUploads } from '../../../../node/blobs/port/port.ts';
+import type { BlobUploads } from '../../../../node/blobs/api/blob-store.ts';
 import { httpRoutes } from '../../../../node/layers/registry/http-routes.ts';
 import type { RegistryContext } from '../../../../node/layers/registry/registry-request.ts';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';

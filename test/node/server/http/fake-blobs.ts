@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { PutResult } from '../../../../node/blobs/port/port.ts';
-import { putAll } from '../../../../node/blobs/port/put-all.ts';
+import type { PutResult } from '../../../../node/blobs/api/blob-store.ts';
+import { putAll } from '../../../../node/blobs/put-all.ts';
 import type { ServedBlobs } from '../../../../node/server/http/routes/blobs.ts';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, describe, expect, it } from 'vitest';
 import { LogArchiver } from '../../../../node/server/logs/log-archiver.ts';
-import type { LogPack } from '../../../../node/blobs/port/logs-port.ts';
+import type { LogPack } from '../../../../node/blobs/api/log-packs.ts';
 import { attemptName, type AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { Command, CommandResult } from '../../../../src/state/proposal.ts';

@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { JobFiles, type JobFilesDependencies } from '../../../../node/worker/files/job-files.ts';
 import { InputWaits } from '../../../../node/worker/files/input-waits.ts';
-import type { JobTrees, OutputPlaces } from '../../../../node/blobs/port/trees-port.ts';
+import type { JobTrees, OutputPlaces } from '../../../../node/blobs/api/job-trees.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { AttemptEnd, LiveJob, Job } from '../../../../src/jobs/job.ts';

@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { fromBufferPromise } from 'yauzl';
 import { blobHash, digester } from '../../../../../node/blobs/bytes/blob-hash.ts';
-import type { BlobStore } from '../../../../../node/blobs/port/port.ts';
+import type { BlobStore } from '../../../../../node/blobs/api/blob-store.ts';
 import { type ArtifactPlan, entriesOf, uploadOf } from '../../../../../node/layers/gitlab/connector/artifacts.ts';
 import { type DownloadOptions, fetchDependencies } from '../../../../../node/layers/gitlab/connector/dependencies.ts';
 import { receivedJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';

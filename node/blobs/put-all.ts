@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
-import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
-import { Rejection } from '../../../src/base/errors.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
-import { BadFrame, FrameDecoder } from '../../platform/libp2p/framing.ts';
-import { digester } from '../bytes/blob-hash.ts';
+import type { BlobName, Digest } from '../../src/content/cas/digest.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import { BadFrame, FrameDecoder } from '../platform/libp2p/framing.ts';
+import { digester } from './bytes/blob-hash.ts';
 
 /** Concurrent puts of one request: they share syncs, on this node and on the members that get copies. */
 const PUTS_AT_ONCE = 256;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { putAll } from '../../../../node/blobs/port/put-all.ts';
-import { joinFrames } from '../../../../node/platform/libp2p/framing.ts';
-import { formatName } from '../../../../src/content/cas/digest.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
-import { chunksOf, nameOf, sample } from '../support.ts';
+import { putAll } from '../../../node/blobs/put-all.ts';
+import { joinFrames } from '../../../node/platform/libp2p/framing.ts';
+import { formatName } from '../../../src/content/cas/digest.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { chunksOf, nameOf, sample } from './support.ts';
 
 const blobs = [1, 4096, 3, 70_000].map((size, at) => sample(at, size));
 

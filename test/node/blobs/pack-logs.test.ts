@@ -1,16 +1,15 @@
 import { appendFileSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { ArchivedLogs } from '../../../../node/server/logs/archived-logs.ts';
-import { LOG_PACK_LIMITS } from '../../../../node/blobs/logs/limits.ts';
-import { packLogs } from '../../../../node/blobs/logs/pack-logs.ts';
-import type { LogPack } from '../../../../node/blobs/port/logs-port.ts';
-import { attemptLayout, type AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
-import { createLogReader } from '../../../../node/worker/logs/log-reader.ts';
-import type { LogOffsets, LogPiece } from '../../../../node/runner/protocol/ports.ts';
-import type { LogRecord } from '../../../../src/state/tables/records.ts';
-import { FakeBlobs } from '../../server/http/fake-blobs.ts';
-import { randomJob, tempDataDir } from '../../runner/support.ts';
+import { ArchivedLogs } from '../../../node/server/logs/archived-logs.ts';
+import { LOG_PACK_LIMITS, packLogs } from '../../../node/blobs/pack-logs.ts';
+import type { LogPack } from '../../../node/blobs/api/log-packs.ts';
+import { attemptLayout, type AttemptKey } from '../../../node/platform/attempts/attempt-layout.ts';
+import { createLogReader } from '../../../node/worker/logs/log-reader.ts';
+import type { LogOffsets, LogPiece } from '../../../node/runner/protocol/ports.ts';
+import type { LogRecord } from '../../../src/state/tables/records.ts';
+import { FakeBlobs } from '../server/http/fake-blobs.ts';
+import { randomJob, tempDataDir } from '../runner/support.ts';
 
 const never = new AbortController().signal;
 const BEGINNING = { stdout: 0, stderr: 0 };

@@ -1,15 +1,26 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { blobName, type Digest, formatName } from '../../../src/content/cas/digest.ts';
-import { Rejection } from '../../../src/base/errors.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
-import type { ArchivedLog } from '../../../src/state/proposal.ts';
-import { type AttemptLayout, attemptLayout, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { formatMark, type OutputMark, parseMarks } from '../../platform/attempts/output-times.ts';
-import { type OutputExtent, partsInOrder } from '../../platform/attempts/parts-in-order.ts';
-import { LOG_PACK_LIMITS } from './limits.ts';
-import type { LogPack } from '../port/logs-port.ts';
+import { blobName, type Digest, formatName } from '../../src/content/cas/digest.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import type { ArchivedLog } from '../../src/state/proposal.ts';
+import { type AttemptLayout, attemptLayout, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
+import { formatMark, type OutputMark, parseMarks } from '../platform/attempts/output-times.ts';
+import { type OutputExtent, partsInOrder } from '../platform/attempts/parts-in-order.ts';
+import type { LogPack } from './api/log-packs.ts';
+
+const KIB = 1024;
+
+/** Internal limits for packing logs into blobs. */
+export const LOG_PACK_LIMITS = {
+  /** A pack is closed when it reaches this size; a larger log gets a pack of its own. */
+  packBytes: 4 * 1024 * KIB,
+  /** Outputs up to this size are read once. Larger ones are read twice: for the hash and for the put. */
+  heldBytes: 16 * KIB,
+  /** Logs that are packed before the thread yields to other work. */
+  logsPerTurn: 64,
+} as const;
 
 export type PutPack = (digest: Digest, bytes: AsyncIterable<Uint8Array>) => Promise<unknown>;
 

@@ -1,0 +1,130 @@
+import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
+import type { ByteRange } from '../bytes/blob-bytes.ts';
+
+/** The blob store as the rest of the node uses it. */
+export interface BlobStore {
+  /**
+   * Accepts the bytes once they are verified and durable; on failure nothing is kept. The bytes of a blob that is
+   * already present are verified but not written again.
+   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`; and the errors of `source`
+   */
+  put(name: BlobName, source: AsyncIterable<Uint8Array>, options?: PutRequest): Promise<PutResult>;
+  /**
+   * Accepts a sequence of small blobs, each preceded by its length (`put-all.ts`), once all are durable.
+   * @returns their names, in order
+   * @throws as `putAll`
+   */
+  putAll(source: AsyncIterable<Uint8Array>): Promise<readonly BlobName[]>;
+  /**
+   * Accepts a file of this machine that is no longer written to, without copying its bytes where it is on the same
+   * disk. The file stays.
+   * @throws as `put`; Rejection `notFound`
+   */
+  putFile(name: BlobName, path: string, options?: Pick<PutRequest, 'keepUntil'>): Promise<PutResult>;
+  /**
+   * `end` of the range is exclusive, and the range is clamped to the size. A blob that is read completely is verified:
+   * the stream ends normally only if the hash matches.
+   * @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed`
+   */
+  open(name: BlobName, range?: ByteRange): Promise<Blob>;
+  /** Null when no member has the blob. */
+  stat(name: BlobName): Promise<{ readonly size: number } | null>;
+  /** The blobs that no member has, in the given order. */
+  missing(names: readonly WantedBlob[]): Promise<readonly BlobName[]>;
+  /**
+   * Copies the blobs that are not on this node to it, where they stay for at least a minute. Large ones arrive from
+   * several members at once.
+   * @throws Rejection `notFound`; Fault `blobUnavailable`, `peerUnreachable`, `diskFull`, `diskFailed`, `corrupt`
+   */
+  fetch(names: readonly BlobName[]): Promise<void>;
+  readonly uploads: BlobUploads;
+}
+
+/**
+ * Uploads of bytes whose hash is known only at the end. They are on this node, and end when it stops or when they are not
+ * used for an hour (`blobUploadIdleMs`). One call at a time uses an upload; others wait a moment for it, and then throw
+ * Rejection `conflict`.
+ */
+export interface BlobUploads {
+  /** @returns the id of a new upload @throws Rejection `tooManyRequests`; Fault `diskFailed` */
+  begin(): Promise<string>;
+  /**
+   * Appends bytes. What arrived stays when the source fails, so that the client can continue there.
+   * @param at the expected size so far; null to append at the end
+   * @returns the size afterwards
+   * @throws Rejection `notFound`, `tooLarge`, `conflict` also when the size is not `at`; Fault `diskFull`; the errors of
+   *   `source`; Fault `diskFailed`: the upload has ended
+   */
+  append(id: string, at: number | null, source: AsyncIterable<Uint8Array>): Promise<number>;
+  /** In bytes. @throws Rejection `notFound` */
+  size(id: string): Promise<number>;
+  /**
+   * Makes the upload a blob, like `put`. The upload has ended then, also when this fails.
+   * @throws Rejection `hashMismatch`, `notFound`, `conflict`
+   */
+  finish(id: string, name: BlobName, options?: Pick<PutRequest, 'keepUntil'>): Promise<PutResult>;
+  /** Removes the upload. @throws Rejection `notFound` */
+  drop(id: string): Promise<void>;
+}
+
+export interface PutRequest {
+  /** The announced size in bytes. */
+  readonly size?: number;
+  /**
+   * Milliseconds since the epoch: until then, for example while the job that made it is kept, other blobs are evicted
+   * first. Blobs that unfinished jobs need are never evicted, with or without this.
+   */
+  readonly keepUntil?: number;
+}
+
+export interface PutResult {
+  readonly size: number;
+  /** The blob was present before the put. */
+  readonly existed: boolean;
+  /** The number of nodes with a durable copy; fewer than configured when no more were reachable. */
+  readonly copies: number;
+}
+
+export interface Blob {
+  /** The size of the whole blob, even when only a range is read. */
+  readonly size: number;
+  readonly stream: AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Counters since the start of the node, except for `blobs`, `bytes`, `capacityBytes` and `copiesMissing`, which are
+ * current values.
+ */
+export interface BlobFigures {
+  readonly blobs: number;
+  readonly bytes: number;
+  readonly capacityBytes: number;
+  readonly evicted: number;
+  readonly damaged: number;
+  readonly scrubbedBytes: number;
+  /** Copies of new blobs made at other members. */
+  readonly copied: number;
+  /** Copies made on other members by repair. */
+  readonly repaired: number;
+  /** Lost or damaged blobs of this node that were restored. */
+  readonly restored: number;
+  /** Copies removed because this node is not one of their holders. */
+  readonly surplusRemoved: number;
+  /** Blobs on this node that lacked a copy elsewhere at the last review. */
+  readonly copiesMissing: number;
+  /** Reads that another member answered. */
+  readonly readElsewhere: number;
+  readonly bytesSent: number;
+  readonly bytesReceived: number;
+}
+
+/** For a leaving node: the number of blobs that would lack copies without it. */
+export interface HandOver {
+  readonly left: number;
+}
+
+/** The addresses of a node's bulk network, and the id of its store. */
+export interface BulkAddresses {
+  readonly addresses: readonly string[];
+  readonly store: string;
+}

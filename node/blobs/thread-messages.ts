@@ -1,0 +1,128 @@
+import type { BlobName, WantedBlob } from '../../src/content/cas/digest.ts';
+import type { BulkSettings } from './network/start-network.ts';
+import type { LogCall, LogPack } from './api/log-packs.ts';
+import type { BlobFigures, BulkAddresses, HandOver, PutResult } from './api/blob-store.ts';
+import type { JobTreesOptions, TreeCall, TreeResults } from './api/job-trees.ts';
+import type { ByteRange } from './bytes/blob-bytes.ts';
+import type { BlobMember } from './peers/holders.ts';
+import type { MirrorCall, MirroredRegistry } from './api/registry-mirror.ts';
+import type { NeededChange } from './local/needed-blobs.ts';
+import type { Acknowledge } from './local/local-store.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import type { PlainError } from '../platform/threads/plain-error.ts';
+import type { Address } from '../platform/net/address.ts';
+import type { TlsConfig } from '../platform/net/tls-config.ts';
+import type { StreamMessage } from '../platform/threads/thread-streams.ts';
+import type { MessagePort } from 'node:worker_threads';
+
+// The messages between the main thread and the blob thread (`blob-thread.ts`). They are plain data.
+
+/** The bytes of `appendUpload` arrive in the stream with the id of the call. */
+export type UploadCall =
+  | { readonly method: 'beginUpload' }
+  | { readonly method: 'appendUpload'; readonly upload: string; readonly at: number | null }
+  | { readonly method: 'uploadSize'; readonly upload: string }
+  | {
+      readonly method: 'finishUpload';
+      readonly upload: string;
+      readonly name: BlobName;
+      readonly keepUntil: number | null;
+    }
+  | { readonly method: 'dropUpload'; readonly upload: string };
+
+/** The bytes of `put` and `putAll` arrive in the stream with the id of the call; those of `open` are returned in it. */
+export type BlobCall =
+  | { readonly method: 'put'; readonly name: BlobName; readonly size: number | null; readonly keepUntil: number | null }
+  | { readonly method: 'putAll' }
+  | {
+      readonly method: 'putFile';
+      readonly name: BlobName;
+      readonly path: string;
+      readonly keepUntil: number | null;
+      readonly acknowledge?: Acknowledge;
+    }
+  | { readonly method: 'open'; readonly name: BlobName; readonly range: ByteRange }
+  | { readonly method: 'stat'; readonly name: BlobName }
+  | { readonly method: 'missing'; readonly names: readonly WantedBlob[]; readonly acknowledge?: Acknowledge }
+  | { readonly method: 'fetch'; readonly names: readonly BlobName[] }
+  /** The trees that unfinished jobs need; `all` replaces the whole set. */
+  | { readonly method: 'need'; readonly change: NeededChange }
+  /** The other members. */
+  | { readonly method: 'members'; readonly members: readonly BlobMember[]; readonly selfLeaves: boolean }
+  | { readonly method: 'bulkAddresses' }
+  | { readonly method: 'handOver' }
+  | UploadCall
+  | TreeCall
+  /** The gRPC server runs in the blob thread, next to the bytes; its calls to the node go through `core`. */
+  | { readonly method: 'serveGrpc'; readonly options: GrpcEdgeOptions; readonly core: MessagePort }
+  | LogCall
+  | MirrorCall
+  | { readonly method: 'figures' }
+  | { readonly method: 'close' };
+
+/** The configuration of the gRPC server. */
+export interface GrpcEdgeOptions extends LayerSettings {
+  readonly listen: Address;
+  readonly tls: TlsConfig | null;
+}
+
+/** What an administrator allows clients of other systems. */
+export interface LayerSettings {
+  /** Hosts from which files may be fetched for clients; empty to disable fetching. */
+  readonly fetchHosts: readonly string[];
+  /** Platform properties of actions that only separate cache entries. */
+  readonly cacheProperties: readonly string[];
+  /** Environment variables of clients that are kept in the events of their builds. */
+  readonly clientEnv: readonly string[];
+}
+
+export interface BlobResults extends TreeResults {
+  readonly put: PutResult;
+  readonly putAll: readonly BlobName[];
+  readonly putFile: PutResult;
+  readonly open: { readonly size: number };
+  readonly stat: { readonly size: number } | null;
+  readonly missing: readonly BlobName[];
+  readonly fetch: null;
+  readonly beginUpload: string;
+  readonly appendUpload: number;
+  readonly uploadSize: number;
+  readonly finishUpload: PutResult;
+  readonly dropUpload: null;
+  readonly need: null;
+  readonly members: null;
+  readonly bulkAddresses: BulkAddresses;
+  readonly handOver: HandOver;
+  readonly serveGrpc: { readonly port: number };
+  readonly packLogs: LogPack;
+  readonly resolveTag: BlobName;
+  readonly provide: null;
+  readonly figures: BlobFigures;
+  readonly close: null;
+}
+
+export type ToThread = { readonly kind: 'call'; readonly id: number; readonly call: BlobCall } | StreamMessage;
+
+export type FromThread =
+  /** Sent once, when the store is open or failed to open. */
+  | { readonly kind: 'opened'; readonly error: PlainError | null }
+  | { readonly kind: 'answer'; readonly id: number; readonly result: BlobResults[keyof BlobResults] }
+  | { readonly kind: 'failed'; readonly id: number; readonly error: PlainError }
+  /** A log line as JSON. */
+  | { readonly kind: 'log'; readonly line: string }
+  | StreamMessage;
+
+/** The data that the thread is started with. */
+export interface BlobThreadData {
+  readonly folder: string;
+  readonly capacityBytes: number;
+  /** The number of nodes that should have each blob. */
+  readonly copies: number;
+  readonly trees: Omit<JobTreesOptions, 'outputBytes'>;
+  readonly logLevel: string;
+  readonly network: BulkSettings;
+  /** Other registries whose content may be fetched; left out: none. */
+  readonly mirrors?: readonly MirroredRegistry[];
+  /** Overrides for tests. */
+  readonly limits?: Partial<BlobLimits>;
+}
