@@ -321,9 +321,7 @@ export const LIMITS = {
   runnerAttempts: 20_000,
   /** Commands and shells that clients run in the jobs of one machine at the same time. */
   execProcesses: 256,
-  /**
-   * How long the client of such a command may leave pings unanswered, as while it is suspended. Then the command ends.
-   */
+  /** How long the client of such a command may ignore pings, as while it is suspended. Then the command ends. */
   execSilentMs: 30 * 60 * 1000,
   /** Ended attempts whose output one machine keeps; the oldest are removed first. */
   keptAttempts: 20_000,
