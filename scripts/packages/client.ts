@@ -1,10 +1,11 @@
 import { copyFile, mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { bundleClient } from './libraries.ts';
 import { npmPack } from './npm-pack.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
+const PAGE = 'docs/reference/client.md';
 /** What it needs of the platform: `AbortSignal.any` came with 20.3. */
 const ENGINES = { node: '>=20.3' };
 const CLIENT = { types: './client.d.ts', default: './client.js' };
@@ -20,8 +21,16 @@ export async function buildClient(name: string, bundled: string, work: string, d
   for (const file of ['client.js', 'client.d.ts']) await copyFile(join(bundled, file), join(work, file));
   await writeManifest(name, work);
   await copyFile(join(ROOT, 'LICENSE'), join(work, 'LICENSE'));
-  await copyFile(join(ROOT, 'docs/reference/client.md'), join(work, 'README.md'));
+  await writeFile(join(work, 'README.md'), withoutLinks(await readFile(join(ROOT, PAGE), 'utf8')));
   return npmPack(work, destination);
+}
+
+/** The package contains no other page of the manual, so each link to one becomes its path in the repository. */
+function withoutLinks(page: string): string {
+  return page.replaceAll(
+    /\[([^\]]+)\]\(([\w./-]+\.md)(?:#[\w-]+)?\)/g,
+    (_link, text: string, path: string) => `${text} (\`${join(dirname(PAGE), path)}\`)`,
+  );
 }
 
 async function writeManifest(name: string, folder: string): Promise<void> {

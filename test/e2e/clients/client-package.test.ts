@@ -39,6 +39,7 @@ describe('the package of the client', () => {
     expect(installed.filter((name) => !name.startsWith('.'))).toEqual(['quorate']);
     const files = await readdir(join(folder, 'node_modules/quorate'));
     expect(files.toSorted()).toEqual(['LICENSE', 'README.md', 'client.d.ts', 'client.js', 'package.json']);
+    expect(await readFile(join(folder, 'node_modules/quorate/README.md'), 'utf8')).not.toMatch(/\]\((?!http|#)/);
     for (const name of ['client.js', 'client.d.ts']) {
       const text = await readFile(join(folder, 'node_modules/quorate', name), 'utf8');
       expect(text, name).not.toMatch(/^\s*(?:import|export)\b.*from\b|\bimport\s*\(|\brequire\s*\(|^import\b/m);
@@ -53,7 +54,7 @@ describe('the package of the client', () => {
 
   it('has the types that programs were written against', async () => {
     const program = await readFile(join(import.meta.dirname, 'client-program.ts'), 'utf8');
-    await writeFile(join(folder, 'program.ts'), program.replace('../../src/client/index.ts', 'quorate/client'));
+    await writeFile(join(folder, 'program.ts'), program.replace('../../../src/client/index.ts', 'quorate/client'));
     expect(await checkTypes(folder, ['program.ts'])).toBe('');
     await writeFile(
       join(folder, 'wrong.ts'),
