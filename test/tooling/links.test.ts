@@ -3,11 +3,16 @@ import { dirname, join, normalize } from 'node:path';
 import { expect, it } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../..');
-const PAGES = ['README.md', 'CONTRIBUTING.md', ...globSync('docs/**/*.md', { cwd: ROOT })];
+const PAGES = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...globSync('docs/**/*.md', { cwd: ROOT })];
 
 it('every link between pages leads to a file and heading that exist', () => {
   const broken = PAGES.flatMap((page) => linksOf(page).filter((link) => !leadsSomewhere(page, link)));
   expect(broken).toEqual([]);
+});
+
+it('the README lists every page of the manual', () => {
+  const manual = globSync('docs/**/*.md', { cwd: ROOT, exclude: ['docs/adr/**'] });
+  expect(linksOf('README.md')).toEqual(expect.arrayContaining(manual));
 });
 
 function linksOf(page: string): readonly string[] {
