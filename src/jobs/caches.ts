@@ -10,23 +10,26 @@ import { relativePath } from './files.ts';
 const ttl = readBy(parseDuration, (ms) => (ms < 1000 || ms > LIMITS.nameTtlMaxMs ? 'must be from 1s to 365d' : null));
 
 const cacheSchema = z.strictObject({
-  key: contentName.meta({
-    description: 'Any text of one line. Jobs of one project with the same key share the cache.',
-  }),
+  key: contentName.describe('Any text of one line. Jobs of one project with the same key share the cache.'),
   path: relativePath
     .refine((path) => namesOfPath(path).length > 0, 'must be a folder below the work folder')
-    .meta({ description: 'The folder, relative to the work folder.' }),
-  fallback: z.array(contentName).max(LIMITS.nameFallbacks).optional().meta({
-    description: 'Key prefixes to try if no cache has the key. The newest match is used.',
-  }),
-  mode: z.enum(['both', 'read', 'write']).optional().meta({
-    description: '`read`: only restore the folder. `write`: only store it. Default: `both`.',
-  }),
-  on: z.enum(['succeeded', 'failed', 'finished']).optional().meta({
-    description:
+    .describe('The folder, relative to the work folder.'),
+  fallback: z
+    .array(contentName)
+    .max(LIMITS.nameFallbacks)
+    .optional()
+    .describe('Key prefixes to try if no cache has the key. The newest match is used.'),
+  mode: z
+    .enum(['both', 'read', 'write'])
+    .optional()
+    .describe('`read`: only restore the folder. `write`: only store it. Default: `both`.'),
+  on: z
+    .enum(['succeeded', 'failed', 'finished'])
+    .optional()
+    .describe(
       'After which attempts the folder is stored. `finished`: after successful and failed ones, but not after cancelled, timed-out or lost ones. Default: `succeeded`.',
-  }),
-  ttl: ttl.optional().meta({ description: `How long the cache is kept after its last use. Default: ${CACHE_TTL}.` }),
+    ),
+  ttl: ttl.optional().describe(`How long the cache is kept after its last use. Default: ${CACHE_TTL}.`),
 });
 export type JobCache = z.infer<typeof cacheSchema>;
 

@@ -29,22 +29,18 @@ export function expectInside(path: string): void {
 }
 
 export const inputsSchema = z.strictObject({
-  rootDigest: readBy(parseFileName)
-    .optional()
-    .meta({ description: 'The root digest of a tree, for example `sha256:…`.' }),
+  rootDigest: readBy(parseFileName).optional().describe('The root digest of a tree, for example `sha256:…`.'),
   outputsOf: z
     .array(z.strictObject({ job: jobReference, at: relativePath.optional() }))
     .max(LIMITS.dependencies)
     .optional()
-    .meta({ description: 'Outputs of jobs that it depends on, each in the folder `at`, or at the root.' }),
+    .describe('Outputs of jobs that it depends on, each in the folder `at`, or at the root.'),
   folders: z
     .array(relativePath)
     .max(LIMITS.outputPatterns)
     .optional()
-    .meta({ description: 'Folders that exist when it starts. They are created unless the trees contain them.' }),
-  writable: z.boolean().optional().meta({
-    description: 'Gives the job its own writable copies of the files. Default: read-only.',
-  }),
+    .describe('Folders that exist when it starts. They are created unless the trees contain them.'),
+  writable: z.boolean().optional().describe('Gives the job its own writable copies of the files. Default: read-only.'),
 });
 
 /** Paths or patterns of the files that are kept from the work folder. Files in `QUORATE_OUTPUTS` are always kept. */

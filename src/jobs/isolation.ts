@@ -22,14 +22,12 @@ const imageName = z
 const command = z.array(text).max(LIMITS.commandArguments);
 
 const imageSchema = z.strictObject({
-  name: imageName.meta({ description: 'For example `debian:12`, `registry.example.com/team/app@sha256:…`.' }),
-  entrypoint: command
+  name: imageName.describe('For example `debian:12`, `registry.example.com/team/app@sha256:…`.'),
+  entrypoint: command.optional().describe("Replaces the image's entrypoint. Empty: `command` is the program itself."),
+  user: text.min(1).max(LIMITS.nameLength).optional().describe('A name or number, or `USER:GROUP`.'),
+  credentials: secretName
     .optional()
-    .meta({ description: "Replaces the image's entrypoint. Empty: `command` is the program itself." }),
-  user: text.min(1).max(LIMITS.nameLength).optional().meta({ description: 'A name or number, or `USER:GROUP`.' }),
-  credentials: secretName.optional().meta({
-    description: 'The name of a secret of its project with `USER:PASSWORD` for the registry.',
-  }),
+    .describe('The name of a secret of its project with `USER:PASSWORD` for the registry.'),
 });
 
 const serviceSchema = z.strictObject({
@@ -38,9 +36,7 @@ const serviceSchema = z.strictObject({
     .string()
     .regex(/^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$/, 'must be a host name')
     .optional()
-    .meta({
-      description: 'The host name by which the job reaches the service. Default: derived from the name of the image.',
-    }),
+    .describe('The host name by which the job reaches the service. Default: derived from the name of the image.'),
   entrypoint: command.optional(),
   command: command.optional(),
   env: environment.optional(),
@@ -49,22 +45,27 @@ const serviceSchema = z.strictObject({
 
 /** The fields of the job spec that separate a job from others. */
 export const isolationFields = {
-  isolation: z.enum(['process', 'sandbox']).optional().meta({
-    description:
+  isolation: z
+    .enum(['process', 'sandbox'])
+    .optional()
+    .describe(
       '`process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides.',
-  }),
-  image: z.union([imageName, imageSchema], 'must be the name of an image, or an object with its name').optional().meta({
-    description: 'The container image to run the job in. `command` is passed to its entrypoint.',
-  }),
+    ),
+  image: z
+    .union([imageName, imageSchema], 'must be the name of an image, or an object with its name')
+    .optional()
+    .describe('The container image to run the job in. `command` is passed to its entrypoint.'),
   services: z
     .array(serviceSchema)
     .max(LIMITS.services)
     .optional()
-    .meta({ description: 'Containers that run alongside a job with an `image`, such as databases.' }),
-  network: z.enum(['outgoing', 'none']).optional().meta({
-    description:
+    .describe('Containers that run alongside a job with an `image`, such as databases.'),
+  network: z
+    .enum(['outgoing', 'none'])
+    .optional()
+    .describe(
       'Network access of a job in a sandbox or an image: `outgoing` (default), or `none`, which allows only the API of the cluster.',
-  }),
+    ),
 };
 
 type ImageSpec = z.infer<typeof imageSchema>;

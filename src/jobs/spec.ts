@@ -31,15 +31,15 @@ export const resourcesSchema = z.strictObject({
     .nonnegative()
     .max(100_000)
     .optional()
-    .meta({ description: 'Number of processors. Fractions are allowed; use 0 for jobs that only wait.' }),
-  memory: size.optional().meta({ description: SIZE }),
+    .describe('Number of processors. Fractions are allowed; use 0 for jobs that only wait.'),
+  memory: size.optional().describe(SIZE),
   gpu: z.int().nonnegative().max(100_000).optional(),
-  disk: size.optional().meta({ description: SIZE }),
+  disk: size.optional().describe(SIZE),
   custom: z
     .record(identifier, z.number().nonnegative().max(1_000_000_000))
     .refine((custom) => Object.keys(custom).length <= LIMITS.customResources, `at most ${LIMITS.customResources} kinds`)
     .optional()
-    .meta({ description: 'Amounts of custom resources, by the names that the runners declare.' }),
+    .describe('Amounts of custom resources, by the names that the runners declare.'),
 });
 
 const TOO_LITTLE = `must be at least ${LIMITS.memoryLimitMinBytes / 2 ** 20}MiB: no program starts with less`;
@@ -52,18 +52,19 @@ const memoryLimit = z.union([
 ]);
 
 export const attemptLimitsSchema = z.strictObject({
-  memory: memoryLimit.optional().meta({
-    description: `${SIZE} An attempt that needs more fails with the reason \`outOfMemory\`.`,
-  }),
-  cpu: z.number().min(0.01).max(100_000).optional().meta({
-    description: 'The maximum number of processors, even if others are idle. Fractions are allowed.',
-  }),
+  memory: memoryLimit.optional().describe(`${SIZE} An attempt that needs more fails with the reason \`outOfMemory\`.`),
+  cpu: z
+    .number()
+    .min(0.01)
+    .max(100_000)
+    .optional()
+    .describe('The maximum number of processors, even if others are idle. Fractions are allowed.'),
   processes: z
     .int()
     .min(1)
     .max(LIMITS.jobProcessesMax)
     .optional()
-    .meta({ description: 'The maximum number of concurrent processes and threads.' }),
+    .describe('The maximum number of concurrent processes and threads.'),
 });
 
 const backoffSchema = z.strictObject({
@@ -78,25 +79,25 @@ export const retryPolicySchema = z.strictObject({
     .min(0)
     .max(LIMITS.retryMax)
     .optional()
-    .meta({ description: 'Maximum number of further attempts after failed or timed-out ones.' }),
+    .describe('Maximum number of further attempts after failed or timed-out ones.'),
   on: z
     .array(z.enum(['failed', 'timedOut']))
     .optional()
-    .meta({ description: 'Which outcomes are retried. Default: both.' }),
+    .describe('Which outcomes are retried. Default: both.'),
   exitCodes: z
     .array(z.int().min(0).max(255))
     .max(256)
     .optional()
-    .meta({ description: 'Only these exit codes are retried. Default: all.' }),
-  backoff: backoffSchema.optional().meta({
-    description: 'Duration between attempts: `initial`, multiplied by `factor` for each further one, up to `max`.',
-  }),
+    .describe('Only these exit codes are retried. Default: all.'),
+  backoff: backoffSchema
+    .optional()
+    .describe('Duration between attempts: `initial`, multiplied by `factor` for each further one, up to `max`.'),
   lostMax: z
     .int()
     .min(0)
     .max(LIMITS.retryMax)
     .optional()
-    .meta({ description: 'Maximum number of further attempts after ones that were lost with their machine.' }),
+    .describe('Maximum number of further attempts after ones that were lost with their machine.'),
 });
 
 const retrySchema = z.union([z.literal('never'), retryPolicySchema], {
@@ -104,12 +105,13 @@ const retrySchema = z.union([z.literal('never'), retryPolicySchema], {
 });
 
 export const dependencyEnd = z.enum(['succeeded', 'failed', 'finished']);
-export const dependencyOn = dependencyEnd.optional().meta({
-  description:
+export const dependencyOn = dependencyEnd
+  .optional()
+  .describe(
     'The final state that the job must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`.',
-});
+  );
 export const dependencySchema = z.strictObject({
-  job: jobReference.meta({ description: 'The id of the job.' }),
+  job: jobReference.describe('The id of the job.'),
   on: dependencyOn,
 });
 
@@ -118,93 +120,96 @@ export const labelsSchema = z
   .refine((labels) => Object.keys(labels).length <= LIMITS.labels, `at most ${LIMITS.labels} labels`);
 
 export const jobSpecSchema = z.strictObject({
-  command: z.array(text).max(LIMITS.commandArguments).meta({
-    description:
+  command: z
+    .array(text)
+    .max(LIMITS.commandArguments)
+    .describe(
       'The program and its arguments. They are not passed to a shell: write `["sh", "-c", "…"]` to use one. Only jobs with an `image` can leave it empty, which runs what the image defines.',
-  }),
+    ),
   ...isolationFields,
-  name: name.optional().meta({ description: 'A display name; need not be unique.' }),
+  name: name.optional().describe('A display name; need not be unique.'),
   project: identifier
     .optional()
-    .meta({ description: 'The project that it runs for. Default: `default`. Projects share a queue fairly.' }),
-  queue: identifier.optional().meta({ description: 'The queue that it waits in. Default: `default`.' }),
-  labels: labelsSchema.optional().meta({ description: 'Lists and events can be filtered by them.' }),
+    .describe('The project that it runs for. Default: `default`. Projects share a queue fairly.'),
+  queue: identifier.optional().describe('The queue that it waits in. Default: `default`.'),
+  labels: labelsSchema.optional().describe('Lists and events can be filtered by them.'),
   env: environment
     .optional()
-    .meta({ description: 'Environment variables, in addition to `PATH`, `HOME` and the others that every job gets.' }),
-  baseEnv: z.enum(['usual', 'none']).optional().meta({
-    description: '`none`: the job gets only `env` and its secrets, and PATH if these do not set it.',
-  }),
-  commandLine: z.boolean().optional().meta({
-    description: 'Appends the `quorate` command of the node to the PATH of the job, also in a sandbox or an image.',
-  }),
-  secrets: secretNames.optional().meta({
-    description: 'Names of secrets of its project. They are set in its environment and masked in its log.',
-  }),
-  workdir: relativePath
+    .describe('Environment variables, in addition to `PATH`, `HOME` and the others that every job gets.'),
+  baseEnv: z
+    .enum(['usual', 'none'])
     .optional()
-    .meta({ description: 'The directory that it starts in, relative to its work folder.' }),
-  stdin: wellFormed.optional().meta({ description: 'The contents of its standard input. Default: empty.' }),
-  inputs: inputsSchema.optional().meta({ description: 'The files in its work folder when it starts.' }),
-  outputs: outputsSchema.optional().meta({
-    description: 'Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`.',
-  }),
-  caches: cachesSchema.optional().meta({
-    description: 'Folders that are restored from earlier jobs of its project, and stored for later ones.',
-  }),
-  resources: resourcesSchema.optional().meta({ description: 'The resources that it needs. Default: one processor.' }),
-  limits: attemptLimitsSchema.optional().meta({
-    description:
+    .describe('`none`: the job gets only `env` and its secrets, and PATH if these do not set it.'),
+  commandLine: z
+    .boolean()
+    .optional()
+    .describe('Appends the `quorate` command of the node to the PATH of the job, also in a sandbox or an image.'),
+  secrets: secretNames
+    .optional()
+    .describe('Names of secrets of its project. They are set in its environment and masked in its log.'),
+  workdir: relativePath.optional().describe('The directory that it starts in, relative to its work folder.'),
+  stdin: wellFormed.optional().describe('The contents of its standard input. Default: empty.'),
+  inputs: inputsSchema.optional().describe('The files in its work folder when it starts.'),
+  outputs: outputsSchema
+    .optional()
+    .describe('Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`.'),
+  caches: cachesSchema
+    .optional()
+    .describe('Folders that are restored from earlier jobs of its project, and stored for later ones.'),
+  resources: resourcesSchema.optional().describe('The resources that it needs. Default: one processor.'),
+  limits: attemptLimitsSchema
+    .optional()
+    .describe(
       'Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit.',
-  }),
+    ),
   constraints: z
     .array(readBy(parseConstraint))
     .max(LIMITS.constraints)
     .optional()
-    .meta({ description: 'Conditions on the labels of a runner, for example `os == linux`. All must be true.' }),
+    .describe('Conditions on the labels of a runner, for example `os == linux`. All must be true.'),
   priority: z
     .int()
     .min(0)
     .max(LIMITS.priorityMax)
     .optional()
-    .meta({ description: `From 0 to ${LIMITS.priorityMax}; higher priorities run first.` }),
-  timeout: timeLimit.optional().meta({ description: 'A duration: how long one attempt may run.' }),
-  idleTimeout: duration(1000, LIMITS.timeoutMaxMs).optional().meta({
-    description: 'A duration of at least `1s`: how long it may run without writing to stdout or stderr.',
-  }),
-  queueTimeout: timeLimit.optional().meta({
-    description: 'A duration: how long it may wait in the queue before it is `expired`.',
-  }),
+    .describe(`From 0 to ${LIMITS.priorityMax}; higher priorities run first.`),
+  timeout: timeLimit.optional().describe('A duration: how long one attempt may run.'),
+  idleTimeout: duration(1000, LIMITS.timeoutMaxMs)
+    .optional()
+    .describe('A duration of at least `1s`: how long it may run without writing to stdout or stderr.'),
+  queueTimeout: timeLimit.optional().describe('A duration: how long it may wait in the queue before it is `expired`.'),
   notBefore: z.iso
     .datetime({ offset: true })
     .optional()
-    .meta({ description: 'It is not queued before this time, in RFC 3339 format.' }),
+    .describe('It is not queued before this time, in RFC 3339 format.'),
   dependsOn: z
     .array(dependencySchema)
     .max(LIMITS.dependencies)
     .refine((all) => new Set(all.map(({ job }) => job)).size === all.length, 'must not list a job twice')
     .optional()
-    .meta({
-      description:
-        'Jobs that have to be final first. If one of them ends in another state than `on` asks for, this job is cancelled.',
-    }),
-  group: groupReference.optional().meta({ description: 'The id of an open group.' }),
-  parent: jobReference.optional().meta({
-    description:
+    .describe(
+      'Jobs that have to be final first. If one of them ends in another state than `on` asks for, this job is cancelled.',
+    ),
+  group: groupReference.optional().describe('The id of an open group.'),
+  parent: jobReference
+    .optional()
+    .describe(
       'The id of a job. Cancelling it cancels this one. Defaults to the current job for submissions from inside a job.',
-  }),
-  detach: z.boolean().optional().meta({ description: 'Keeps the job running when its parent is cancelled.' }),
-  resourceGroup: identifier.optional().meta({
-    description: 'Of all jobs of a project with the same resource group, only one is queued or running at a time.',
-  }),
-  retry: retrySchema.optional().meta({ description: '`never`: at most one attempt, even when its machine is lost.' }),
-  infeasible: z.enum(['wait', 'refuse']).optional().meta({
-    description:
+    ),
+  detach: z.boolean().optional().describe('Keeps the job running when its parent is cancelled.'),
+  resourceGroup: identifier
+    .optional()
+    .describe('Of all jobs of a project with the same resource group, only one is queued or running at a time.'),
+  retry: retrySchema.optional().describe('`never`: at most one attempt, even when its machine is lost.'),
+  infeasible: z
+    .enum(['wait', 'refuse'])
+    .optional()
+    .describe(
       'What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it.',
-  }),
-  retention: duration(1000, LIMITS.retentionMaxMs).optional().meta({
-    description: 'A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`.',
-  }),
+    ),
+  retention: duration(1000, LIMITS.retentionMaxMs)
+    .optional()
+    .describe('A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`.'),
 });
 
 export type JobSpec = z.infer<typeof jobSpecSchema>;

@@ -14,10 +14,10 @@ const position = z
   .optional();
 
 const filter = {
-  principal: text.meta({ description: 'A name such as `token:ci` or `ci`, or the id of a token.' }),
-  action: text.meta({ description: 'The name of an endpoint, such as `createToken`.' }),
-  kind: text.meta({ description: 'The kind of object, such as `secret`.' }),
-  object: text.meta({ description: 'The id or name of an object.' }),
+  principal: text.describe('A name such as `token:ci` or `ci`, or the id of a token.'),
+  action: text.describe('The name of an endpoint, such as `createToken`.'),
+  kind: text.describe('The kind of object, such as `secret`.'),
+  object: text.describe('The id or name of an object.'),
   project: text,
   outcome: z.enum(['allowed', 'refused']).optional(),
 };
@@ -29,10 +29,10 @@ export const listAudit = endpoint({
   summary: 'List entries of the audit log, newest first',
   query: z.strictObject({
     ...filter,
-    since: moment.meta({ description: 'Only entries at or after this time.' }),
-    until: moment.meta({ description: 'Only entries before this time.' }),
+    since: moment.describe('Only entries at or after this time.'),
+    until: moment.describe('Only entries before this time.'),
     limit: pageQuery.limit,
-    cursor: position.meta({ description: 'The `nextCursor` of the previous page.' }),
+    cursor: position.describe('The `nextCursor` of the previous page.'),
     consistency,
   }),
   responses: {
@@ -50,10 +50,7 @@ export const followAudit = endpoint({
   summary: 'Follow the audit log',
   query: z.strictObject(filter),
   headers: z.object({
-    'last-event-id': z
-      .string()
-      .optional()
-      .meta({ description: 'Resume after this entry, on any node. Default: only new entries.' }),
+    'last-event-id': z.string().optional().describe('Resume after this entry, on any node. Default: only new entries.'),
   }),
   responses: {
     200: {

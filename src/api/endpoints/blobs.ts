@@ -12,7 +12,7 @@ export const blobView = z
   .object({
     hash: z.string(),
     size: z.int(),
-    copies: z.int().meta({ description: 'The number of nodes that have stored it durably.' }),
+    copies: z.int().describe('The number of nodes that have stored it durably.'),
   })
   .meta({ id: 'Blob' });
 export type BlobView = Wire<typeof blobView>;
@@ -57,7 +57,7 @@ export const findMissingBlobs = endpoint({
       names: z
         .array(z.string().max(LIMITS.nameLength))
         .max(LIMITS.blobNames)
-        .meta({ description: 'Names of blobs, as `sha256:…`.' }),
+        .describe('Names of blobs, as `sha256:…`.'),
     }),
     { types: 'orUntyped' },
   ),

@@ -12,7 +12,7 @@ import { invitation } from '../views/token-view.ts';
 const DEFAULT_INVITATION_TTL_MS = 60 * 60 * 1000;
 
 const cluster = { 200: { description: 'The cluster.', schema: clusterView } };
-const FORCE = { description: 'Make the change even if no majority of the voters would be alive.' };
+const FORCE = 'Make the change even if no majority of the voters would be alive.';
 
 export const getStats = endpoint({
   method: 'GET',
@@ -43,17 +43,19 @@ export const getCluster = endpoint({
 
 const memberRole = z.strictObject({
   id: nodeId,
-  role: z.enum(['voter', 'learner', 'automatic']).default('voter').meta({
-    description:
+  role: z
+    .enum(['voter', 'learner', 'automatic'])
+    .default('voter')
+    .describe(
       '`voter` promotes a learner, `learner` demotes a voter permanently, `automatic` lets the leader decide again.',
-  }),
-  force: z.boolean().default(false).meta(FORCE),
+    ),
+  force: z.boolean().default(false).describe(FORCE),
 });
 const newMachine = z.strictObject({
   ttl: durationMs
     .pipe(z.number().max(LIMITS.joinTokenTtlMaxMs, 'must be at most 30 days'))
     .default(DEFAULT_INVITATION_TTL_MS)
-    .meta({ description: 'How long the join token is valid. Default: 1h.' }),
+    .describe('How long the join token is valid. Default: 1h.'),
 });
 
 /** With an id, changes the role of that member. Without one, invites a new machine. */
@@ -86,7 +88,7 @@ export const removeMember = endpoint({
       .enum(['true', 'false'])
       .default('false')
       .transform((text) => text === 'true')
-      .meta(FORCE),
+      .describe(FORCE),
   }),
   responses: cluster,
 });
@@ -123,24 +125,21 @@ export const setVoterPolicy = endpoint({
       voters: voters.optional(),
       replaceDeadAfter: z
         .union([z.enum(['automatic', 'never']), durationMs])
-        .meta({
-          description:
-            'When a dead voter is replaced: a duration, `never`, or `automatic` (10m with more than three voters, otherwise never).',
-        })
+        .describe(
+          'When a dead voter is replaced: a duration, `never`, or `automatic` (10m with more than three voters, otherwise never).',
+        )
         .optional(),
       upgradeAfter: z
         .union([z.literal('never'), durationMs])
-        .meta({
-          description:
-            'How long after the upgrade of the last member the level is raised automatically, or `never`. Initially 24h.',
-        })
+        .describe(
+          'How long after the upgrade of the last member the level is raised automatically, or `never`. Initially 24h.',
+        )
         .optional(),
       issuerUrl: issuerUrl
         .nullable()
-        .meta({
-          description:
-            'The URL at which other systems find the keys for identity tokens of jobs. Null disables these tokens.',
-        })
+        .describe(
+          'The URL at which other systems find the keys for identity tokens of jobs. Null disables these tokens.',
+        )
         .optional(),
     }),
   ),

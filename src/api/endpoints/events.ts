@@ -21,23 +21,20 @@ export const followEvents = endpoint({
   project: 'each',
   summary: 'Follow the changes of jobs and of the cluster',
   query: z.strictObject({
-    kind: several(z.enum(EVENT_KINDS)).optional().meta({ description: 'Default: all kinds that the token may read.' }),
-    state: several(z.enum(JOB_STATES))
-      .optional()
-      .meta({ description: 'Only jobs that changed to one of these states.' }),
+    kind: several(z.enum(EVENT_KINDS)).optional().describe('Default: all kinds that the token may read.'),
+    state: several(z.enum(JOB_STATES)).optional().describe('Only jobs that changed to one of these states.'),
     job: z.string().transform(jobId).optional(),
     project: name,
     queue: name,
     group: z.string().transform(groupId).optional(),
     parent: z.string().transform(jobId).optional(),
     label: labelsWanted,
-    after: position.meta({
-      description:
-        'Like `Last-Event-ID`, for clients that cannot set headers. Also accepts an index from `Quorate-Index`.',
-    }),
+    after: position.describe(
+      'Like `Last-Event-ID`, for clients that cannot set headers. Also accepts an index from `Quorate-Index`.',
+    ),
   }),
   headers: z.object({
-    'last-event-id': z.string().optional().meta({ description: 'Resume after this event, on any node.' }),
+    'last-event-id': z.string().optional().describe('Resume after this event, on any node.'),
   }),
   responses: {
     200: {

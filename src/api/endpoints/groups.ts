@@ -23,11 +23,11 @@ export const groupBody = z.strictObject({
     .min(1)
     .max(LIMITS.groupRunningMax)
     .optional()
-    .meta({ description: 'The maximum number of its jobs that are queued or running at a time. Default: no limit.' }),
+    .describe('The maximum number of its jobs that are queued or running at a time. Default: no limit.'),
   failFast: z
     .boolean()
     .optional()
-    .meta({ description: 'The first job that fails, times out, is lost or expires cancels the others.' }),
+    .describe('The first job that fails, times out, is lost or expires cancels the others.'),
 });
 
 export const createGroup = endpoint({

@@ -17,7 +17,7 @@ export const createIdentityToken = endpoint({
         .min(1)
         .max(LIMITS.nameLength)
         .regex(/^\P{Cc}+$/u, 'must not contain control characters')
-        .meta({ description: 'The system that the token is intended for. Other systems must reject it.' }),
+        .describe('The system that the token is intended for. Other systems must reject it.'),
     }),
     { types: 'orUntyped' },
   ),

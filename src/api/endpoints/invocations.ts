@@ -9,7 +9,7 @@ import { invocationView, startOf, toInvocationView } from '../views/invocation-v
 /** Builds, as reported by the tools that run them. */
 
 const params = z.strictObject({ id: z.string().regex(INVOCATION_ID) });
-const cursor = z.string().max(256).optional().meta({ description: 'The `nextCursor` of the previous page.' });
+const cursor = z.string().max(256).optional().describe('The `nextCursor` of the previous page.');
 
 export const listInvocations = endpoint({
   method: 'GET',

@@ -41,10 +41,12 @@ export const submitJob = endpoint({
   own: 'new',
   summary: 'Submit a job',
   query: z.strictObject({
-    keyScope: z.enum(['token', 'group']).optional().meta({
-      description:
+    keyScope: z
+      .enum(['token', 'group'])
+      .optional()
+      .describe(
         'The scope of the idempotency key: the `token` (default), or the `group` of the job, so that all its clients share the key.',
-    }),
+      ),
   }),
   ...submission,
 });
@@ -120,7 +122,7 @@ export const cancelJob = endpoint({
     mode: z
       .enum(['any', 'queued'])
       .default('any')
-      .meta({ description: '`queued`: cancel the job only if it is still waiting or queued.' }),
+      .describe('`queued`: cancel the job only if it is still waiting or queued.'),
   }),
   responses: job,
 });
@@ -143,9 +145,9 @@ export const submitBatch = endpoint({
   summary: 'Submit many jobs, as NDJSON or as one JSON array',
   headers: keyHeaders,
   query: z.strictObject({
-    from: numberIn(z.int().min(1).max(LIMITS.batchJobs)).default(1).meta({
-      description: 'The number of the first line, for a batch that is sent under one key in several requests.',
-    }),
+    from: numberIn(z.int().min(1).max(LIMITS.batchJobs))
+      .default(1)
+      .describe('The number of the first line, for a batch that is sent under one key in several requests.'),
   }),
   body: {
     kind: 'stream',

@@ -18,24 +18,21 @@ export const readLogs = endpoint({
   params: jobParams,
   query: z.strictObject({
     stream: z.enum(['stdout', 'stderr', 'both']).default('both'),
-    follow: flag.meta({ description: 'Keep streaming until the job is final.' }),
+    follow: flag.describe('Keep streaming until the job is final.'),
     tail: numberIn(z.int().min(0).max(TAIL_MAX_LINES))
       .optional()
-      .meta({ description: 'Return only this number of lines from the end.' }),
-    attempt: numberIn(z.int().min(1))
-      .optional()
-      .meta({ description: 'The number of the attempt. Default: the last one.' }),
+      .describe('Return only this number of lines from the end.'),
+    attempt: numberIn(z.int().min(1)).optional().describe('The number of the attempt. Default: the last one.'),
   }),
   headers: z.object({
     accept: z
       .string()
       .optional()
-      .meta({
-        description:
-          '`text/event-stream` returns events with stream, time and text. With `; encoding=base64`, they have the ' +
+      .describe(
+        '`text/event-stream` returns events with stream, time and text. With `; encoding=base64`, they have the ' +
           'bytes in `base64` instead of the text in `data`.',
-      }),
-    'last-event-id': z.string().optional().meta({ description: 'Resume after this event, on any node.' }),
+      ),
+    'last-event-id': z.string().optional().describe('Resume after this event, on any node.'),
   }),
   responses: { 200: { description: 'The output as it was written.', mediaType: 'text/plain' } },
 });

@@ -9,7 +9,7 @@ import { contentNameView, toContentNameView } from '../views/content-name-view.t
 import { endpoint, jsonBody } from './endpoint.ts';
 import { consistency, durationMs, pageOf, pageQuery, several } from '../fields/fields.ts';
 
-const space = nameSpace.meta({ description: 'The kind of name, such as `cache`.' });
+const space = nameSpace.describe('The kind of name, such as `cache`.');
 const project = identifier.default(DEFAULT_NAME);
 /** The names of images depend on each other. */
 const ownSpace = space
@@ -17,7 +17,7 @@ const ownSpace = space
     (text) => !REGISTRY_SPACES.includes(text),
     `is reserved for images (${REGISTRY_SPACES.join(', ')}), which are pushed and deleted through the registry`,
   )
-  .meta({ description: 'The kind of name. Changing a `cache` also needs the scope `jobs:write`.' });
+  .describe('The kind of name. Changing a `cache` also needs the scope `jobs:write`.');
 /** The HTTP API serves only SHA-256 blobs. */
 const blob = readBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'));
 
@@ -35,7 +35,7 @@ export const listNames = endpoint({
     cursor: contentName.optional(),
     space,
     project,
-    prefix: contentName.optional().meta({ description: 'Only names with this prefix.' }),
+    prefix: contentName.optional().describe('Only names with this prefix.'),
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(contentNameView) } },
@@ -63,7 +63,7 @@ export const findName = endpoint({
     fallback: several(contentName)
       .refine(({ length }) => length <= LIMITS.nameFallbacks, `at most ${LIMITS.nameFallbacks}`)
       .optional()
-      .meta({ description: 'A prefix; may be repeated. The first one that matches any name is used.' }),
+      .describe('A prefix; may be repeated. The first one that matches any name is used.'),
     consistency,
   }),
   responses: { 200: { description: 'The name that was found.', schema: contentNameView } },
@@ -80,18 +80,18 @@ export const setName = endpoint({
       space: ownSpace,
       project,
       name: contentName,
-      digest: blob.meta({ description: 'A blob, or the root of a tree, as `sha256:…`.' }),
+      digest: blob.describe('A blob, or the root of a tree, as `sha256:…`.'),
       content: z.enum(['tree', 'blob']),
       parts: z
         .array(blob)
         .max(LIMITS.contentParts)
         .default([])
-        .meta({ description: 'Further blobs that the name keeps from eviction.' }),
+        .describe('Further blobs that the name keeps from eviction.'),
       attributes: labelsSchema.default({}),
       ttl: durationMs
         .pipe(z.number().min(1, 'must be longer than 0').max(LIMITS.nameTtlMaxMs, 'must be at most 365d'))
         .optional()
-        .meta({ description: 'How long the name is kept after its last use. Default: no expiry.' }),
+        .describe('How long the name is kept after its last use. Default: no expiry.'),
     }),
   ),
   responses: {

@@ -4,9 +4,7 @@ import { endpoint } from './endpoint.ts';
 import { anyId, consistency, jobId, jobParams, numberIn } from '../fields/fields.ts';
 import { outputsView } from '../views/outputs-view.ts';
 
-const attempt = numberIn(z.int().min(1))
-  .optional()
-  .meta({ description: 'The number of the attempt. Default: the last one.' });
+const attempt = numberIn(z.int().min(1)).optional().describe('The number of the attempt. Default: the last one.');
 
 export const listOutputs = endpoint({
   method: 'GET',
@@ -17,10 +15,10 @@ export const listOutputs = endpoint({
   params: jobParams,
   query: z.strictObject({
     attempt,
-    path: z.string().min(1).max(LIMITS.treePathBytes).optional().meta({ description: 'Only the file with this path.' }),
-    format: z.enum(['json', 'tar']).default('json').meta({ description: '`tar`: all files in one archive.' }),
+    path: z.string().min(1).max(LIMITS.treePathBytes).optional().describe('Only the file with this path.'),
+    format: z.enum(['json', 'tar']).default('json').describe('`tar`: all files in one archive.'),
     limit: numberIn(z.int().min(1).max(LIMITS.listMax)).default(LIMITS.listMax),
-    cursor: numberIn(z.int().nonnegative()).default(0).meta({ description: 'The `nextCursor` of the previous page.' }),
+    cursor: numberIn(z.int().nonnegative()).default(0).describe('The `nextCursor` of the previous page.'),
     consistency,
   }),
   responses: { 200: { description: 'The output files, each folder before its contents.', schema: outputsView } },

@@ -15,20 +15,21 @@ const size = resourcesSchema.shape.memory.unwrap();
 
 /** Omitted fields are unchanged. */
 export const projectBody = z.strictObject({
-  weight: z.int().min(1).max(LIMITS.projectWeightMax).optional().meta({
-    description: 'Its relative share: at equal priority, a project with twice the weight gets twice the resources.',
-  }),
+  weight: z
+    .int()
+    .min(1)
+    .max(LIMITS.projectWeightMax)
+    .optional()
+    .describe('Its relative share: at equal priority, a project with twice the weight gets twice the resources.'),
   limits: limitsBody
     .extend({
       queued: z.int().min(0).nullable().optional(),
       storage: size.nullable().optional(),
       logs: size.nullable().optional(),
-      requests: z.int().min(1).nullable().optional().meta({ description: 'HTTP requests per second, at each node.' }),
+      requests: z.int().min(1).nullable().optional().describe('HTTP requests per second, at each node.'),
     })
     .optional()
-    .meta({
-      description: 'Limits for its jobs in all queues, including those of the projects below it. Null: no limit.',
-    }),
+    .describe('Limits for its jobs in all queues, including those of the projects below it. Null: no limit.'),
 });
 
 export const listProjects = endpoint({

@@ -11,20 +11,26 @@ const queue = { 200: { description: 'The queue.', schema: queueView } };
 
 /** Omitted fields are unchanged. */
 export const queueBody = z.strictObject({
-  weight: z.int().min(1).max(LIMITS.queueWeightMax).optional().meta({
-    description: 'Its relative share: at equal priority, a queue with twice the weight gets twice the resources.',
-  }),
-  paused: z.boolean().optional().meta({ description: 'Queued jobs are not started; running jobs continue.' }),
+  weight: z
+    .int()
+    .min(1)
+    .max(LIMITS.queueWeightMax)
+    .optional()
+    .describe('Its relative share: at equal priority, a queue with twice the weight gets twice the resources.'),
+  paused: z.boolean().optional().describe('Queued jobs are not started; running jobs continue.'),
   strategy: z.enum(STRATEGIES).optional(),
-  preemption: z.enum(['off', 'requeue']).optional().meta({
-    description: '`requeue`: its jobs may be stopped, and queued again, to make room for jobs of higher priority.',
-  }),
-  limits: limitsBody.optional().meta({ description: 'Limits for all its running jobs together. Null: no limit.' }),
-  projectLimits: limitsBody.optional().meta({ description: 'The same limits for each project in the queue.' }),
-  memory: z.enum(['enforce', 'reserve']).optional().meta({
-    description:
+  preemption: z
+    .enum(['off', 'requeue'])
+    .optional()
+    .describe('`requeue`: its jobs may be stopped, and queued again, to make room for jobs of higher priority.'),
+  limits: limitsBody.optional().describe('Limits for all its running jobs together. Null: no limit.'),
+  projectLimits: limitsBody.optional().describe('The same limits for each project in the queue.'),
+  memory: z
+    .enum(['enforce', 'reserve'])
+    .optional()
+    .describe(
       '`enforce`: the memory that a job requests is also its limit. `reserve`: it is only kept free for the job.',
-  }),
+    ),
   isolation: z
     .array(z.enum(ISOLATIONS))
     .refine(
@@ -34,10 +40,9 @@ export const queueBody = z.strictObject({
     .refine((isolations) => new Set(isolations).size === isolations.length, 'must not contain duplicates')
     .nullable()
     .optional()
-    .meta({
-      description:
-        'The isolations that its jobs may use. The first of `process` and `sandbox` is the default. Null: all are allowed, and the machine chooses the default.',
-    }),
+    .describe(
+      'The isolations that its jobs may use. The first of `process` and `sandbox` is the default. Null: all are allowed, and the machine chooses the default.',
+    ),
 });
 
 export const listQueues = endpoint({

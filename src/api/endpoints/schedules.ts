@@ -20,23 +20,24 @@ const CATCH_UP_MIN_MS = 1000;
 const schedule = { 200: { description: 'The schedule.', schema: scheduleView } };
 
 const settings = {
-  cron: z.string().min(1).meta({
-    description:
-      'A cron expression of five fields, six with seconds, or seven with a year; or a name such as "@daily".',
-  }),
+  cron: z
+    .string()
+    .min(1)
+    .describe('A cron expression of five fields, six with seconds, or seven with a year; or a name such as "@daily".'),
   timeZone: z
     .string()
     .max(LIMITS.nameLength)
     .optional()
-    .meta({ description: `An IANA name, such as "Europe/Stockholm". Default: ${DEFAULT_TIME_ZONE}.` }),
+    .describe(`An IANA name, such as "Europe/Stockholm". Default: ${DEFAULT_TIME_ZONE}.`),
   spec: jobSpecSchema.omit({ parent: true, detach: true, dependsOn: true, notBefore: true }),
-  overlap: z.enum(OVERLAPS).optional().meta({
-    description: 'What a firing does while an earlier job of the schedule is not final. Default: `skip`.',
-  }),
+  overlap: z
+    .enum(OVERLAPS)
+    .optional()
+    .describe('What a firing does while an earlier job of the schedule is not final. Default: `skip`.'),
   catchUp: durationMs
     .pipe(z.number().min(CATCH_UP_MIN_MS, 'must be at least 1s').max(LIMITS.catchUpMaxMs, 'must be at most 365d'))
     .optional()
-    .meta({ description: 'How late a missed firing may still run. Default: 1h.' }),
+    .describe('How late a missed firing may still run. Default: 1h.'),
   paused: z.boolean().optional(),
 };
 

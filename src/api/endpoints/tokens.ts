@@ -34,16 +34,10 @@ export const createToken = endpoint({
   body: jsonBody(
     z.strictObject({
       name: z.string().min(1).max(LIMITS.nameLength).regex(PRINTABLE, 'must not contain control characters'),
-      scopes: z.array(scope).default([]).meta({ description: 'Its permissions in the whole cluster.' }),
-      grants: z
-        .array(grant)
-        .max(LIMITS.grants)
-        .default([])
-        .meta({ description: 'Its permissions in specific projects.' }),
-      ttl: lifetimeMs.optional().meta({ description: 'How long the token is valid. Default: no expiry.' }),
-      runners: runnerTerms
-        .optional()
-        .meta({ description: 'Creates a token for hosted runners, which has no other permissions.' }),
+      scopes: z.array(scope).default([]).describe('Its permissions in the whole cluster.'),
+      grants: z.array(grant).max(LIMITS.grants).default([]).describe('Its permissions in specific projects.'),
+      ttl: lifetimeMs.optional().describe('How long the token is valid. Default: no expiry.'),
+      runners: runnerTerms.optional().describe('Creates a token for hosted runners, which has no other permissions.'),
     }),
   ),
   responses: { 201: { description: 'The new token. Its value is returned only once.', schema: createdToken } },
@@ -56,7 +50,7 @@ export const canI = endpoint({
   summary: "Check whether the caller's token has a scope",
   query: z.strictObject({
     scope,
-    project: identifier.optional().meta({ description: 'The project to check. Default: the whole cluster.' }),
+    project: identifier.optional().describe('The project to check. Default: the whole cluster.'),
   }),
   responses: { 200: { description: 'Whether the token has the scope.', schema: z.object({ allowed: z.boolean() }) } },
 });
@@ -71,7 +65,7 @@ export const exchangeToken = endpoint({
       token: z
         .string()
         .max(LIMITS.identityTokenLength)
-        .meta({ description: 'A JSON Web Token from an identity provider that the cluster knows.' }),
+        .describe('A JSON Web Token from an identity provider that the cluster knows.'),
     }),
     { limit: 'publicBodyBytes' },
   ),
@@ -114,7 +108,7 @@ export const createJoinToken = endpoint({
       ttl: lifetimeMs
         .pipe(z.number().max(LIMITS.joinTokenTtlMaxMs, 'must be at most 30 days'))
         .default(DEFAULT_JOIN_TTL_MS)
-        .meta({ description: 'How long the token is valid. Default: 1h.' }),
+        .describe('How long the token is valid. Default: 1h.'),
     }),
   ),
   responses: { 201: { description: 'The new token. Its value is returned only once.', schema: createdJoinToken } },
@@ -135,10 +129,7 @@ export const revokeToken = endpoint({
   summary: 'Revoke a token',
   params: z.strictObject({ id: anyId.transform((id) => id as TokenId) }),
   query: z.strictObject({
-    created: z
-      .enum(['keep', 'revoke'])
-      .default('keep')
-      .meta({ description: 'What happens to tokens created with it.' }),
+    created: z.enum(['keep', 'revoke']).default('keep').describe('What happens to tokens created with it.'),
   }),
   responses: { 204: { description: 'The token was revoked.' } },
   command: ({ params, query }) => ({

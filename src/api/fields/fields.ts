@@ -25,7 +25,7 @@ export const durationMs = z
   .string()
   .refine(isDuration, { message: 'must be a duration such as "90s", "10m" or "1h"', abort: true })
   .transform(parseDuration)
-  .meta({ description: 'A duration such as "90s", "10m" or "1h".' });
+  .describe('A duration such as "90s", "10m" or "1h".');
 
 /** A token must not be expired when it is created. */
 export const lifetimeMs = durationMs.pipe(z.number().min(1, 'must be longer than 0'));
@@ -37,13 +37,13 @@ const DEFAULT_LIST_LIMIT = 100;
 export const waitMs = durationMs
   .optional()
   .transform((ms) => Math.min(ms ?? DEFAULT_WAIT_MS, LIMITS.waitMaxMs))
-  .meta({ description: `How long to wait. Default: 30s; at most 10m.` });
+  .describe(`How long to wait. Default: 30s; at most 10m.`);
 export const waitQuery = z.strictObject({ timeout: waitMs });
 
 export const consistency = z
   .enum(['linearizable', 'stale'])
   .default('linearizable')
-  .meta({ description: '`stale` reads the replica of this node immediately, which may be out of date.' });
+  .describe('`stale` reads the replica of this node immediately, which may be out of date.');
 export type Consistency = z.output<typeof consistency>;
 export const readQuery = z.strictObject({ consistency });
 
@@ -55,12 +55,12 @@ export function numberIn<Schema extends z.ZodType<unknown, number>>(schema: Sche
 export const pageQuery = {
   limit: numberIn(z.int().min(1).max(LIMITS.listMax))
     .default(DEFAULT_LIST_LIMIT)
-    .meta({ description: `The size of the page, at most ${LIMITS.listMax}.` }),
+    .describe(`The size of the page, at most ${LIMITS.listMax}.`),
   cursor: z
     .string()
     .refine((text): boolean => isJobId(text), 'must be the `nextCursor` of the previous page')
     .optional()
-    .meta({ description: 'The `nextCursor` of the previous page.' }),
+    .describe('The `nextCursor` of the previous page.'),
 };
 
 /** One page of a list, or all of it where `nextCursor` is null. */
@@ -98,7 +98,7 @@ export function several<Item extends z.ZodType<unknown, string>>(item: Item) {
 export const labelsWanted = several(z.string().regex(/^[^=]+=/, 'must be NAME=VALUE'))
   .transform((labels): Readonly<Record<string, string>> => Object.fromEntries(labels.map(splitLabel)))
   .optional()
-  .meta({ description: 'NAME=VALUE; may be repeated, and all must match.' });
+  .describe('NAME=VALUE; may be repeated, and all must match.');
 
 function splitLabel(text: string): [string, string] {
   const at = text.indexOf('=');

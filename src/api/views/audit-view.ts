@@ -9,27 +9,24 @@ export const auditChain = z.enum(AUDIT_CHAINS);
 
 export const auditEntryView = z
   .object({
-    chain: auditChain.meta({
-      description:
-        '`settings`: changes of tokens, members, queues and so on. `access`: commands in running jobs, exchanged identity tokens, backups. `secrets`: their changes, and the jobs that received them. `activity`: jobs, groups, schedules, names. `refused`: refused requests.',
-    }),
-    number: count.meta({ description: 'The position in its chain, from 1.' }),
+    chain: auditChain.describe(
+      '`settings`: changes of tokens, members, queues and so on. `access`: commands in running jobs, exchanged identity tokens, backups. `secrets`: their changes, and the jobs that received them. `activity`: jobs, groups, schedules, names. `refused`: refused requests.',
+    ),
+    number: count.describe('The position in its chain, from 1.'),
     at: time,
-    index: count.meta({ description: 'The index in the replicated log.' }),
-    principal: z
-      .string()
-      .meta({ description: 'The caller, such as `token:NAME` or `job:ID`; `nobody` if it had no valid token.' }),
-    token: z.string().nullable().meta({ description: 'The id of the token.' }),
-    address: z.string().nullable().meta({ description: 'The address of the client.' }),
-    action: z.string().meta({ description: 'The name of the endpoint, such as `createToken`.' }),
-    kind: z.string().meta({ description: 'The kind of the objects.' }),
-    objects: z.array(z.string()).meta({ description: 'Ids or names, at most 64. A token has both.' }),
-    through: z.string().nullable().meta({ description: 'For a batch, its last job; `objects` contains the first.' }),
-    count: count.meta({ description: 'The number of objects, or of refused requests.' }),
+    index: count.describe('The index in the replicated log.'),
+    principal: z.string().describe('The caller, such as `token:NAME` or `job:ID`; `nobody` if it had no valid token.'),
+    token: z.string().nullable().describe('The id of the token.'),
+    address: z.string().nullable().describe('The address of the client.'),
+    action: z.string().describe('The name of the endpoint, such as `createToken`.'),
+    kind: z.string().describe('The kind of the objects.'),
+    objects: z.array(z.string()).describe('Ids or names, at most 64. A token has both.'),
+    through: z.string().nullable().describe('For a batch, its last job; `objects` contains the first.'),
+    count: count.describe('The number of objects, or of refused requests.'),
     project: z.string().nullable(),
-    refused: z.string().nullable().meta({ description: 'The error code; null if the request was allowed.' }),
-    previous: z.string().meta({ description: 'The hash of the previous entry in its chain.' }),
-    hash: z.string().meta({ description: 'SHA-256 of all other fields.' }),
+    refused: z.string().nullable().describe('The error code; null if the request was allowed.'),
+    previous: z.string().describe('The hash of the previous entry in its chain.'),
+    hash: z.string().describe('SHA-256 of all other fields.'),
   })
   .meta({ id: 'AuditEntry' });
 /** Who did what, from where, and whether it was allowed. */
@@ -40,7 +37,7 @@ export const auditPage = z
   .object({
     items: z.array(auditEntryView),
     nextCursor: z.string().nullable(),
-    ends: z.object(ofEachChain(() => end)).meta({ description: 'The last entry of each chain.' }),
+    ends: z.object(ofEachChain(() => end)).describe('The last entry of each chain.'),
   })
   .meta({ id: 'AuditPage' });
 export type AuditPageView = Wire<typeof auditPage>;

@@ -12,19 +12,18 @@ export const memberView = z.object({
   wish: z
     .enum(['voter', 'learner', 'leave'])
     .nullable()
-    .meta({ description: 'The desired role that a user set; null: the leader decides.' }),
-  commitIndex: z
+    .describe('The desired role that a user set; null: the leader decides.'),
+  commitIndex: z.int().nullable().describe('As reported by the member; null if it was not queried or did not respond.'),
+  appliedIndex: z.int().nullable(),
+  lag: z
     .int()
     .nullable()
-    .meta({ description: 'As reported by the member; null if it was not queried or did not respond.' }),
-  appliedIndex: z.int().nullable(),
-  lag: z.int().nullable().meta({
-    description: "The number of entries of the leader's log that it lacks; null if the leader was not queried.",
-  }),
-  lastSeen: time.nullable().meta({
-    description:
+    .describe("The number of entries of the leader's log that it lacks; null if the leader was not queried."),
+  lastSeen: time
+    .nullable()
+    .describe(
       'Its last contact with the leader; null if there was none since the election, or the leader was not queried.',
-  }),
+    ),
 });
 export type MemberView = Wire<typeof memberView>;
 
@@ -41,7 +40,7 @@ export const warningView = z.object({
     'clockWrong',
   ]),
   detail: z.string(),
-  member: z.string().nullable().meta({ description: 'The affected member.' }),
+  member: z.string().nullable().describe('The affected member.'),
 });
 /** A condition that needs the attention of an operator. */
 export type WarningView = Wire<typeof warningView>;
@@ -53,38 +52,38 @@ export type AdviceView = Wire<typeof adviceView>;
 export const clusterView = z
   .object({
     clusterId: z.string(),
-    node: z.string().meta({ description: 'The node that responded.' }),
+    node: z.string().describe('The node that responded.'),
     leader: z.string().nullable(),
     term: z.int(),
     commitIndex: z.int(),
     appliedIndex: z.int(),
     members: z.array(memberView),
-    level: z.int().optional().meta({
-      description:
+    level: z
+      .int()
+      .optional()
+      .describe(
         'Determines which features and formats the members may use; raised after all are upgraded. Version 0.1 does not send it.',
-    }),
+      ),
     upgrade: z
       .object({
-        level: z.int().meta({ description: 'The highest level that this node supports.' }),
-        tooOld: z.array(z.string()).meta({ description: 'The members whose version does not support it.' }),
-        at: time.nullable().meta({ description: 'When the leader raises the level automatically; null: not planned.' }),
+        level: z.int().describe('The highest level that this node supports.'),
+        tooOld: z.array(z.string()).describe('The members whose version does not support it.'),
+        at: time.nullable().describe('When the leader raises the level automatically; null: not planned.'),
       })
       .nullable()
       .optional()
-      .meta({ description: 'The pending upgrade; null if there is none.' }),
-    faultTolerance: z
-      .int()
-      .meta({ description: 'How many more voters may fail before the cluster stops accepting changes.' }),
+      .describe('The pending upgrade; null if there is none.'),
+    faultTolerance: z.int().describe('How many more voters may fail before the cluster stops accepting changes.'),
     warnings: z.array(warningView),
-    advice: z.array(adviceView).optional().meta({ description: 'Recommendations for a safer configuration.' }),
+    advice: z.array(adviceView).optional().describe('Recommendations for a safer configuration.'),
     settings: z.object({
-      voters: z.int().meta({ description: 'The desired number of voters.' }),
-      replaceDeadAfter: z.string().meta({ description: 'A duration, `automatic` or `never`.' }),
-      upgradeAfter: z.string().optional().meta({ description: 'A duration or `never`.' }),
+      voters: z.int().describe('The desired number of voters.'),
+      replaceDeadAfter: z.string().describe('A duration, `automatic` or `never`.'),
+      upgradeAfter: z.string().optional().describe('A duration or `never`.'),
       issuerUrl: z
         .string()
         .optional()
-        .meta({ description: 'The issuer of identity tokens of jobs. Absent: these tokens are disabled.' }),
+        .describe('The issuer of identity tokens of jobs. Absent: these tokens are disabled.'),
     }),
   })
   .meta({ id: 'Cluster' });
@@ -93,7 +92,7 @@ export type ClusterView = Wire<typeof clusterView>;
 export const readiness = z
   .object({
     ready: z.boolean(),
-    missing: z.array(z.string()).meta({ description: 'Human-readable reasons why the node is not ready.' }),
+    missing: z.array(z.string()).describe('Human-readable reasons why the node is not ready.'),
   })
   .meta({ id: 'Readiness' });
 /** Whether a node can accept and run jobs. */

@@ -7,20 +7,20 @@ import type { Wire } from '../fields/wire.ts';
 
 export const contentNameView = z
   .object({
-    space: z.string().meta({ description: 'The kind of name, such as `cache` or `image`.' }),
+    space: z.string().describe('The kind of name, such as `cache` or `image`.'),
     project: z.string(),
     name: z.string(),
-    digest: z.string().meta({ description: 'The blob, or the root of the tree, as `sha256:…`.' }),
+    digest: z.string().describe('The blob, or the root of the tree, as `sha256:…`.'),
     content: z.enum(['tree', 'blob']),
-    parts: z.array(z.string()).meta({ description: 'Further blobs that the name keeps from eviction.' }),
-    bytes: count.meta({ description: 'The size of all its files.' }),
+    parts: z.array(z.string()).describe('Further blobs that the name keeps from eviction.'),
+    bytes: count.describe('The size of all its files.'),
     attributes: z.record(z.string(), z.string()),
-    owner: z.string().meta({ description: 'The principal that set it last.' }),
+    owner: z.string().describe('The principal that set it last.'),
     createdAt: time,
     changedAt: time,
-    usedAt: time.meta({ description: 'The approximate time of its last use: not every use is recorded.' }),
-    ttl: z.string().nullable().meta({ description: 'How long it is kept after its last use; null: no expiry.' }),
-    expiresAt: time.nullable().meta({ description: 'When it expires unless it is used before.' }),
+    usedAt: time.describe('The approximate time of its last use: not every use is recorded.'),
+    ttl: z.string().nullable().describe('How long it is kept after its last use; null: no expiry.'),
+    expiresAt: time.nullable().describe('When it expires unless it is used before.'),
   })
   .meta({ id: 'ContentName' });
 export type ContentNameView = Wire<typeof contentNameView>;

@@ -6,28 +6,27 @@ import { count, time } from '../fields/fields.ts';
 import { toTime, waitView } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
-const runners = count.meta({
-  description: 'The number of runners that this reason excludes. A runner may be counted for several reasons.',
-});
+const runners = count.describe(
+  'The number of runners that this reason excludes. A runner may be counted for several reasons.',
+);
 
 const reason = z.union([
   z.object({
-    kind: z.enum(['lost', 'draining', 'executor', 'attempts', 'parents']).meta({
-      description:
+    kind: z
+      .enum(['lost', 'draining', 'executor', 'attempts', 'parents'])
+      .describe(
         '`draining`: drained or paused. `executor`: hosted runners, which run only jobs with a constraint on the label `executor`. `parents`: full of jobs whose children are not final, which may be waiting for them.',
-    }),
+      ),
     runners,
   }),
   z.object({ kind: z.literal('paused'), queue: z.string(), runners }),
   z.object({
     kind: z.literal('limit'),
-    of: z
-      .enum(['queue', 'project'])
-      .meta({ description: 'Whether it limits the whole queue, or the project within it.' }),
+    of: z.enum(['queue', 'project']).describe('Whether it limits the whole queue, or the project within it.'),
     name: z.string(),
-    queues: z.exactOptional(z.literal('all')).meta({
-      description: 'The limit is that of a project, for its jobs in all queues together.',
-    }),
+    queues: z
+      .exactOptional(z.literal('all'))
+      .describe('The limit is that of a project, for its jobs in all queues together.'),
     runners,
     limit: z.enum(['running', 'cpuMilli', 'memoryBytes']),
     wanted: z.number(),
@@ -37,29 +36,24 @@ const reason = z.union([
   z.object({ kind: z.literal('constraint'), constraint: z.string(), runners }),
   z.object({
     kind: z.literal('resource'),
-    resource: z.string().meta({ description: 'The name includes the unit, except for custom resources.' }),
+    resource: z.string().describe('The name includes the unit, except for custom resources.'),
     wanted: z.number(),
-    mostFree: z.number().meta({ description: 'The largest free amount on any ready runner.' }),
-    mostTotal: z.number().meta({ description: 'The largest total amount on any ready runner.' }),
+    mostFree: z.number().describe('The largest free amount on any ready runner.'),
+    mostTotal: z.number().describe('The largest total amount on any ready runner.'),
     runners,
   }),
 ]);
 
-const preempted = z
-  .object({ times: count, most: count })
-  .meta({ description: 'How often the job was preempted, and the maximum.' });
+const preempted = z.object({ times: count, most: count }).describe('How often the job was preempted, and the maximum.');
 
 const queued = z.object({
   state: z.literal('queued'),
-  ahead: count.meta({
-    description:
-      'Jobs that certainly run before it: those of higher priority, and older ones of its queue and project.',
-  }),
+  ahead: count.describe(
+    'Jobs that certainly run before it: those of higher priority, and older ones of its queue and project.',
+  ),
   runners: count,
-  able: count.meta({
-    description: 'Runners that could run it if they were idle. 0: it cannot start on any known runner.',
-  }),
-  fitting: count.meta({ description: 'Runners that have room for it now.' }),
+  able: count.describe('Runners that could run it if they were idle. 0: it cannot start on any known runner.'),
+  fitting: count.describe('Runners that have room for it now.'),
   reasons: z.array(reason),
   turn: z
     .object({
@@ -70,21 +64,21 @@ const queued = z.object({
       projectWeight: z.number(),
       projectShare: z.number(),
     })
-    .meta({
-      description:
-        'At equal priority, the smaller weighted share comes first. Queues without settings count as `default`, and projects as their top-level project.',
-    }),
-  claim: z.object({ runner: z.string(), since: time, stopping: count }).nullable().meta({
-    description: 'The runner on which attempts are being preempted for it, and how many of them are still stopping.',
-  }),
+    .describe(
+      'At equal priority, the smaller weighted share comes first. Queues without settings count as `default`, and projects as their top-level project.',
+    ),
+  claim: z
+    .object({ runner: z.string(), since: time, stopping: count })
+    .nullable()
+    .describe('The runner on which attempts are being preempted for it, and how many of them are still stopping.'),
   lower: z
     .object({
-      preemptible: count.meta({ description: 'Attempts that may be preempted for it.' }),
+      preemptible: count.describe('Attempts that may be preempted for it.'),
       spared: z
         .record(z.enum(['queue', 'retryNever', 'preemptions', 'ending']), count)
-        .meta({ description: 'The other attempts, by the reason why they cannot be preempted.' }),
+        .describe('The other attempts, by the reason why they cannot be preempted.'),
     })
-    .meta({ description: 'Running attempts of lower priority.' }),
+    .describe('Running attempts of lower priority.'),
   preempted,
 });
 
@@ -94,20 +88,18 @@ const live = z.object({
   attempt: z.int(),
   waitsFor: z
     .exactOptional(z.string())
-    .meta({ description: 'What keeps it from starting, such as inputs on nodes that cannot be reached.' }),
+    .describe('What keeps it from starting, such as inputs on nodes that cannot be reached.'),
   makesRoomFor: z
     .object({ job: z.string(), priority: z.number(), since: time })
     .nullable()
-    .meta({ description: 'The job for which it is being preempted; null if it is not.' }),
+    .describe('The job for which it is being preempted; null if it is not.'),
   preempted,
 });
 
 const waiting = {
   state: z.literal('waiting'),
-  inside: z
-    .exactOptional(count)
-    .meta({ description: 'Jobs of its group or resource group that are queued or running.' }),
-  ahead: z.exactOptional(count).meta({ description: 'Jobs that wait ahead of it.' }),
+  inside: z.exactOptional(count).describe('Jobs of its group or resource group that are queued or running.'),
+  ahead: z.exactOptional(count).describe('Jobs that wait ahead of it.'),
 };
 const [forJobs, forTime, forTurn] = waitView.options;
 
@@ -118,7 +110,7 @@ export const explanationView = z
     forJobs.extend(waiting),
     forTime.extend({
       ...waiting,
-      reason: z.exactOptional(z.string()).meta({ description: 'Why the last attempt is repeated.' }),
+      reason: z.exactOptional(z.string()).describe('Why the last attempt is repeated.'),
     }),
     forTurn.extend(waiting),
     queued,

@@ -19,19 +19,19 @@ const template = jobSpecSchema
     isolation: true,
     network: true,
   })
-  .meta({ description: 'Fields for all jobs from this server. Jobs without an image run in a sandbox.' });
+  .describe('Fields for all jobs from this server. Jobs without an image run in a sandbox.');
 
 const common = {
   url: wellFormed
     .min(1)
     .max(LIMITS.nameLength)
     .refine(isServer, 'must be an http or https URL without a query')
-    .meta({ description: 'The URL of the server, such as `https://gitlab.example`.' }),
+    .describe('The URL of the server, such as `https://gitlab.example`.'),
   ca: z
     .exactOptional(
       wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
     )
-    .meta({ description: 'CA certificates that verify the server, in PEM format.' }),
+    .describe('CA certificates that verify the server, in PEM format.'),
 };
 
 function isServer(text: string): boolean {
@@ -46,13 +46,13 @@ export const gitlabConnectionSettings = z.strictObject({
     .string()
     .regex(/^[\x21-\x7e]+$/, 'must be a token')
     .max(LIMITS.gitlabTokenLength)
-    .meta({ description: 'The runner token from the server (`glrt-…`).' }),
+    .describe('The runner token from the server (`glrt-…`).'),
   maxJobs: z
     .int()
     .min(1)
     .max(LIMITS.gitlabJobs)
     .default(DEFAULT_MAX_JOBS)
-    .meta({ description: 'The maximum number of its jobs in the cluster at a time.' }),
+    .describe('The maximum number of its jobs in the cluster at a time.'),
   job: template.default({}),
 });
 
@@ -62,11 +62,11 @@ export const gitlabConnectionView = z
     ...common,
     maxJobs: z.int(),
     job: template,
-    jobs: z.int().meta({ description: 'Jobs whose result has not been reported to the server yet.' }),
-    state: z.enum(['connected', 'failing', 'closing']).meta({
-      description: '`closing`: it was disconnected, and is deleted when its last job has ended.',
-    }),
-    problem: z.string().nullable().meta({ description: 'Why the cluster gets no jobs from it.' }),
+    jobs: z.int().describe('Jobs whose result has not been reported to the server yet.'),
+    state: z
+      .enum(['connected', 'failing', 'closing'])
+      .describe('`closing`: it was disconnected, and is deleted when its last job has ended.'),
+    problem: z.string().nullable().describe('Why the cluster gets no jobs from it.'),
   })
   .meta({ id: 'GitlabConnection' });
 export type GitlabConnectionView = Wire<typeof gitlabConnectionView>;

@@ -14,14 +14,11 @@ export const groupView = z
     state: z.enum(['open', 'closed', 'finished']),
     maxRunning: z.int().nullable(),
     failFast: z.boolean(),
-    counts: z.record(z.enum(JOB_STATES), count).meta({ description: 'How many of its jobs are in each state.' }),
+    counts: z.record(z.enum(JOB_STATES), count).describe('How many of its jobs are in each state.'),
     createdBy: z.string(),
     createdAt: time,
     finishedAt: time.nullable(),
-    cancelledBy: z
-      .string()
-      .nullable()
-      .meta({ description: 'Who or what cancelled its jobs; null if the group was not cancelled.' }),
+    cancelledBy: z.string().nullable().describe('Who or what cancelled its jobs; null if the group was not cancelled.'),
     index: z.int(),
   })
   .meta({ id: 'Group' });

@@ -36,9 +36,7 @@ const claims = z
     const count = Object.keys(given).length;
     return count > 0 && count <= LIMITS.identityClaims;
   }, `must name 1 to ${LIMITS.identityClaims} claims`)
-  .meta({
-    description: 'All must match. `*` stands for any text. `/a/b` is the member `b` of the claim `a`.',
-  });
+  .describe('All must match. `*` stands for any text. `/a/b` is the member `b` of the claim `a`.');
 
 /** A role stands for its scopes. */
 const givenGrant = z
@@ -53,13 +51,9 @@ const givenGrant = z
 const givenRule = z
   .strictObject({
     claims,
-    scopes: z.array(scope).default([]).meta({ description: 'Permissions in the whole cluster.' }),
-    role: z.enum(['operator', 'admin']).optional().meta({ description: 'Adds the scopes of this role.' }),
-    grants: z
-      .array(givenGrant)
-      .max(LIMITS.grants)
-      .default([])
-      .meta({ description: 'Permissions in specific projects.' }),
+    scopes: z.array(scope).default([]).describe('Permissions in the whole cluster.'),
+    role: z.enum(['operator', 'admin']).optional().describe('Adds the scopes of this role.'),
+    grants: z.array(givenGrant).max(LIMITS.grants).default([]).describe('Permissions in specific projects.'),
   })
   .transform(({ role, scopes, ...rest }) => ({
     ...rest,
@@ -75,28 +69,28 @@ function scopesOf<Role extends string, Name>(
 }
 
 const login = z.strictObject({
-  clientId: short.meta({ description: 'The client id of `quorate` at the provider.' }),
-  scope: short.default('openid').meta({ description: 'The OAuth scope to request, such as `openid groups`.' }),
+  clientId: short.describe('The client id of `quorate` at the provider.'),
+  scope: short.default('openid').describe('The OAuth scope to request, such as `openid groups`.'),
 });
 
 const common = {
-  issuer: issuer.meta({ description: 'The URL of the provider, exactly as in the `iss` claim of its tokens.' }),
-  audience: short.meta({ description: 'The `aud` of the tokens that are meant for this cluster.' }),
-  keys: z.exactOptional(keySet).meta({ description: 'Its public keys. Default: fetched from the provider.' }),
+  issuer: issuer.describe('The URL of the provider, exactly as in the `iss` claim of its tokens.'),
+  audience: short.describe('The `aud` of the tokens that are meant for this cluster.'),
+  keys: z.exactOptional(keySet).describe('Its public keys. Default: fetched from the provider.'),
   ca: z
     .exactOptional(
       wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
     )
-    .meta({ description: 'CA certificates that verify the server, in PEM format.' }),
+    .describe('CA certificates that verify the server, in PEM format.'),
 };
 
 export const identityProviderSettings = z.strictObject({
   ...common,
-  login: z.exactOptional(login).meta({ description: 'Enables interactive logins with `quorate login`.' }),
+  login: z.exactOptional(login).describe('Enables interactive logins with `quorate login`.'),
   ttl: lifetimeMs
     .pipe(z.number().max(LIMITS.exchangedTokenTtlMaxMs, 'must be at most 24 hours'))
     .default(DEFAULT_TTL_MS)
-    .meta({ description: 'The minimum lifetime of the tokens that the cluster issues in exchange. Default: 1h.' }),
+    .describe('The minimum lifetime of the tokens that the cluster issues in exchange. Default: 1h.'),
   rules: z.array(givenRule).max(LIMITS.identityRules).default([]),
 });
 

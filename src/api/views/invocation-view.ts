@@ -11,7 +11,7 @@ export const invocationView = z
     owner: z.string(),
     state: z
       .enum(['running', 'succeeded', 'failed', 'ended'])
-      .meta({ description: '`ended`: the tool exited without reporting a result.' }),
+      .describe('`ended`: the tool exited without reporting a result.'),
     command: z.string().nullable(),
     user: z.string().nullable(),
     tool: z.string().nullable(),
@@ -23,9 +23,7 @@ export const invocationView = z
     cacheHits: z.int().nullable(),
     events: z
       .object({ count: z.int(), bytes: z.int(), blobs: z.array(z.object({ hash: z.string(), size: z.int() })) })
-      .meta({
-        description: 'The number of events, their stored size, and the blobs that contain them, in order.',
-      }),
+      .describe('The number of events, their stored size, and the blobs that contain them, in order.'),
   })
   .meta({ id: 'Invocation' });
 /** A build, or another run of a build tool. What the tool has not reported is null. */

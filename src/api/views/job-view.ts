@@ -9,15 +9,13 @@ import type { Wire } from '../fields/wire.ts';
 const usage = z.object({
   cpuUserMs: z.number(),
   cpuSystemMs: z.number(),
-  maxRssBytes: z
+  maxRssBytes: z.number().nullable().describe('Null if it stayed below the memory usage of the runner process.'),
+  memoryPeakBytes: z
     .number()
-    .nullable()
-    .meta({ description: 'Null if it stayed below the memory usage of the runner process.' }),
-  memoryPeakBytes: z.number().optional().meta({
-    description: 'The peak of all its processes together, including the page cache. Absent: unknown.',
-  }),
-  readBytes: z.number().optional().meta({ description: 'Bytes read from disk.' }),
-  writtenBytes: z.number().optional().meta({ description: 'Bytes written to disk.' }),
+    .optional()
+    .describe('The peak of all its processes together, including the page cache. Absent: unknown.'),
+  readBytes: z.number().optional().describe('Bytes read from disk.'),
+  writtenBytes: z.number().optional().describe('Bytes written to disk.'),
 });
 
 export const attemptView = z.object({
@@ -33,12 +31,12 @@ export const attemptView = z.object({
   usage: usage.nullable(),
   outputs: z
     .object({
-      rootDigest: z.string().meta({ description: 'The digest of the root of the tree, as `sha256:…`.' }),
-      entries: z.int().meta({ description: 'The number of files, folders and symbolic links.' }),
-      bytes: z.int().meta({ description: 'The total size of the files.' }),
+      rootDigest: z.string().describe('The digest of the root of the tree, as `sha256:…`.'),
+      entries: z.int().describe('The number of files, folders and symbolic links.'),
+      bytes: z.int().describe('The total size of the files.'),
     })
     .nullable()
-    .meta({ description: 'Its output files; null if it has none or has not ended.' }),
+    .describe('Its output files; null if it has none or has not ended.'),
 });
 export type AttemptView = Wire<typeof attemptView>;
 
@@ -59,7 +57,7 @@ export const jobView = z
     submittedBy: z.string(),
     submittedAt: time,
     finalAt: time.nullable(),
-    exitCode: z.int().nullable().meta({ description: 'The exit code of the last attempt.' }),
+    exitCode: z.int().nullable().describe('The exit code of the last attempt.'),
     signal: z.string().nullable(),
     reason: z.string().nullable(),
     attempts: z.array(attemptView),
@@ -68,11 +66,11 @@ export const jobView = z
     schedule: z
       .object({
         name: z.string(),
-        due: time.nullable().meta({ description: 'Null if the schedule was triggered manually.' }),
+        due: time.nullable().describe('Null if the schedule was triggered manually.'),
       })
       .nullable()
-      .meta({ description: 'The schedule that submitted it, with the scheduled time; otherwise null.' }),
-    waitsFor: waitView.nullable().meta({ description: 'Why it is not queued yet; null unless it waits.' }),
+      .describe('The schedule that submitted it, with the scheduled time; otherwise null.'),
+    waitsFor: waitView.nullable().describe('Why it is not queued yet; null unless it waits.'),
     index: z.int(),
   })
   .meta({ id: 'Job' });

@@ -6,7 +6,7 @@ export const problem = z
     type: z.string(),
     title: z.string(),
     status: z.int(),
-    code: z.string().meta({ description: 'A stable error code that programs can rely on.' }),
+    code: z.string().describe('A stable error code that programs can rely on.'),
     detail: z.string(),
     field: z.exactOptional(z.string()),
     limit: z.exactOptional(z.object({ name: z.string(), value: z.number() })),

@@ -7,7 +7,7 @@ import { limitsView, share, toLimitsView } from './queue-view.ts';
 import { resourcesView, toResourcesView } from './resources-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
-const bytes = z.int().meta({ description: 'Bytes.' });
+const bytes = z.int().describe('Bytes.');
 
 export const projectView = z
   .object({
@@ -18,18 +18,18 @@ export const projectView = z
         queued: z.int().nullable(),
         storage: bytes.nullable(),
         logs: bytes.nullable(),
-        requests: z.int().nullable().meta({ description: 'HTTP requests per second, at each node.' }),
+        requests: z.int().nullable().describe('HTTP requests per second, at each node.'),
       })
-      .meta({ description: 'Limits for its jobs in all queues together. Null: no limit.' }),
-    queued: count.meta({ description: 'Jobs that are waiting or queued.' }),
-    running: count.meta({ description: 'Live attempts.' }),
+      .describe('Limits for its jobs in all queues together. Null: no limit.'),
+    queued: count.describe('Jobs that are waiting or queued.'),
+    running: count.describe('Live attempts.'),
     used: resourcesView,
     stored: z.object({
-      files: bytes.meta({ description: 'Bytes of output files of retained jobs, caches and images.' }),
+      files: bytes.describe('Bytes of output files of retained jobs, caches and images.'),
       logs: bytes,
     }),
     share,
-    index: z.int().nullable().meta({ description: 'The log index of the last change; null if it has no settings.' }),
+    index: z.int().nullable().describe('The log index of the last change; null if it has no settings.'),
   })
   .meta({ id: 'Project', description: 'The settings and the usage of a project and everything below it.' });
 export type ProjectView = Wire<typeof projectView>;

@@ -12,14 +12,14 @@ export const limitsView = z
   .object({
     running: z.int().nullable(),
     cpu: z.number().nullable(),
-    memory: z.number().nullable().meta({ description: 'Bytes.' }),
+    memory: z.number().nullable().describe('Bytes.'),
   })
-  .meta({ description: 'Null: no limit.' });
+  .describe('Null: no limit.');
 export type QueueLimitsView = Wire<typeof limitsView>;
 
-export const share = z.number().meta({
-  description: 'Its dominant share: the largest fraction that it uses of any resource of the cluster.',
-});
+export const share = z
+  .number()
+  .describe('Its dominant share: the largest fraction that it uses of any resource of the cluster.');
 
 const projectInQueue = z.object({ project: z.string(), queued: count, running: count, used: resourcesView, share });
 
@@ -29,25 +29,24 @@ export const queueView = z
     weight: z.int(),
     paused: z.boolean(),
     strategy: z.enum(STRATEGIES),
-    preemption: z.enum(['off', 'requeue']).meta({
-      description: 'Whether its jobs may be stopped, and queued again, for jobs of higher priority.',
-    }),
+    preemption: z
+      .enum(['off', 'requeue'])
+      .describe('Whether its jobs may be stopped, and queued again, for jobs of higher priority.'),
     limits: limitsView,
     projectLimits: limitsView,
-    memory: z.enum(['enforce', 'reserve']).meta({
-      description: 'Whether the memory that a job requests is also its limit, or is only kept free for it.',
-    }),
-    isolation: z.array(z.enum(ISOLATIONS)).nullable().meta({
-      description: 'The isolations that its jobs may use. Null: all are allowed, and the machine chooses the default.',
-    }),
-    queued: count.meta({ description: 'Jobs that wait for a runner.' }),
-    running: count.meta({ description: 'Live attempts.' }),
+    memory: z
+      .enum(['enforce', 'reserve'])
+      .describe('Whether the memory that a job requests is also its limit, or is only kept free for it.'),
+    isolation: z
+      .array(z.enum(ISOLATIONS))
+      .nullable()
+      .describe('The isolations that its jobs may use. Null: all are allowed, and the machine chooses the default.'),
+    queued: count.describe('Jobs that wait for a runner.'),
+    running: count.describe('Live attempts.'),
     used: resourcesView,
     share,
-    projects: z.array(projectInQueue).meta({ description: 'The projects with queued or running jobs.' }),
-    index: z.int().nullable().meta({
-      description: 'The log index of its last change; null if it has the default settings.',
-    }),
+    projects: z.array(projectInQueue).describe('The projects with queued or running jobs.'),
+    index: z.int().nullable().describe('The log index of its last change; null if it has the default settings.'),
   })
   .meta({ id: 'Queue' });
 export type QueueView = Wire<typeof queueView>;

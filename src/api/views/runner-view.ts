@@ -16,22 +16,23 @@ export const runnerView = z
     free: resourcesView,
     labels: z.record(z.string(), z.string()),
     state: z.enum(['ready', 'draining', 'lost']),
-    paused: z.object({ since: time, reason: z.string() }).optional().meta({
-      description:
+    paused: z
+      .object({ since: time, reason: z.string() })
+      .optional()
+      .describe(
         'Present while the runner is paused: its machine could not start a job or store its files, so it gets no jobs until a self-test succeeds.',
-    }),
+      ),
     hosted: z
       .object({ name: z.string(), token: z.string(), maxJobs: count, resources: z.enum(['counted', 'uncounted']) })
       .optional()
-      .meta({
-        description:
-          'Present for a hosted runner, which is not a member of the cluster and polls any node for jobs with this token. `uncounted`: it manages its capacity itself, and `total` is zero.',
-      }),
-    running: z.array(z.string()).meta({ description: 'Ids of the jobs assigned or running there.' }),
+      .describe(
+        'Present for a hosted runner, which is not a member of the cluster and polls any node for jobs with this token. `uncounted`: it manages its capacity itself, and `total` is zero.',
+      ),
+    running: z.array(z.string()).describe('Ids of the jobs assigned or running there.'),
     load: z
       .object({ load1: z.number(), memoryFree: z.number(), diskFree: z.number() })
       .nullable()
-      .meta({ description: 'The load that the machine last reported; null if there is no recent report.' }),
+      .describe('The load that the machine last reported; null if there is no recent report.'),
   })
   .meta({ id: 'Runner' });
 export type RunnerView = Wire<typeof runnerView>;

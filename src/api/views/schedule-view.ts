@@ -8,23 +8,23 @@ import { toTime } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
 const error = z.object({ code: z.string(), message: z.string() });
-const due = time.nullable().meta({
-  description:
+const due = time
+  .nullable()
+  .describe(
     'The time from the cron expression; for missed firings, the first one. Null if the schedule was triggered.',
-});
+  );
 
 export const firingView = z
   .object({
     due,
     at: time,
     outcome: z.enum(['fired', 'skipped', 'buffered', 'missed', 'refused']),
-    job: z.string().nullable().meta({
-      description: 'The id of the job, if the firing submitted one or will do so when the previous jobs have ended.',
-    }),
-    count: count.meta({
-      description: 'The number of firings that this entry represents: more than one if several were missed.',
-    }),
-    error: error.nullable().meta({ description: 'Why the job was refused.' }),
+    job: z
+      .string()
+      .nullable()
+      .describe('The id of the job, if the firing submitted one or will do so when the previous jobs have ended.'),
+    count: count.describe('The number of firings that this entry represents: more than one if several were missed.'),
+    error: error.nullable().describe('Why the job was refused.'),
   })
   .meta({ id: 'Firing' });
 /** A firing, or a number of times that were missed. */
@@ -37,29 +37,25 @@ export const scheduleView = z
     timeZone: z.string(),
     spec: jobSpecSchema,
     overlap: z.enum(OVERLAPS),
-    catchUp: z.string().meta({ description: 'A duration: how late a missed firing may still run.' }),
+    catchUp: z.string().describe('A duration: how late a missed firing may still run.'),
     paused: z.boolean(),
-    state: z.enum(['active', 'paused', 'over']).meta({
-      description: '`over`: the cron expression has no further times, or is no longer valid.',
-    }),
-    next: z
-      .array(time)
-      .meta({ description: 'The next times at which it fires: several, or one in a list of schedules.' }),
-    unfinished: count.meta({ description: 'The number of its jobs that are not final.' }),
+    state: z
+      .enum(['active', 'paused', 'over'])
+      .describe('`over`: the cron expression has no further times, or is no longer valid.'),
+    next: z.array(time).describe('The next times at which it fires: several, or one in a list of schedules.'),
+    unfinished: count.describe('The number of its jobs that are not final.'),
     buffered: z
       .object({ due, job: z.string() })
       .nullable()
-      .meta({ description: 'The firing that waits until those jobs have ended.' }),
+      .describe('The firing that waits until those jobs have ended.'),
     fired: count,
     skipped: count,
     missed: count,
-    missedCount: z
-      .enum(['exact', 'atLeast'])
-      .meta({ description: '`atLeast`: more firings were missed than were counted.' }),
+    missedCount: z.enum(['exact', 'atLeast']).describe('`atLeast`: more firings were missed than were counted.'),
     refused: count,
-    firings: z.array(firingView).meta({ description: 'The last firings, newest first.' }),
+    firings: z.array(firingView).describe('The last firings, newest first.'),
     lastError: z.object({ at: time, ...error.shape }).nullable(),
-    owner: z.string().meta({ description: 'The principal that submits its jobs.' }),
+    owner: z.string().describe('The principal that submits its jobs.'),
     createdAt: time,
     changedAt: time,
     index: z.int(),

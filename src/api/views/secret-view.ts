@@ -10,7 +10,7 @@ export const secretView = z
     project: z.string(),
     state: z
       .enum(['set', 'lost'])
-      .meta({ description: '`lost`: the cluster was restored from a backup, and the value must be set again.' }),
+      .describe('`lost`: the cluster was restored from a backup, and the value must be set again.'),
     createdAt: time,
     changedAt: time,
   })

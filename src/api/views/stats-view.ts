@@ -9,14 +9,14 @@ export const statsView = z
   .object({
     jobs: z
       .object({ waiting: count, queued: count, assigned: count, running: count })
-      .meta({ description: 'The number of jobs that are not final, by state.' }),
+      .describe('The number of jobs that are not final, by state.'),
     totals: z
       .object({
-        submitted: count.meta({ description: 'Submitted jobs. A manual retry counts as another submission.' }),
-        started: count.meta({ description: 'Attempts that were assigned to a runner.' }),
+        submitted: count.describe('Submitted jobs. A manual retry counts as another submission.'),
+        started: count.describe('Attempts that were assigned to a runner.'),
         ended: z.record(z.enum(FINAL_STATES), count),
       })
-      .meta({ description: 'Counters since the cluster was created.' }),
+      .describe('Counters since the cluster was created.'),
     oldestQueued: z
       .object({
         id: z.string(),
@@ -26,7 +26,7 @@ export const statsView = z
         submittedAt: time,
       })
       .nullable()
-      .meta({ description: 'The queued job that was submitted first.' }),
+      .describe('The queued job that was submitted first.'),
     index: z.int(),
   })
   .meta({ id: 'Stats' });

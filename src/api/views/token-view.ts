@@ -36,37 +36,34 @@ const pool = z
   .regex(/^[A-Za-z0-9._/:+@-]+$/, 'must be a value of the label "pool"');
 
 const limits = {
-  queues: names.meta({ description: 'The queues that its jobs may use. Default: all.' }),
-  priority: z
-    .int()
-    .min(0)
-    .max(LIMITS.priorityMax)
-    .meta({ description: 'The highest priority of its jobs. Default: no limit.' }),
-  isolation: z.array(z.enum(ISOLATIONS)).min(1).max(ISOLATIONS.length).meta({
-    description:
+  queues: names.describe('The queues that its jobs may use. Default: all.'),
+  priority: z.int().min(0).max(LIMITS.priorityMax).describe('The highest priority of its jobs. Default: no limit.'),
+  isolation: z
+    .array(z.enum(ISOLATIONS))
+    .min(1)
+    .max(ISOLATIONS.length)
+    .describe(
       'How its jobs may be isolated. Default: `sandbox` and `image`. A `process` can reach other jobs and the data of the node.',
-  }),
-  images: images.meta({
-    description: 'The images that its jobs may use, such as `team-a/*` or `docker.io/library/debian`. Default: all.',
-  }),
-  secrets: secretNames.meta({
-    description: 'The secrets of the projects that its jobs may use, such as `CI_*`. Default: all.',
-  }),
-  pools: listOf(pool).meta({
-    description: 'Its jobs run only on runners whose label `pool` has one of these values. Default: all runners.',
-  }),
+    ),
+  images: images.describe(
+    'The images that its jobs may use, such as `team-a/*` or `docker.io/library/debian`. Default: all.',
+  ),
+  secrets: secretNames.describe('The secrets of the projects that its jobs may use, such as `CI_*`. Default: all.'),
+  pools: listOf(pool).describe(
+    'Its jobs run only on runners whose label `pool` has one of these values. Default: all runners.',
+  ),
 } satisfies { readonly [Name in keyof Required<JobLimits>]: z.ZodType };
 
 /** What a token may do in some projects. */
 export const grant = z.strictObject({
-  projects: names.meta({ description: 'Names of projects; `team-a/*` stands for all that begin with `team-a/`.' }),
+  projects: names.describe('Names of projects; `team-a/*` stands for all that begin with `team-a/`.'),
   scopes: z.array(z.enum(PROJECT_SCOPES)).min(1),
   ...z.strictObject(limits).exactPartial().shape,
 });
 
 /** For runners that are not members of the cluster. */
 export const runnerTerms = z.strictObject({
-  protocol: z.literal('gitlab').meta({ description: 'The protocol of gitlab-runner.' }),
+  protocol: z.literal('gitlab').describe('The protocol of gitlab-runner.'),
   labels: z
     .record(identifier, z.string().max(LIMITS.nameLength))
     .refine((labels) => Object.keys(labels).length <= LIMITS.labels, `at most ${LIMITS.labels} labels`)
@@ -75,19 +72,19 @@ export const runnerTerms = z.strictObject({
       `the label "${EXECUTOR_LABEL}" follows from the protocol`,
     )
     .default({})
-    .meta({ description: 'Labels of these runners, besides those of their machines.' }),
+    .describe('Labels of these runners, besides those of their machines.'),
   maxJobs: z
     .int()
     .min(1)
     .max(LIMITS.hostedRunnerJobs)
     .default(LIMITS.hostedRunnerJobs)
-    .meta({ description: 'The maximum number of concurrent jobs of each runner.' }),
+    .describe('The maximum number of concurrent jobs of each runner.'),
   waitMs: z
     .int()
     .min(0)
     .max(LIMITS.hostedWaitMaxMs)
     .default(2000)
-    .meta({ description: 'How long a request for a job waits for one, in milliseconds.' }),
+    .describe('How long a request for a job waits for one, in milliseconds.'),
 });
 
 export const tokenView = z
@@ -95,14 +92,14 @@ export const tokenView = z
     id: z.string(),
     name: z.string(),
     scopes: z.array(scope),
-    grants: z.exactOptional(z.array(grant)).meta({ description: 'Permissions in specific projects. Absent: none.' }),
+    grants: z.exactOptional(z.array(grant)).describe('Permissions in specific projects. Absent: none.'),
     expiresAt: time.nullable(),
-    runners: z.exactOptional(runnerTerms).meta({ description: 'Present if the token is for hosted runners only.' }),
+    runners: z.exactOptional(runnerTerms).describe('Present if the token is for hosted runners only.'),
   })
   .meta({ id: 'Token' });
 export type TokenView = Wire<typeof tokenView>;
 
-const secret = z.string().meta({ description: 'The value of the token. It is returned only once.' });
+const secret = z.string().describe('The value of the token. It is returned only once.');
 
 export const createdToken = z.object({ ...tokenView.shape, token: secret }).meta({ id: 'CreatedToken' });
 export type CreatedToken = Wire<typeof createdToken>;
@@ -115,7 +112,7 @@ export type CreatedJoinToken = Wire<typeof createdJoinToken>;
 export const invitation = z
   .object({
     ...createdJoinToken.shape,
-    command: z.string().meta({ description: 'The command to run on the new machine.' }),
+    command: z.string().describe('The command to run on the new machine.'),
   })
   .meta({ id: 'Invitation' });
 /** How another machine becomes a member. */
