@@ -30,7 +30,7 @@ export async function resumePipeline(
   env: NodeJS.ProcessEnv,
 ): Promise<ActivePipeline & AsyncDisposable> {
   await using cleanup = new AsyncDisposableStack();
-  const checkout = await Checkout.open(cleanup, await findProject(settings.directory), null);
+  const checkout = cleanup.use(await Checkout.open(await findProject(settings.directory), null));
   const others = cleanup.use(otherSourcesOf(await remoteOf(checkout), settings, env));
   const changesSince = async (ref: string): Promise<readonly string[]> => {
     const commit = run.record.variables.predefined.find(({ key }) => key === 'CI_COMMIT_SHA')?.value;

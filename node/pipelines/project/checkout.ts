@@ -17,7 +17,7 @@ export async function findProject(directory: string, file = CONFIG_FILE): Promis
 }
 
 /** The files that a pipeline runs on: a working copy, or one of its commits. The user's repository is only read. */
-export class Checkout {
+export class Checkout implements AsyncDisposable {
   readonly folder: string;
   /** Null: the working copy. */
   readonly ref: string | null;
@@ -34,15 +34,16 @@ export class Checkout {
     this.files = found.files;
   }
 
-  /** @param cleanup removes its temporary files @throws UsageError for an unknown ref */
-  static async open(cleanup: AsyncDisposableStack, folder: string, ref: string | null): Promise<Checkout> {
+  /** @throws UsageError for an unknown ref */
+  static async open(folder: string, ref: string | null): Promise<Checkout> {
+    await using cleanup = new AsyncDisposableStack();
     const commit = existsSync(join(folder, '.git')) ? await commitOf(folder, ref ?? 'HEAD') : null;
-    if (ref === null) return new Checkout(cleanup, { folder, ref, commit, files: folderRepository(folder) });
+    if (ref === null) return new Checkout(cleanup.move(), { folder, ref, commit, files: folderRepository(folder) });
     if (commit === null) throw new UsageError(`${folder} has no branch, tag or commit ${ref}`);
     const copy = await temporaryFolder(cleanup);
     await git(copy, ['clone', '--quiet', '--shared', '--no-checkout', '--template=', folder, '.']);
     await git(copy, ['-c', 'core.hooksPath=/dev/null', 'checkout', '--quiet', '--detach', commit]);
-    return new Checkout(cleanup, { folder, ref, commit, files: folderRepository(copy) });
+    return new Checkout(cleanup.move(), { folder, ref, commit, files: folderRepository(copy) });
   }
 
   /** The output of a git command. Null if it fails or prints nothing, or if there is no repository. */
@@ -83,6 +84,11 @@ export class Checkout {
       if ((await this.query('config', '--get-regexp', '^remote\\..*\\.promisor$')) === null) throw error;
       return await this.#fetchHistory(1, origin);
     }
+  }
+
+  /** Removes its temporary files. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#cleanup.disposeAsync();
   }
 
   async #fetchHistory(depth: number, origin: string | null): Promise<readonly ScannedEntry[]> {

@@ -114,7 +114,7 @@ async function openCheckout(
 ): Promise<{ readonly checkout: Checkout; readonly path: string }> {
   const folder = await findProject(directory, file);
   const path = relative(folder, resolve(folder, file));
-  const checkout = await Checkout.open(cleanup, folder, ref ?? null);
+  const checkout = cleanup.use(await Checkout.open(folder, ref ?? null));
   if ((await checkout.files.read(path)) !== null) return { checkout, path };
   throw new UsageError(
     `there is no ${path} in ${ref ?? folder}`,

@@ -1,5 +1,5 @@
-import { EXIT } from '../../../client/exit-codes.ts';
-import { plain } from '../../../client/plain-text.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { followPipeline, hasPassed } from '../../../pipelines/follow-pipeline.ts';
 import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';

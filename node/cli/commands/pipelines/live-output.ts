@@ -5,7 +5,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { logLines } from '../../../client/log-lines.ts';
-import { plain } from '../../../client/plain-text.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { allJobs, fullName, type JobState, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
 import { LABELS } from '../../../pipelines/run/record.ts';
 import { hasEnded } from '../../../pipelines/run/status.ts';

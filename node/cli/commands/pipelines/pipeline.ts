@@ -1,6 +1,6 @@
-import { EXIT } from '../../../client/exit-codes.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
-import { plain } from '../../../client/plain-text.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { checkProject } from '../../../pipelines/check-project.ts';

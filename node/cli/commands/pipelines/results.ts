@@ -1,6 +1,6 @@
 import type { JobView } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
-import { plain } from '../../../client/plain-text.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';
 import { flatten, type PipelineJobView, type PipelineView } from '../../../pipelines/results/pipeline-view.ts';

@@ -2,7 +2,7 @@ import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/te
 import type { Batch } from '../../../../src/testing/scheduler.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
-import { plain } from '../../../client/plain-text.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
 import { textOf, titleOf, VERDICT_WORDS } from '../../../test-runs/results/describe-case.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';

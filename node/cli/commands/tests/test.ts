@@ -1,4 +1,4 @@
-import { EXIT } from '../../../client/exit-codes.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
 import type { Settings } from '../../../test-runs/settings/settings.ts';
 import { openTestRun, runTests } from '../../../test-runs/test-run.ts';

@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
-import { EXIT } from '../../../client/exit-codes.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
-import { plain } from '../../../client/plain-text.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import type { BranchHistory } from '../../../test-runs/history/branch-history.ts';
 import { identifySuite, type SuiteIdentity } from '../../../test-runs/history/identify-suite.ts';
 import { importResults } from '../../../test-runs/history/import-results.ts';

@@ -11,7 +11,6 @@ it('has a history although a partial clone lacks the files of earlier commits', 
   git('config', 'uploadpack.allowFilter', 'true');
   git('clone', '--filter=blob:none', `file://${path}`, 'clone');
   git('-C', 'clone', 'remote', 'set-url', 'origin', join(path, 'absent'));
-  await using cleanup = new AsyncDisposableStack();
-  const checkout = await Checkout.open(cleanup, join(path, 'clone'), null);
+  await using checkout = await Checkout.open(join(path, 'clone'), null);
   expect((await checkout.history(20, null)).map((entry) => entry.path)).toContain('.git/shallow');
 });
