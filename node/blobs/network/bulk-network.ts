@@ -1,23 +1,17 @@
-import { noise } from '@chainsafe/libp2p-noise';
 import type { Libp2p, PrivateKey, Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { tcp } from '@libp2p/tcp';
 import { multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import type { Logger } from 'pino';
 import type { Address } from '../../platform/net/address.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { listenError } from '../../platform/net/listen-error.ts';
 import { multiaddrOf, parseAddress, preferReachable, withPeer } from '../../platform/libp2p/addresses.ts';
 import { BytesResponder, type OpenHandler, readBytes } from '../../platform/libp2p/bytes-channel.ts';
 import { BulkRequests, type RequestHandler } from './bulk-requests.ts';
-import { clusterProtector } from '../../platform/libp2p/protector.ts';
 import { asError } from '../../platform/libp2p/frame-stream.ts';
 import { Gate } from '../../platform/libp2p/gate.ts';
-import { libp2pLogger } from '../../platform/libp2p/libp2p-logger.ts';
-import { connectionOptions } from '../../platform/libp2p/libp2p-options.ts';
-import { muxer } from '../../platform/libp2p/muxer.ts';
+import { startListening, transportOptions } from '../../platform/libp2p/transport.ts';
 import { type NetworkLimits, withLimits } from '../../platform/libp2p/limits.ts';
 import { type ClusterProtocols, clusterProtocols } from '../../platform/libp2p/protocols.ts';
 import { TrafficMeter } from '../../platform/libp2p/traffic.ts';
@@ -223,29 +217,14 @@ export class BulkNetwork {
 }
 
 async function listen(
-  { logger, privateKey, clusterKey }: BulkNetworkDependencies,
+  dependencies: BulkNetworkDependencies,
   address: Address,
   { gate, limits }: { readonly gate: Gate; readonly limits: NetworkLimits },
 ): Promise<Libp2p> {
   const host = await createLibp2p({
-    privateKey,
-    logger: libp2pLogger(logger),
-    nodeInfo: { name: 'quorate', version: '1', userAgent: 'quorate' },
+    ...transportOptions({ ...dependencies, gate }, limits),
     addresses: { listen: [multiaddrOf(address).toString()] },
-    transports: [tcp()],
-    connectionEncrypters: [noise()],
-    streamMuxers: [muxer(limits)],
-    connectionProtector: clusterProtector(clusterKey),
-    connectionGater: gate.connectionGater(),
-    connectionManager: connectionOptions(limits),
-    connectionMonitor: { enabled: false },
-    start: false,
   });
-  try {
-    await host.start();
-  } catch (error) {
-    await Promise.resolve(host.stop()).catch(() => {});
-    throw listenError('bulk', `${address.host}:${address.port}`, error);
-  }
+  await startListening(host, 'bulk', address);
   return host;
 }

@@ -1,32 +1,21 @@
-import { noise } from '@chainsafe/libp2p-noise';
 import { type GossipSub, type GossipsubOpts, gossipsub, StrictSign } from '@libp2p/gossipsub';
 import { type Identify, identify } from '@libp2p/identify';
-import type { Libp2p, PrivateKey } from '@libp2p/interface';
+import type { Libp2p } from '@libp2p/interface';
 import { type KadDHT, kadDHT, passthroughMapper } from '@libp2p/kad-dht';
 import { ping } from '@libp2p/ping';
-import { tcp } from '@libp2p/tcp';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
-import type { Logger } from 'pino';
 import type { Address } from '../net/address.ts';
-import { listenError } from '../net/listen-error.ts';
 import { multiaddrOf, preferReachable } from './addresses.ts';
-import { clusterProtector } from './protector.ts';
 import type { Gate, ProtocolRegistrar } from './gate.ts';
-import { libp2pLogger } from './libp2p-logger.ts';
-import { connectionOptions } from './libp2p-options.ts';
+import { startListening, type TransportDependencies, transportOptions } from './transport.ts';
 import type { NetworkLimits } from './limits.ts';
-import { muxer } from './muxer.ts';
 import type { ClusterProtocols } from './protocols.ts';
 
 export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; dht: KadDHT; events: EventTarget }>;
 
-export interface HostDependencies {
-  readonly logger: Logger;
-  readonly privateKey: PrivateKey;
-  readonly clusterKey: Uint8Array;
+export interface HostDependencies extends TransportDependencies {
   readonly protocols: ClusterProtocols;
-  readonly gate: Gate;
 }
 
 export interface HostOptions {
@@ -41,35 +30,18 @@ export interface HostOptions {
  * @throws Rejection `conflict` when the port is in use; other errors as `listenError`
  */
 export async function startHost(dependencies: HostDependencies, options: HostOptions): Promise<Host> {
-  const { logger, privateKey, clusterKey, gate } = dependencies;
   const { limits } = options;
   const host = await createLibp2p({
-    privateKey,
-    logger: libp2pLogger(logger),
-    nodeInfo: { name: 'quorate', version: '1', userAgent: 'quorate' },
+    ...transportOptions(dependencies, limits),
     addresses: {
       listen: [multiaddrOf(options.listen).toString()],
       announce: options.announce.map(String),
       // Addresses at which other peers claim to observe this node are never announced.
       announceFilter: (addresses) => (options.announce.length > 0 ? [...options.announce] : preferReachable(addresses)),
     },
-    transports: [tcp()],
-    connectionEncrypters: [noise()],
-    streamMuxers: [muxer(limits)],
-    connectionProtector: clusterProtector(clusterKey),
-    connectionGater: gate.connectionGater(),
-    connectionManager: connectionOptions(limits),
-    // Each session sends its own pings, which also detect a frozen process.
-    connectionMonitor: { enabled: false },
     services: services(dependencies, limits),
-    start: false,
   });
-  try {
-    await host.start();
-  } catch (error) {
-    await Promise.resolve(host.stop()).catch(() => {});
-    throw listenError('p2p', `${options.listen.host}:${options.listen.port}`, error);
-  }
+  await startListening(host, 'p2p', options.listen);
   return host;
 }
 
