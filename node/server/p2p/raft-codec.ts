@@ -1,7 +1,7 @@
 import type { Configuration, Message, NodeId, SnapshotMeta } from '../../../raft/types.ts';
 import { unreachable } from '../../../src/base/errors.ts';
 import { decodeEntries, encodeEntries } from '../storage/block-codec.ts';
-import { ByteReader, ByteWriter, MalformedRecord } from '../../platform/libp2p/byte-cursor.ts';
+import { RecordReader, RecordWriter, MalformedRecord } from '../../platform/libp2p/record-codec.ts';
 
 /**
  * Raft messages between nodes. Frame: version u8 · kind u8 · term · from · to · the fields of the kind, in the order of
@@ -27,7 +27,7 @@ const SMALL_MESSAGE_BYTES = 256;
 
 export function encodeMessage(message: Message): Uint8Array {
   const entries = message.kind === 'appendEntries' ? encodeEntries(message.entries) : null;
-  const writer = new ByteWriter(SMALL_MESSAGE_BYTES + (entries?.length ?? 0));
+  const writer = new RecordWriter(SMALL_MESSAGE_BYTES + (entries?.length ?? 0));
   writer.u8(VERSION).u8(KIND_CODES[message.kind]).number(message.term).text(message.from).text(message.to);
   writeContent(writer, message);
   if (entries !== null) writer.rest(entries);
@@ -40,7 +40,7 @@ export function encodeMessage(message: Message): Uint8Array {
  */
 export function decodeMessage(frame: Uint8Array): Message | null {
   try {
-    const reader = new ByteReader(frame);
+    const reader = new RecordReader(frame);
     if (reader.u8() !== VERSION) return null;
     const kind = KINDS.get(reader.u8());
     if (kind === undefined) return null;
@@ -56,7 +56,7 @@ export function decodeMessage(frame: Uint8Array): Message | null {
   }
 }
 
-function writeContent(writer: ByteWriter, message: Message): void {
+function writeContent(writer: RecordWriter, message: Message): void {
   switch (message.kind) {
     case 'requestVote':
       writer.flag(message.phase === 'vote').flag(message.reason === 'transfer');
@@ -102,7 +102,7 @@ function writeContent(writer: ByteWriter, message: Message): void {
 
 /** The fields of the object literals are in the order of the bytes, because they are evaluated in that order. */
 function readContent(
-  reader: ByteReader,
+  reader: RecordReader,
   kind: Message['kind'],
   envelope: { readonly term: number; readonly from: NodeId; readonly to: NodeId },
 ): Message {
@@ -180,17 +180,17 @@ function readNullable<Value>(present: boolean, value: Value): Value | null {
   return null;
 }
 
-function writeSnapshotMeta(writer: ByteWriter, { index, term, configuration }: SnapshotMeta): void {
+function writeSnapshotMeta(writer: RecordWriter, { index, term, configuration }: SnapshotMeta): void {
   writer.number(index).number(term);
   const { voters, outgoing, learners, learnersNext } = configuration;
   for (const nodes of [voters, outgoing, learners, learnersNext]) writer.texts(nodes);
 }
 
-function readSnapshotMeta(reader: ByteReader): SnapshotMeta {
+function readSnapshotMeta(reader: RecordReader): SnapshotMeta {
   return { index: reader.number(), term: reader.number(), configuration: readConfiguration(reader) };
 }
 
-function readConfiguration(reader: ByteReader): Configuration {
+function readConfiguration(reader: RecordReader): Configuration {
   const nodes = (): readonly NodeId[] => reader.texts() as NodeId[];
   return { voters: nodes(), outgoing: nodes(), learners: nodes(), learnersNext: nodes() };
 }

@@ -1,5 +1,5 @@
 /** Writes small binary records, all little endian: numbers as 8 bytes, strings preceded by their length. */
-export class ByteWriter {
+export class RecordWriter {
   #bytes: Buffer;
   #at = 0;
 
@@ -64,7 +64,7 @@ export class MalformedRecord extends Error {
   override readonly name = 'MalformedRecord';
 }
 
-export class ByteReader {
+export class RecordReader {
   readonly #bytes: Buffer;
   #at = 0;
 
