@@ -1,3 +1,4 @@
+import type { Metadata } from '@grpc/grpc-js';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import type { MessageInitShape } from '@bufbuild/protobuf';
@@ -26,7 +27,6 @@ import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import type { EventPacks } from './event-packs.ts';
 import { inBatches } from './in-batches.ts';
 import { withoutEnvironment } from './without-environment.ts';
-import { withoutToken } from './without-token.ts';
 
 export interface BuildEventsDependencies {
   readonly core: Pick<CoreCalls, 'invocation' | 'noteInvocation'>;
@@ -186,4 +186,19 @@ function delimited(payloads: readonly Uint8Array[]): Uint8Array {
   const writer = new BinaryWriter();
   for (const payload of payloads) writer.bytes(payload);
   return writer.finish();
+}
+
+/**
+ * Events contain the flags of a build, including the token in the authorization header. Overwrites it with `*`
+ * characters in place.
+ */
+function withoutToken(bytes: Uint8Array, metadata: Metadata): Uint8Array {
+  const [header = ''] = metadata.get('authorization');
+  const token = /^bearer +(.+)$/i.exec(String(header))?.[1];
+  if (token === undefined) return bytes;
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let at = text.indexOf(token); at !== -1; at = text.indexOf(token, at + token.length)) {
+    text.fill('*', at, at + Buffer.byteLength(token));
+  }
+  return bytes;
 }

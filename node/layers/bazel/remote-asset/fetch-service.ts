@@ -1,8 +1,7 @@
 import { type Duration, durationMs } from '@bufbuild/protobuf/wkt';
 import { status } from '@grpc/grpc-js';
-import { formatName } from '../../../../src/content/cas/digest.ts';
+import { type BlobName, blobName, formatName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { nameByChecksum } from '../translation/checksum.ts';
 import { functionOf, messageOf, valueOf } from '../translation/digests.ts';
 import { requestHeaders } from '../translation/request-headers.ts';
 import { Fetch } from '../protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
@@ -73,4 +72,27 @@ function handlersOf({ host, hosts }: FetchDependencies): Handlers<typeof Fetch.m
 
 function timeoutMs(timeout: Duration | undefined): number {
   return timeout === undefined ? GRPC_LIMITS.fetchMs : Math.max(durationMs(timeout), 0);
+}
+
+const SRI = 'checksum.sri';
+
+/**
+ * The blob name that a file must have, from the qualifiers of a request: `sha256-` and the hash in base64, possibly
+ * among other checksums.
+ * @throws Rejection `invalidRequest` when it is missing, because files are never accepted without a checksum
+ */
+function nameByChecksum(qualifiers: readonly { readonly name: string; readonly value: string }[]): BlobName {
+  const checksums = qualifiers.filter(({ name }) => name === SRI).flatMap(({ value }) => value.trim().split(/\s+/));
+  const sha256 = checksums.find((checksum) => checksum.startsWith('sha256-'));
+  if (sha256 === undefined) {
+    throw new Rejection(
+      'invalidRequest',
+      `files are fetched only with a checksum: add the qualifier ${SRI} with sha256-…`,
+    );
+  }
+  try {
+    return blobName('sha256', Uint8Array.fromBase64(sha256.slice('sha256-'.length)).toHex());
+  } catch {
+    throw new Rejection('invalidRequest', `${SRI}: ${sha256.slice(0, 80)} is not a SHA-256 in base64`);
+  }
 }

@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Remover } from '../../folders/remover.ts';
 import { SPARE_PREFIX } from '../../folders/spare-folders.ts';
+import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
 import { CAPABILITIES } from './container-config.ts';
 import { findRuntime } from './container-runtime.ts';
 import { prepareSeccomp } from './container-seccomp.ts';
@@ -13,7 +14,6 @@ import { findEngine } from './find-engine.ts';
 import { findGpus, GpuPool } from './gpu-devices.ts';
 import type { JobNetworks } from '../network/job-networks.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
-import { createIsOpaque } from './opaque-folder.ts';
 import { sealProgram } from './sealed-program.ts';
 import { createUserNamespaceStages } from './user-namespace-stage.ts';
 import type { ContainerRoot } from './container-root.ts';
@@ -94,4 +94,19 @@ async function tryMounts(
   const { problem } = await runHelper([...within, ...unshare, '/bin/sh', '-c', TRIAL, 'sh', trial]);
   remover.remove(trial);
   return problem;
+}
+
+/** The attribute of a folder that hides the same one in lower layers, as a user without root sets it. */
+const OPAQUE_ATTRIBUTE = 'user.overlay.opaque';
+
+/** @throws Error where the call is not available */
+async function createIsOpaque(): Promise<(folder: string) => boolean> {
+  const library = await loadLibrary();
+  const read = library.getFunction('getxattr', { return: 'i64', arguments: ['pointer', 'pointer', 'pointer', 'u64'] });
+  const arena = createArena(await createAllocator());
+  return (folder) => {
+    arena.reset(2, folder.length + OPAQUE_ATTRIBUTE.length);
+    // With no space for the value, it returns the size of that.
+    return Number(read(arena.string(folder), arena.string(OPAQUE_ATTRIBUTE), 0n, 0n)) > 0;
+  };
 }

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
@@ -19,9 +20,7 @@ import type { Handlers } from '../../../grpc/service.ts';
 import { statusOf } from '../../../grpc/status.ts';
 import { packed, unpacked } from './compression.ts';
 import { directoriesOf } from './directories.ts';
-import { mapConcurrently } from './map-concurrently.ts';
-import { spliceBlob } from './splice-blob.ts';
-import { splitBlob } from './split-blob.ts';
+import { spliceBlob, splitBlob } from './split-and-splice.ts';
 import type { CasStore } from './store.ts';
 
 type Methods = typeof ContentAddressableStorage.method;
@@ -134,4 +133,14 @@ function compressionOf(compressor: Compressor): Compression {
   if (compressor === Compressor.IDENTITY) return 'identity';
   if (compressor === Compressor.ZSTD) return 'zstd';
   throw new Rejection('notSupported', `the compression ${Compressor[compressor]} is not supported`);
+}
+
+/** Processes a limited number of items at a time and returns the results in order. */
+async function mapConcurrently<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  return await Readable.from(items)
+    .map(async (item: Item) => await work(item), { concurrency: GRPC_LIMITS.batchConcurrency })
+    .toArray();
 }
