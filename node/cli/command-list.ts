@@ -1,39 +1,98 @@
-import { declareCaches } from './commands/caches/cache-commands.ts';
-import type { Declare } from './flags/declare.ts';
-import { declareGitlab } from './commands/gitlab/gitlab-commands.ts';
-import { declareGroups } from './commands/groups/group-commands.ts';
-import { declareJobs } from './commands/jobs/job-commands.ts';
-import { declareMachines } from './commands/cluster/machine-commands.ts';
-import { declareMore } from './more-commands.ts';
+import { AUDIT } from './commands/audit/audit-commands.ts';
+import { BLOB } from './commands/blobs/blob-commands.ts';
+import { BUILDS } from './commands/builds/build-commands.ts';
+import { CACHE } from './commands/caches/cache-commands.ts';
+import { BACKUP, CLUSTER, DRAIN, RUNNERS, UNDRAIN } from './commands/cluster/cluster-commands.ts';
+import { GITLAB } from './commands/gitlab/gitlab-commands.ts';
+import { GROUP } from './commands/groups/group-commands.ts';
+import { IDENTITY_PROVIDER, IDENTITY_TOKEN, LOGIN, LOGOUT } from './commands/identities/identity-commands.ts';
+import {
+  BATCH,
+  CANCEL,
+  EVENTS,
+  EXEC,
+  EXPLAIN,
+  GET,
+  JOBS,
+  LOGS,
+  RETRY,
+  RUN,
+  SHELL,
+  STATUS,
+  SUBMIT,
+  WAIT,
+} from './commands/jobs/job-commands.ts';
+import { DEV, UP } from './commands/node/node-commands.ts';
+import { RECOVER, REJOIN, RESTORE } from './commands/node/recovery-commands.ts';
 import { PIPELINE } from './commands/pipelines/pipeline-commands.ts';
-import { declareProjects } from './commands/projects/project-commands.ts';
+import { COMPLETION, SHOW_VERSION } from './commands/program/program-commands.ts';
+import { PROJECT } from './commands/projects/project-commands.ts';
 import { QUEUES } from './commands/queues/queue-commands.ts';
-import { declareSchedules } from './commands/schedules/schedule-commands.ts';
-import { declareSecrets } from './commands/secrets/secret-commands.ts';
-import { declareSubmitting } from './commands/jobs/submitting-commands.ts';
+import { SCHEDULE } from './commands/schedules/schedule-commands.ts';
+import { SECRET } from './commands/secrets/secret-commands.ts';
 import { TEST, TESTS } from './commands/tests/test-commands.ts';
-import { declareNodeCommands } from './commands/node/node-commands.ts';
-import { declareRecoveryCommands } from './commands/node/recovery-commands.ts';
+import { AUTH, TOKEN } from './commands/tokens/token-commands.ts';
+import { TOP } from './commands/top/top-commands.ts';
 import { type LazyCommand, withAction } from './flags/define-command.ts';
 
 /** All commands, under the headings and in the order of the help. An action is imported only when its command runs. */
-export const COMMANDS: Readonly<Record<string, readonly (LazyCommand | ((declare: Declare) => void))[]>> = {
-  'Nodes:': [declareNodeCommands],
-  'Submitting:': [declareSubmitting],
+export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
+  'Nodes:': [
+    withAction(DEV, () => import('./commands/node/dev.ts')),
+    withAction(UP, () => import('./commands/node/up.ts')),
+  ],
+  'Submitting:': [
+    withAction(RUN, () => import('./commands/jobs/run.ts')),
+    withAction(SUBMIT, () => import('./commands/jobs/submit.ts')),
+    withAction(BATCH, () => import('./commands/jobs/batch.ts')),
+  ],
   'Jobs:': [
-    declareJobs,
-    declareGroups,
+    withAction(JOBS, () => import('./commands/jobs/jobs.ts')),
+    withAction(BUILDS, () => import('./commands/builds/builds.ts')),
+    withAction(STATUS, () => import('./commands/jobs/status.ts')),
+    withAction(EXPLAIN, () => import('./commands/jobs/explain.ts')),
+    withAction(WAIT, () => import('./commands/jobs/wait.ts')),
+    withAction(LOGS, () => import('./commands/jobs/logs.ts')),
+    withAction(EXEC, () => import('./commands/jobs/exec.ts')),
+    withAction(SHELL, () => import('./commands/jobs/exec.ts')),
+    withAction(EVENTS, () => import('./commands/jobs/events.ts')),
+    withAction(GET, () => import('./commands/jobs/get.ts')),
+    withAction(CANCEL, () => import('./commands/jobs/cancel.ts')),
+    withAction(RETRY, () => import('./commands/jobs/retry.ts')),
+    withAction(GROUP, () => import('./commands/groups/group.ts')),
     withAction(QUEUES, () => import('./commands/queues/queues.ts')),
-    declareProjects,
-    declareSchedules,
-    declareSecrets,
-    declareCaches,
+    withAction(PROJECT, () => import('./commands/projects/projects.ts')),
+    withAction(SCHEDULE, () => import('./commands/schedules/schedules.ts')),
+    withAction(SECRET, () => import('./commands/secrets/secrets.ts')),
+    withAction(CACHE, () => import('./commands/caches/caches.ts')),
     withAction(PIPELINE, () => import('./commands/pipelines/pipeline.ts')),
     withAction(TEST, () => import('./commands/tests/test.ts')),
     withAction(TESTS, () => import('./commands/tests/tests.ts')),
-    declareGitlab,
+    withAction(GITLAB, () => import('./commands/gitlab/gitlab.ts')),
   ],
-  'Machines:': [declareMachines],
-  'More:': [declareMore],
-  'Recovery:': [declareRecoveryCommands],
+  'Machines:': [
+    withAction(TOP, () => import('./commands/top/top.ts')),
+    withAction(RUNNERS, () => import('./commands/cluster/runners.ts')),
+    withAction(DRAIN, () => import('./commands/cluster/runners.ts')),
+    withAction(UNDRAIN, () => import('./commands/cluster/runners.ts')),
+    withAction(CLUSTER, () => import('./commands/cluster/cluster.ts')),
+  ],
+  'More:': [
+    withAction(TOKEN, () => import('./commands/tokens/token.ts')),
+    withAction(AUTH, () => import('./commands/tokens/token.ts')),
+    withAction(LOGIN, () => import('./commands/identities/login.ts')),
+    withAction(LOGOUT, () => import('./commands/identities/login.ts')),
+    withAction(IDENTITY_PROVIDER, () => import('./commands/identities/identity-providers.ts')),
+    withAction(IDENTITY_TOKEN, () => import('./commands/identities/identity-providers.ts')),
+    withAction(AUDIT, () => import('./commands/audit/audit.ts')),
+    withAction(BLOB, () => import('./commands/blobs/blob.ts')),
+    withAction(BACKUP, () => import('./commands/cluster/backup.ts')),
+    withAction(COMPLETION, () => import('./commands/program/completion.ts')),
+    withAction(SHOW_VERSION, () => import('./commands/program/version.ts')),
+  ],
+  'Recovery:': [
+    withAction(RECOVER, () => import('./commands/node/recover.ts')),
+    withAction(REJOIN, () => import('./commands/node/rejoin.ts')),
+    withAction(RESTORE, () => import('./commands/node/restore.ts')),
+  ],
 };

@@ -1,8 +1,15 @@
-import { type Command, CommanderError } from 'commander';
-import { type CommandContext, processContext } from './terminal/command-context.ts';
-import { EXIT } from '../client/exit-codes.ts';
+import { Command, CommanderError, Option } from 'commander';
+import { EXIT } from './terminal/exit-codes.ts';
+import { COMMANDS } from './command-list.ts';
+import { addCommand, addFlags } from './flags/add-command.ts';
+import { CONNECTION_FLAGS } from './flags/options.ts';
 import { expectUtf8Arguments } from './flags/raw-arguments.ts';
-import { buildProgram, VERSION_REQUESTED } from './program.ts';
+import { type CommandContext, processContext } from './terminal/command-context.ts';
+import type { Output } from './terminal/output.ts';
+import { actionContext } from './terminal/result.ts';
+
+/** The code of the CommanderError that `--version` ends the parsing with. */
+const VERSION_REQUESTED = 'quorate.version';
 
 /** Runs the command that the arguments name, and ends the process with its exit code. */
 export async function runProgram(args: readonly string[]): Promise<never> {
@@ -27,8 +34,9 @@ export async function runCommand(context: CommandContext, args: readonly string[
     return code;
   } catch (error) {
     if (error instanceof CommanderError && error.code === VERSION_REQUESTED) {
-      const { version } = await import('./commands/program/version.ts');
-      return version(context, [], format === 'json' ? { json: true } : {});
+      const { versionResult } = await import('./commands/program/version.ts');
+      await actionContext(context, format).print(versionResult());
+      return EXIT.done;
     }
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.done;
     const { reportError } = await import('./terminal/report-error.ts');
@@ -37,6 +45,65 @@ export async function runCommand(context: CommandContext, args: readonly string[
       await reportError(context.stderr, await usageErrorOf(error, `${pathOf(program, args)} --help`), { format });
     return EXIT.usage;
   }
+}
+
+/**
+ * Builds the parser for all commands. It imports no action, so that the help and every command start quickly.
+ */
+export function buildProgram(context: CommandContext, onEnd: (exitCode: number) => void): Command {
+  const program = new Command('quorate')
+    .description('A job API on a peer-to-peer cluster: submit a job to any node, and the cluster runs it.')
+    .usage('COMMAND [OPTIONS]')
+    .enablePositionalOptions()
+    .exitOverride()
+    .showSuggestionAfterError()
+    .configureHelp({ sortSubcommands: false, showGlobalOptions: false })
+    .configureOutput({
+      outputError: (text, write) => write(describeUsageError(text)),
+      writeOut: (text) => writeHelp(context.stdout, text),
+      writeErr: (text) => writeHelp(context.stderr, text),
+    })
+    .helpCommand('help [COMMAND]', 'show the help of a command')
+    .helpOption('-h, --help', 'show this help');
+  addFlags(program, CONNECTION_FLAGS);
+  program.addOption(new Option('--version', 'print the version')).on('option:version', () => {
+    throw new CommanderError(0, VERSION_REQUESTED, 'the version was requested');
+  });
+  program.addHelpText(
+    'after',
+    `
+Environment:
+  QUORATE_URL    addresses of nodes, separated by commas (default: http://127.0.0.1:8750)
+  QUORATE_TOKEN  access token
+
+Exit codes: 0 success, 1 failure (run: the job's exit code), 2 invalid usage, 3 no node reachable, 4 refused.
+
+Start here:  quorate dev   then, in another terminal:   quorate run -- echo hi`,
+  );
+  const host = { program, context, onEnd };
+  for (const [heading, commands] of Object.entries(COMMANDS)) {
+    program.commandsGroup(heading);
+    for (const command of commands) addCommand(host, command);
+  }
+  showHelpAfterErrors(program, 'quorate');
+  return program;
+}
+
+/** The parser cannot wait. A failure is found when the stream is flushed. */
+function writeHelp(output: Output, text: string): void {
+  output.write(text).catch(() => undefined);
+}
+
+/** @param text from the parser, such as `error: unknown option '--frob'`, with an optional suggestion on the next line */
+function describeUsageError(text: string): string {
+  return text.replace(/^error: ([^\n]*)(?:\n\(Did you mean ([^)]*)\?\))?/, (_, what: string, meant?: string) => {
+    return `quorate: ${what}${meant === undefined ? '' : `; did you mean ${meant}?`} (usage)`;
+  });
+}
+
+function showHelpAfterErrors(command: Command, path: string): void {
+  command.showHelpAfterError(`  next: ${path} --help`);
+  for (const child of command.commands) showHelpAfterErrors(child, `${path} ${child.name()}`);
 }
 
 /** Used before the arguments are parsed. The arguments after `--` belong to the command of the job. */
@@ -52,7 +119,7 @@ function silence(program: Command): void {
   }
 }
 
-/** The command that was named, with those above it: the words that lead to it. */
+/** The full name of the command that the arguments select, such as `quorate queues set`. */
 function pathOf(program: Command, args: readonly string[]): string {
   let named: Command = program;
   const path = ['quorate'];
@@ -68,5 +135,5 @@ function pathOf(program: Command, args: readonly string[]): string {
 async function usageErrorOf({ code, message }: CommanderError, next: string): Promise<Error> {
   const { UsageError } = await import('../client/usage-error.ts');
   const what = message.replace(/^error: /, '').replace(/\n\(Did you mean (.*)\?\)$/, '; did you mean $1?');
-  return new UsageError(code === 'commander.help' ? 'no command was named' : what, next);
+  return new UsageError(code === 'commander.help' ? 'no command was given' : what, next);
 }

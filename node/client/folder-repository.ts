@@ -6,7 +6,7 @@ import { askGit, gitPaths } from './git.ts';
 
 /** Paths are relative to the folder. */
 export interface FolderRepository {
-  /** Those of the entries, sorted. */
+  /** The sorted paths of the files and symbolic links. */
   paths(): Promise<readonly string[]>;
   /** Null: there is no such file in the folder. */
   read(path: string): Promise<Uint8Array | null>;
@@ -52,8 +52,8 @@ async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
   const all = [...found];
   // A link may have replaced a folder whose files git still lists.
   const links = new Set(all.filter(({ kind }) => kind === 'symlink').map(({ path }) => path));
-  const isBehindLink = (path: string): boolean => path !== '.' && (links.has(path) || isBehindLink(dirname(path)));
-  const entries = all.filter(({ path }) => !isBehindLink(dirname(path)));
+  const isBelowLink = (path: string): boolean => path !== '.' && (links.has(path) || isBelowLink(dirname(path)));
+  const entries = all.filter(({ path }) => !isBelowLink(dirname(path)));
   for (const { kind, path } of all) {
     if (kind !== 'directory' || !existsSync(join(folder, path, '.git'))) continue;
     for (const inner of await listFiles(join(folder, path))) entries.push({ ...inner, path: `${path}/${inner.path}` });

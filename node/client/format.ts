@@ -6,13 +6,13 @@ const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
 
-/** As short as is of use: `850ms`, `12s`, `3m 5s`, `2h 10m`, `4d 2h`. */
+/** At most two units: `850ms`, `12s`, `3m 5s`, `2h 10m`, `4d 2h`. */
 export function formatDuration(ms: number): string {
   if (ms < SECOND) return `${Math.max(0, Math.round(ms))}ms`;
   if (ms < MINUTE) return `${trimZero(ms / SECOND)}s`;
-  if (ms < HOUR) return inTwo(ms, MINUTE, 'm', SECOND, 's');
-  if (ms < DAY) return inTwo(ms, HOUR, 'h', MINUTE, 'm');
-  return inTwo(ms, DAY, 'd', HOUR, 'h');
+  if (ms < HOUR) return inTwoUnits(ms, MINUTE, 'm', SECOND, 's');
+  if (ms < DAY) return inTwoUnits(ms, HOUR, 'h', MINUTE, 'm');
+  return inTwoUnits(ms, DAY, 'd', HOUR, 'h');
 }
 
 export function formatSize(bytes: number): string {
@@ -29,12 +29,12 @@ export function formatCount(count: number, one: string, many = `${one}s`): strin
   return `${count} ${count === 1 ? one : many}`;
 }
 
-/** As a person would type it into a shell. */
+/** Quotes the words as a shell needs them. */
 export function formatCommand(command: readonly string[]): string {
   return command.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quote(word))).join(' ');
 }
 
-function inTwo(ms: number, large: number, largeName: string, small: number, smallName: string): string {
+function inTwoUnits(ms: number, large: number, largeName: string, small: number, smallName: string): string {
   const rest = Math.floor((ms % large) / small);
   const whole = `${Math.floor(ms / large)}${largeName}`;
   return rest === 0 ? whole : `${whole} ${rest}${smallName}`;

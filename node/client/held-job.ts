@@ -5,7 +5,7 @@ import type { QuorateClient } from '../../src/client/client.ts';
 
 /** A job that only holds a place on a machine for the commands of a client, and ends when that client is gone. */
 
-/** By this pipe the job knows whether its command still runs, and how it ended. Jobs may share TMPDIR. */
+/** Through this pipe, the job learns whether its command still runs, and how it ended. Jobs may share TMPDIR. */
 const PIPE = 'pipe="${TMPDIR:-/tmp}/quorate-$QUORATE_JOB_ID"';
 /** How long the job waits for its command: its client may be gone before it started. */
 const CLIENT_SECONDS = 60;
@@ -24,10 +24,10 @@ export const HOLD = `${PIPE}
 until [ -p "$pipe" ]; do sleep 0.1; done
 exec 9>"$pipe"`;
 
-/** The pauses between looks at a job that has not started grow from the first to the last. */
-const LOOK_MS = { first: 20, last: 500 };
+/** The interval of polling a job that has not started grows from the first value to the last. */
+const POLL_MS = { first: 20, last: 500 };
 
-/** Another attempt would wait for a command in vain. The entrypoint of an image is for the command, not for this. */
+/** Retries are disabled, because no command would attach to them. The entrypoint of an image applies to the command. */
 export function holderOf({ image, ...spec }: Omit<JobSpec, 'command'>): JobSpec {
   const named = typeof image === 'string' ? { name: image } : image;
   return { retry: 'never', ...spec, ...(named && { image: { ...named, entrypoint: [] } }), command: ['sh', '-c', JOB] };
@@ -40,7 +40,7 @@ export async function untilRunning(
   signal: AbortSignal,
   onPlaced: () => void = () => undefined,
 ): Promise<JobView> {
-  for (let pauseMs = LOOK_MS.first; ; pauseMs = Math.min(pauseMs * 1.2, LOOK_MS.last)) {
+  for (let pauseMs = POLL_MS.first; ; pauseMs = Math.min(pauseMs * 1.2, POLL_MS.last)) {
     const job = await client.jobs.get(id, { signal });
     if (job.attempts.length > 0) onPlaced();
     if (job.state === 'running' || isFinalView(job)) return job;

@@ -1,12 +1,14 @@
 import { constants } from 'node:os';
 import type { JobView } from '../../src/api/views/views.ts';
-import { EXIT, SIGNAL_EXIT_BASE } from './exit-codes.ts';
 
-/** What `run` ends with: the job's own code, 128 and more when a signal ended it, never 0 unless it succeeded. */
+/** Shells add the number of the signal that ended a process to this. */
+const SIGNAL_EXIT_BASE = 128;
+
+/** The job's own exit code, or 128 plus the number of the signal that ended it. Never 0 unless it succeeded. */
 export function exitCodeOfJob(job: JobView): number {
-  if (job.state === 'succeeded') return EXIT.done;
+  if (job.state === 'succeeded') return 0;
   if (job.exitCode !== null && job.exitCode !== 0) return job.exitCode;
-  return exitCodeOfSignal(job.signal) ?? EXIT.failed;
+  return exitCodeOfSignal(job.signal) ?? 1;
 }
 
 export function exitCodeOfSignal(signal: string | null): number | null {

@@ -23,6 +23,6 @@ export async function claimResultsFolder(folder: string): Promise<void> {
   const mark = join(folder, MARK.name);
   if ((await readFile(mark, 'utf8').catch(() => null)) === MARK.text) return;
   if ((await readdir(folder)).length > 0)
-    throw new UsageError(`${folder} has files that quorate did not write`, 'name a new or empty folder');
+    throw new UsageError(`${folder} has files that quorate did not write`, 'specify a new or empty folder');
   await writeFile(mark, MARK.text);
 }

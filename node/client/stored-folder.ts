@@ -33,7 +33,7 @@ export class StoredFolder {
     return walkTree(this.#root, this.#folders);
   }
 
-  /** Of its files and symbolic links, sorted. */
+  /** The sorted paths of its files and symbolic links. */
   async paths(): Promise<readonly string[]> {
     const entries = await Array.fromAsync(this.entries());
     return entries.flatMap(({ kind, path }) => (kind === 'directory' ? [] : [path])).toSorted();
@@ -46,7 +46,7 @@ export class StoredFolder {
     const file = files.find(({ name }) => name === posix.basename(path));
     if (file === undefined) return null;
     if (file.digest.size <= LIMITS[limit]) return readBlob(this.#client, file.digest, this.#call);
-    throw new Rejection('tooLarge', `${path} has more than ${LIMITS[limit]} bytes (${limit})`);
+    throw new Rejection('tooLarge', `${path} is larger than ${LIMITS[limit]} bytes (${limit})`);
   }
 
   /** @param folder an empty one */

@@ -8,18 +8,18 @@ import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import type { FolderFile, FolderTree } from '../blobs/trees/tree-of-folder.ts';
 
-/** Requests at the same time. */
+/** The number of concurrent requests. */
 const SENT_AT_ONCE = 16;
-/** Small blobs go together, up to about so many bytes. */
+/** Small blobs are sent in batches of about this size. */
 const BATCH_BYTES = 1024 * 1024;
-/** Names of a request: well within a body's limit. */
+/** Digests per request, well within the size limit of a body. */
 const NAMES_AT_ONCE = Math.min(5_000, LIMITS.blobNames);
 
-/** Something to be sent; its bytes are read when it is its turn. */
-interface Sent {
+/** A blob to upload. Its bytes are read just before it is sent. */
+interface Upload {
   readonly digest: Digest;
   readonly bytes: () => Promise<Uint8Array>;
-  /** For a blob that goes alone. */
+  /** For a blob that is not part of a batch. */
   readonly whole: () => Promise<Blob>;
 }
 
@@ -27,7 +27,7 @@ export interface SendOptions extends CallOptions {
   readonly onSent?: (sent: number, total: number) => void;
 }
 
-/** Puts those blobs of one tree or several that the cluster does not have. */
+/** Uploads the blobs of one or more trees that the cluster lacks. */
 export async function sendMissing(
   client: QuorateClient,
   trees: Pick<FolderTree, 'files' | 'directories'>,
@@ -35,23 +35,23 @@ export async function sendMissing(
 ): Promise<void> {
   const { files, directories } = await missingOf(client, trees, call);
   let sent = 0;
-  const send = async (some: readonly Sent[]): Promise<void> => {
+  const send = async (some: readonly Upload[]): Promise<void> => {
     const [first] = some;
-    if (some.length === 1 && first !== undefined) await putAlone(client, first, call);
-    else await putTogether(client, some, call);
+    if (some.length === 1 && first !== undefined) await putSingle(client, first, call);
+    else await putBatch(client, some, call);
     onSent((sent += some.length), files.length + directories.length);
   };
   await Readable.from(batchesOf(files)).forEach(send, { concurrency: SENT_AT_ONCE });
-  // Behind the files that they name.
+  // Folders follow the files that they refer to.
   for (const batch of batchesOf(directories)) await send(batch);
 }
 
-async function putAlone(client: QuorateClient, { digest, whole }: Sent, call: CallOptions): Promise<void> {
+async function putSingle(client: QuorateClient, { digest, whole }: Upload, call: CallOptions): Promise<void> {
   const blob = await whole();
   await client.blobs.put(digest.hash, () => blob, call);
 }
 
-async function putTogether(client: QuorateClient, some: readonly Sent[], call: CallOptions): Promise<void> {
+async function putBatch(client: QuorateClient, some: readonly Upload[], call: CallOptions): Promise<void> {
   const blobs = await Promise.all(some.map(({ bytes }) => bytes()));
   if (some.some(({ digest }, at) => blobs[at]?.length !== digest.size)) throw changed();
   const names = await client.blobs.putAll(blobs, call);
@@ -59,11 +59,11 @@ async function putTogether(client: QuorateClient, some: readonly Sent[], call: C
 }
 
 function changed(): Rejection {
-  return new Rejection('hashMismatch', 'a file changed while it was sent');
+  return new Rejection('hashMismatch', 'a file changed while it was being uploaded');
 }
 
-function* batchesOf(all: readonly Sent[]): Generator<readonly Sent[], void> {
-  let batch: Sent[] = [];
+function* batchesOf(all: readonly Upload[]): Generator<readonly Upload[], void> {
+  let batch: Upload[] = [];
   let bytes = 0;
   for (const one of all) {
     const { size } = one.digest;
@@ -94,15 +94,15 @@ async function missingOf(
   }
   const isMissing = ({ digest }: { readonly digest: Digest }): boolean => missing.has(formatName(digest));
   return {
-    files: [...files.values()].filter(isMissing).map(sentFile),
-    directories: [...directories.values()].filter(isMissing).map(sentFolder),
+    files: [...files.values()].filter(isMissing).map(fileUpload),
+    directories: [...directories.values()].filter(isMissing).map(folderUpload),
   };
 }
 
-function sentFile({ digest, source, bytes }: FolderFile): Sent {
+function fileUpload({ digest, source, bytes }: FolderFile): Upload {
   return { digest, bytes: async () => bytes ?? (await readFile(source)), whole: () => openAsBlob(source) };
 }
 
-function sentFolder({ digest, bytes }: { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }): Sent {
+function folderUpload({ digest, bytes }: { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }): Upload {
   return { digest, bytes: async () => bytes, whole: async () => new Blob([bytes]) };
 }

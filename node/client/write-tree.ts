@@ -26,7 +26,7 @@ export async function writeTree<Item extends TreeItem>(
   const links: TreeItem[] = [];
   async function* files(): AsyncGenerator<Item, void> {
     for await (const item of items) {
-      // What comes from elsewhere must not lead out of the folder.
+      // Paths from the cluster must not escape the folder.
       for (const name of item.path.split('/')) checkName(name);
       if (item.kind === 'file') yield item;
       else if (item.kind === 'symlink') links.push(item);
@@ -43,7 +43,7 @@ export async function writeTree<Item extends TreeItem>(
   for (const { path, target = '' } of links) await symlink(target, join(folder, path));
 }
 
-/** The permissions of a new file, of which the system removes the bits of the umask. @param mode null: the usual ones */
+/** The permissions of a new file, of which the system removes the bits of the umask. @param mode null for the default */
 export function permissionsOf(executable: boolean, mode: number | null): number {
   if (mode !== null) return mode & 0o777;
   return executable ? 0o777 : 0o666;

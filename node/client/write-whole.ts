@@ -13,7 +13,7 @@ export async function writeWhole(
 ): Promise<number> {
   const before = await stat(path).catch(() => null);
   // Reported before the content is received.
-  if (before?.isDirectory()) throw new UsageError(`${path} is a folder`, 'name a file');
+  if (before?.isDirectory()) throw new UsageError(`${path} is a folder`, 'specify a file');
   let size = 0;
   async function* counted(): AsyncGenerator<Uint8Array, void> {
     for await (const chunk of bytes) {
@@ -43,7 +43,7 @@ export async function writeWhole(
 /** Creates the folder with the content that `fill` writes, or not at all. @throws UsageError if the path exists */
 export async function makeWhole(path: string, fill: (folder: string) => Promise<void>): Promise<void> {
   if ((await lstat(path).catch(() => null)) !== null)
-    throw new UsageError(`${path} is there already`, 'name a folder that is made');
+    throw new UsageError(`${path} already exists`, 'specify a folder that does not exist yet');
   const part = partOf(path);
   await mkdir(part).catch(errorAbout(path));
   try {
@@ -55,7 +55,7 @@ export async function makeWhole(path: string, fill: (folder: string) => Promise<
   }
 }
 
-/** On the same disk, and hidden. */
+/** A hidden path on the same file system. */
 function partOf(path: string): string {
   return join(dirname(resolve(path)), `.quorate-${process.pid}.part`);
 }

@@ -1,7 +1,7 @@
 import { Argument, type Command, Option } from 'commander';
-import { EXIT } from '../../client/exit-codes.ts';
+import { EXIT } from '../terminal/exit-codes.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
-import { type ActionContext, actionContext, type Result } from '../terminal/result.ts';
+import { actionContext, type ActionContext, type Result } from '../terminal/result.ts';
 import type { LazyCommand, LeafAction, LeafDeclaration } from './define-command.ts';
 import { type Flag, type Flags, toFlag } from './define-flags.ts';
 import { CONNECTION_FLAGS } from './options.ts';
@@ -63,7 +63,7 @@ function toOption(syntax: string, flag: Flag): Option {
   const option = new Option(syntax, flag.repeatable ? `${flag.help} (repeatable)` : flag.help);
   const parse = flag.parse as ((text: string, previous?: unknown) => unknown) | undefined;
   if (flag.choices !== undefined) option.choices(flag.choices);
-  if (flag.repeatable) option.argParser((text, previous: unknown[] = []) => [...previous, parse?.(text) ?? text]);
+  if (flag.repeatable) option.argParser((text, previous?: unknown[]) => [...(previous ?? []), parse?.(text) ?? text]);
   else if (parse !== undefined) option.argParser(parse);
   if (flag.required) option.makeOptionMandatory();
   if (flag.default !== undefined) option.default(flag.default, String(flag.default));

@@ -12,7 +12,7 @@ export function addressesOf({ env }: Pick<CommandContext, 'env'>, { url = [] }: 
   return given.length === 0 ? findCluster({ process: { env } }).urls : given;
 }
 
-/** @throws UsageError when an address or the token cannot be one */
+/** @throws UsageError if an address or the token is malformed */
 export function connect({ env, stderr }: CommandContext, options: ConnectionOptions): QuorateClient {
   const urls = addressesOf({ env }, options);
   const onWarning = (message: string): void => {
@@ -22,10 +22,10 @@ export function connect({ env, stderr }: CommandContext, options: ConnectionOpti
   try {
     const given = options.token === undefined ? findCluster({ process: { env } }).token : plainValue(options.token);
     const token = given ?? findLogin(env, urls) ?? '';
-    if (!/^[\x21-\x7e]*$/.test(token)) throw new UsageError('the token holds characters that no token has');
+    if (!/^[\x21-\x7e]*$/.test(token)) throw new UsageError('the token contains invalid characters');
     return new QuorateClient({ urls, token: token === '' ? null : token, onWarning });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    throw new UsageError(`not an address of a node: ${urls.join(', ')}`, 'write it as http://127.0.0.1:8750');
+    throw new UsageError(`invalid node address: ${urls.join(', ')}`, 'use the form http://127.0.0.1:8750');
   }
 }

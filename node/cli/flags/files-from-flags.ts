@@ -1,10 +1,10 @@
-import type { QuorateClient } from '../../../src/client/client.ts';
 import type { JobId } from '../../../src/base/ids.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { UsageError } from '../../client/usage-error.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
 import { uploadWithProgress } from '../terminal/upload-with-progress.ts';
 import type { FileOptions } from './options.ts';
-import { UsageError } from '../../client/usage-error.ts';
 import { jobIdOf } from './resolve-id.ts';
 
 type Files = Pick<JobSpec, 'inputs' | 'outputs' | 'caches' | 'dependsOn'>;
@@ -16,31 +16,31 @@ export async function filesFromFlags(
   { input, gitIgnore, outputsOf = [], writable, output, cache }: FileOptions,
 ): Promise<Files> {
   const caches = cache?.map(cacheOf);
-  if (gitIgnore === true && input === undefined) throw new UsageError('--git-ignore says something of --input DIR');
+  if (gitIgnore === true && input === undefined) throw new UsageError('--git-ignore requires --input DIR');
   if (writable === true && input === undefined && outputsOf.length === 0) {
-    throw new UsageError('--writable needs --input DIR or --outputs-of ID');
+    throw new UsageError('--writable requires --input DIR or --outputs-of ID');
   }
-  const upload = { ignore: gitIgnore === true ? 'git' : 'nothing', left: 'no job was submitted' } as const;
+  const upload = { ignore: gitIgnore === true ? 'git' : 'nothing', ifInterrupted: 'no job was submitted' } as const;
   const rootDigest = input === undefined ? undefined : await uploadWithProgress(context, client, input, upload);
-  const left: { job: JobId; at?: string }[] = [];
-  for (const text of outputsOf) left.push(await outputsOfOne(client, text));
+  const sources: { job: JobId; at?: string }[] = [];
+  for (const text of outputsOf) sources.push(await outputSourceOf(client, text));
   return {
-    ...(rootDigest === undefined && left.length === 0
+    ...(rootDigest === undefined && sources.length === 0
       ? {}
       : {
           inputs: {
             ...(rootDigest && { rootDigest }),
-            ...(left.length > 0 && { outputsOf: left }),
+            ...(sources.length > 0 && { outputsOf: sources }),
             ...(writable && { writable }),
           },
         }),
     ...(output === undefined ? {} : { outputs: [...output] }),
     ...(caches === undefined ? {} : { caches }),
-    ...(left.length === 0 ? {} : { dependsOn: left.map(({ job }) => ({ job })) }),
+    ...(sources.length === 0 ? {} : { dependsOn: sources.map(({ job }) => ({ job })) }),
   };
 }
 
-/** With what a job waits for anyway. */
+/** Adds the files to a spec, and merges the dependencies of both. */
 export function withFiles(spec: Partial<JobSpec>, { dependsOn = [], ...files }: Files): Partial<JobSpec> {
   const named = new Set(spec.dependsOn?.map(({ job }) => job));
   const more = dependsOn.filter(({ job }) => !named.has(job));
@@ -52,12 +52,13 @@ export function withFiles(spec: Partial<JobSpec>, { dependsOn = [], ...files }: 
 function cacheOf(text: string): { key: string; path: string } {
   const at = text.lastIndexOf(':');
   const [key, path] = [text.slice(0, Math.max(at, 0)), text.slice(at + 1)];
-  if (key === '' || path === '') throw new UsageError(`--cache must be KEY:PATH, as deps:node_modules, not ${text}`);
+  if (key === '' || path === '')
+    throw new UsageError(`--cache must be KEY:PATH, such as deps:node_modules, not ${text}`);
   return { key, path };
 }
 
 /** `ID` or `ID:PATH`. */
-async function outputsOfOne(client: QuorateClient, text: string): Promise<{ job: JobId; at?: string }> {
+async function outputSourceOf(client: QuorateClient, text: string): Promise<{ job: JobId; at?: string }> {
   const at = text.indexOf(':');
   const job = (await jobIdOf(client, at === -1 ? text : text.slice(0, at))) as JobId;
   return at === -1 ? { job } : { job, at: text.slice(at + 1) };

@@ -1,7 +1,8 @@
 import type { QueueLimitsView } from '../../../src/api/views/views.ts';
-import type { QueueLimitsRequest } from '../../../src/client/resources/queues-client.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
+import type { QueueLimitsRequest } from '../../../src/client/resources/queues-client.ts';
 import { formatCount, formatSize } from '../../client/format.ts';
+import { omitUndefined } from './omit-undefined.ts';
 
 /** The limits of queues and projects, as flags and as text. */
 
@@ -9,28 +10,25 @@ export function limitsOf(
   running: number | 'none' | undefined,
   cpu: number | 'none' | undefined,
   memory: string | undefined,
-): QueueLimitsRequest | null {
-  const limits: QueueLimitsRequest = {
-    ...(running === undefined ? {} : { running: liftedByNone(running) }),
-    ...(cpu === undefined ? {} : { cpu: liftedByNone(cpu) }),
-    ...(memory === undefined ? {} : { memory: liftedByNone(expandSizeUnit(memory)) }),
-  };
-  return Object.keys(limits).length === 0 ? null : limits;
+): QueueLimitsRequest | undefined {
+  const limits = omitUndefined({ running: limitOf(running), cpu: limitOf(cpu), memory: sizeLimitOf(memory) });
+  return Object.keys(limits).length === 0 ? undefined : limits;
 }
 
-export function liftedByNone<Value>(value: Value | 'none'): Value | null {
+/** In a request, null removes a limit. */
+export function limitOf<Value>(value: Value | 'none'): Value | null {
   return value === 'none' ? null : value;
+}
+
+export function sizeLimitOf(size: string | undefined): string | null | undefined {
+  return size === undefined ? undefined : limitOf(expandSizeUnit(size));
 }
 
 export function formatLimits({ running, cpu, memory }: QueueLimitsView): string {
   const parts = [
     running === null ? '' : formatCount(running, 'job'),
-    cpu === null ? '' : formatCount(cpu, 'processor'),
+    cpu === null ? '' : formatCount(cpu, 'CPU'),
     memory === null ? '' : formatSize(memory),
   ];
   return parts.filter((text) => text !== '').join(', ');
-}
-
-export function formatShare(share: number): string {
-  return `${(100 * share).toFixed(1)}%`;
 }

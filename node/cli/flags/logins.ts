@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { baseUrl } from '../../../src/client/http/transport.ts';
 import { plainValue } from '../../../src/base/plain-value.ts';
+import { baseUrl } from '../../../src/client/http/transport.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
 
-/** A token that `quorate login` got. It is sent only to these addresses. */
+/** A token from `quorate login`. It is sent only to these addresses. */
 export interface Login {
   readonly urls: readonly string[];
   readonly token: string;
@@ -20,7 +20,7 @@ export function findLogin(env: Environment, urls: readonly string[]): string | n
   return readLogins(env).find((login) => wanted.every((url) => login.urls.includes(url)))?.token ?? null;
 }
 
-/** Replaces the token for these addresses. @returns the file that has it now; null if there is no home folder */
+/** Replaces the token for these addresses. @returns the file that stores it; null if there is no home folder */
 export async function storeLogin(env: Environment, { urls, ...login }: Login): Promise<string | null> {
   const file = fileOf(env);
   if (file === null) return null;
@@ -29,14 +29,14 @@ export async function storeLogin(env: Environment, { urls, ...login }: Login): P
   return file;
 }
 
-/** Those for any of these addresses. */
+/** The logins for any of these addresses. */
 export function loginsAt(env: Environment, urls: readonly string[]): readonly Login[] {
   const known = readLogins(env);
   const others = withoutAny(known, urls.map(baseUrl));
   return known.filter((login) => !others.includes(login));
 }
 
-export async function forgetLogins(env: Environment, urls: readonly string[]): Promise<void> {
+export async function deleteLogins(env: Environment, urls: readonly string[]): Promise<void> {
   const file = fileOf(env);
   if (file !== null) await writeLogins(file, withoutAny(readLogins(env), urls.map(baseUrl)));
 }
@@ -53,7 +53,7 @@ async function writeLogins(file: string, logins: readonly Login[]): Promise<void
   await writeDurably(file, `${JSON.stringify(logins, null, 2)}\n`, 0o600);
 }
 
-/** Those that have not expired. A damaged file has none: the next login replaces it. */
+/** Omits expired logins. A damaged file counts as empty, and the next login replaces it. */
 function readLogins(env: Environment): readonly Login[] {
   const file = fileOf(env);
   if (file === null) return [];

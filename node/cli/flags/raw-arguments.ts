@@ -21,12 +21,12 @@ export function expectUtf8Variable(name: string, value: string | undefined): voi
 
 function refuse(what: string): never {
   throw new UsageError(
-    `${what} is not UTF-8, so the job would get another text`,
-    'pass other bytes in a file: --input',
+    `${what} is not UTF-8, so the job would receive different bytes`,
+    'pass binary data in a file: --input',
   );
 }
 
-/** As the system holds them; none where it does not show them. */
+/** The original bytes from /proc; empty on systems without it. */
 function rawStrings(kind: 'cmdline' | 'environ'): readonly Buffer[] {
   let rest: Buffer;
   try {

@@ -9,10 +9,10 @@ import { UsageError } from '../../client/usage-error.ts';
 export async function readSpec(context: CommandContext, file: string): Promise<object> {
   const value = await readJson(context, file, 'specBytes');
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
-  throw new UsageError(`${nameOf(file)} must hold one job spec`, `for many: quorate batch ${file}`);
+  throw new UsageError(`${nameOf(file)} must contain one job spec`, `to submit several: quorate batch ${file}`);
 }
 
-/** What a JSON file holds; `-` reads standard input. @throws UsageError when it is not JSON */
+/** Parses a JSON file; `-` reads standard input. @throws UsageError when it is not JSON */
 export async function readJson(context: CommandContext, file: string, limit: LimitName): Promise<unknown> {
   const text = await readText(file, context.stdin, limit);
   try {

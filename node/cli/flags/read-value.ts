@@ -3,7 +3,7 @@ import { Writable } from 'node:stream';
 import type { CommandContext } from '../terminal/command-context.ts';
 import { readText } from '../../client/read-input.ts';
 
-/** What nobody is to see: from a terminal one line that is not shown, else the whole of standard input. */
+/** Reads a secret: one line without echo from a terminal, or else all of standard input. */
 export async function readValue({ stdin, stderr }: CommandContext, prompt: string): Promise<string> {
   if (stdin.isTTY !== true) return withoutLastNewline(await readText('-', stdin, 'bodyBytes'));
   await stderr.write(prompt);
@@ -19,7 +19,7 @@ export async function readValue({ stdin, stderr }: CommandContext, prompt: strin
   }
 }
 
-/** `echo` and editors add one to a word; a text of several lines, as a key, is to end with it. */
+/** `echo` and editors add a newline to a single line. A text of several lines, such as a key, keeps its last one. */
 function withoutLastNewline(text: string): string {
   const line = text.replace(/\r?\n$/, '');
   return line.includes('\n') ? text : line;

@@ -2,7 +2,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { isGroupId, isJobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { plain } from '../../client/plain-text.ts';
+import { plain } from '../terminal/plain-text.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
 /** What a name or the beginning of an id may stand for. */
@@ -97,8 +97,8 @@ async function resolve(kind: 'job' | 'group', text: string, { named, below }: Se
   const more = found.size > CANDIDATES_SHOWN ? ', and more' : '';
   const list = kind === 'job' ? `quorate jobs --name NAME` : 'quorate group list';
   throw new UsageError(
-    `several ${kind}s fit ${text}: ${shown}${more}`,
-    `use the whole id; ${list} shows it`,
+    `several ${kind}s match ${text}: ${shown}${more}`,
+    `use the full ID; ${list} shows it`,
     'ambiguous',
   );
 }
@@ -106,7 +106,7 @@ async function resolve(kind: 'job' | 'group', text: string, { named, below }: Se
 /** The error of a node for an id that does not exist, so that `--json` prints the same fields. */
 function noneMatches(kind: 'job' | 'group', text: string): ApiError {
   const code = kind === 'job' ? 'notFound' : 'unknownGroup';
-  const detail = `no ${kind} has the id or name ${text}`;
+  const detail = `no ${kind} has the ID or name ${text}`;
   return new ApiError({ type: 'about:blank', title: 'Not Found', status: 404, code, detail }, '');
 }
 

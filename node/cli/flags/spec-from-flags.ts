@@ -1,12 +1,13 @@
-import type { QuorateClient } from '../../../src/client/client.ts';
 import type { GroupId, JobId } from '../../../src/base/ids.ts';
-import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
-import type { CommandContext } from '../terminal/command-context.ts';
-import type { SpecOptions } from './options.ts';
-import { expectUtf8Variable } from './raw-arguments.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { readExactText } from '../../client/read-input.ts';
 import { UsageError } from '../../client/usage-error.ts';
+import type { CommandContext } from '../terminal/command-context.ts';
+import { omitUndefined } from './omit-undefined.ts';
+import type { SpecOptions } from './options.ts';
+import { expectUtf8Variable } from './raw-arguments.ts';
 import { groupIdOf, jobIdOf } from './resolve-id.ts';
 
 /** Returns the part of a spec that the flags describe. The node validates it. */
@@ -20,10 +21,10 @@ export async function specFromFlags(
   const { image, isolation, network, cpu, gpu, idleTimeout, retention } = options;
   // Nodes of earlier releases refuse the short units.
   const memory = options.memory === undefined ? undefined : expandSizeUnit(options.memory);
-  const resources = without({ cpu, memory, gpu, custom: options.resource });
+  const resources = omitUndefined({ cpu, memory, gpu, custom: options.resource });
   const { maxMemory, maxCpu, maxProcesses } = options;
-  const limits = without({ memory: maxMemory, cpu: maxCpu, processes: maxProcesses });
-  return without({
+  const limits = omitUndefined({ memory: maxMemory, cpu: maxCpu, processes: maxProcesses });
+  return omitUndefined({
     command: command.length === 0 ? undefined : [...command],
     name,
     project,
@@ -38,7 +39,7 @@ export async function specFromFlags(
     queueTimeout,
     retention,
     notBefore,
-    labels: options.label === undefined ? undefined : pairs('--label', options.label, () => undefined),
+    labels: labelsOf(options.label),
     env: options.env === undefined ? undefined : pairs('--env', options.env, (key) => variableOf(context, key)),
     secrets: options.secret === undefined ? undefined : [...options.secret],
     commandLine: options.commandLine,
@@ -73,7 +74,12 @@ async function dependenciesOf(
   return found;
 }
 
-/** `K=V` each; of `K` alone the value is looked up. @throws UsageError */
+/** Parses the values of --label. @throws UsageError */
+export function labelsOf(texts: readonly string[] | undefined): Record<string, string> | undefined {
+  return texts && pairs('--label', texts, () => undefined);
+}
+
+/** Parses values of the form `K=V`. For `K` alone, the value is looked up. @throws UsageError */
 export function pairs(
   flag: string,
   texts: readonly string[],
@@ -88,10 +94,4 @@ export function pairs(
     found[key] = value;
   }
   return found;
-}
-
-type Given<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
-
-function without<Fields extends object>(all: Fields): Given<Fields> {
-  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined)) as Given<Fields>;
 }

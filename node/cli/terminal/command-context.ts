@@ -1,15 +1,15 @@
 import type { Readable } from 'node:stream';
 import { Output } from './output.ts';
 
-/** What a command has of the world around it. */
+/** The environment, streams and signals of a command. */
 export interface CommandContext {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly stdin: Input;
   readonly stdout: Output;
   readonly stderr: Output;
-  /** From then on the signals come to the listener instead of ending the program. Returns what undoes it. */
+  /** Delivers the signals to the listener instead of ending the program. Returns a function that removes it. */
   onSignal(listener: (signal: StopSignal) => void): () => void;
-  /** Called when the process ends, however that comes, but for SIGKILL; it must do its work at once. Returns what undoes it. */
+  /** Calls a synchronous listener when the process exits, except on SIGKILL. Returns a function that removes it. */
   onExit(listener: () => void): () => void;
 }
 

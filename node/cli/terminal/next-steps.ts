@@ -10,7 +10,7 @@ const CLIENT_ERRORS: Readonly<Record<string, string>> = {
   outcomeUnknown: 'check whether the job exists before you submit it again: quorate jobs',
 };
 
-/** When a node cannot start, or this machine found the error, the remedy is another one than for a request. */
+/** When a node cannot start, or this machine found the error, the remedy differs from that for a request. */
 const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>> = {
   wrongCluster: 'use another folder with --data, or a join token of the cluster that the folder belongs to',
   wrongVersion: 'use the newer version of quorate that wrote the folder',
@@ -24,7 +24,7 @@ const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>>
   diskFull: 'free space on the disk of the data folder',
 };
 
-/** What lists the things that a command names. */
+/** For each command, the one that lists its objects. */
 const LISTS: Readonly<Record<string, string>> = {
   drain: 'quorate runners',
   undrain: 'quorate runners',
@@ -36,7 +36,7 @@ const LISTS: Readonly<Record<string, string>> = {
   'identity-provider': 'quorate identity-provider list',
   cache: 'quorate cache list',
 };
-const NAMES_JOBS: readonly string[] = [
+const JOB_COMMANDS: readonly string[] = [
   'status',
   'explain',
   'wait',
@@ -57,10 +57,10 @@ const NAMES_JOBS: readonly string[] = [
  * @param code also one that this version does not know
  * @param command the first word after `quorate`
  */
-export function nextAfterAnswer(code: string, command: string | null): string | null {
+export function nextAfterResponse(code: string, command: string | null): string | null {
   if (code !== 'notFound' || command === null) return GUIDE[code]?.remedy ?? CLIENT_ERRORS[code] ?? null;
-  const list = NAMES_JOBS.includes(command) ? 'quorate jobs' : LISTS[command];
-  return list === undefined ? null : `list what there is: ${list}`;
+  const list = JOB_COMMANDS.includes(command) ? 'quorate jobs' : LISTS[command];
+  return list === undefined ? null : `list the existing ones: ${list}`;
 }
 
 export function nextOnThisMachine(error: Rejection | Fault): string | null {
@@ -69,7 +69,7 @@ export function nextOnThisMachine(error: Rejection | Fault): string | null {
   return ON_THIS_MACHINE[error.code] ?? null;
 }
 
-/** @param flag of what another program uses, which is often a node that was started before */
+/** @param flag names the folder or address that another program uses, often a node that is already running */
 function nextAfterConflict(flag: string): string {
   const running = 'use the node that is running there (quorate cluster status), or stop it';
   if (flag === '--data') return `${running}; a second node needs its own folder: --data FOLDER`;

@@ -15,8 +15,8 @@ type OutputStream = Writable & {
 const READER_CHECK_MS = 100;
 
 /**
- * One of the program's two output streams. A reader that went away (`| head`) is no error: the rest is dropped. Anything
- * else that goes wrong with it, as a full disk, is thrown by what is written next.
+ * One of the program's two output streams. A closed pipe (`| head`) is not an error: further output is dropped. Any
+ * other failure, such as a full disk, is thrown by the next write.
  */
 export class Output {
   readonly #stream: OutputStream;
@@ -36,24 +36,24 @@ export class Output {
     return this.#stream.isTTY === true;
   }
 
-  /** Of a terminal; null for anything else, where lines have no end. */
+  /** The width of the terminal; null if this is not one. */
   get columns(): number | null {
     return this.isTerminal ? (this.#stream.columns ?? null) : null;
   }
 
-  /** Of a terminal. */
+  /** The height of the terminal; null if this is not one. */
   get rows(): number | null {
     return this.isTerminal ? (this.#stream.rows ?? null) : null;
   }
 
-  /** Nobody reads any more. */
+  /** Whether the reader has closed the stream. */
   get closed(): boolean {
     return this.#closed;
   }
 
   /**
-   * Calls the listener once when nobody reads any more, also while nothing is written if the system shows that. Returns
-   * a function that stops the checks.
+   * Calls the listener once when the reader closes the stream; on Linux, even while nothing is written. Returns a
+   * function that stops the checks.
    */
   onClosed(listener: () => void): () => void {
     const { fd } = this.#stream;
@@ -67,12 +67,12 @@ export class Output {
     return () => clearInterval(timer);
   }
 
-  /** As it is where there is no terminal, or where NO_COLOR asks for that. */
+  /** Returns the text unchanged without a terminal, or if NO_COLOR is set. */
   paint(style: Style, text: string): string {
     return style === 'plain' ? text : styleText(style, text, { stream: this.#stream });
   }
 
-  /** Returns what undoes it. */
+  /** Returns a function that removes the listener. */
   onResize(listener: () => void): () => void {
     this.#stream.on('resize', listener);
     return () => void this.#stream.off('resize', listener);
@@ -80,36 +80,31 @@ export class Output {
 
   /** Resolves when more may be written. @throws the system's error when the bytes cannot be written */
   async write(data: string | Uint8Array): Promise<void> {
-    this.#expectWhole();
+    this.#throwIfFailed();
     if (this.#closed || this.#stream.write(data)) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const done = () => resolve();
     for (const event of ['drain', 'close', 'error']) this.#stream.once(event, done);
     await promise;
     for (const event of ['drain', 'close', 'error']) this.#stream.off(event, done);
-    this.#expectWhole();
+    this.#throwIfFailed();
   }
 
   line(text: string): Promise<void> {
     return this.write(`${text}\n`);
   }
 
-  /** One value in one line, for programs. */
-  json(value: unknown): Promise<void> {
-    return this.line(JSON.stringify(value));
-  }
-
   /** Resolves when everything is handed to the system. @throws the system's error when it could not be */
   async flush(): Promise<void> {
-    this.#expectWhole();
+    this.#throwIfFailed();
     if (this.#closed) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#stream.write('', () => resolve());
     await promise;
-    this.#expectWhole();
+    this.#throwIfFailed();
   }
 
-  #expectWhole(): void {
+  #throwIfFailed(): void {
     if (this.#failure !== null) throw this.#failure;
   }
 }

@@ -5,7 +5,7 @@ import { fstatSync, lstatSync, readdirSync, readlinkSync } from 'node:fs';
  * a program that has nothing to write would keep the shell waiting.
  */
 export class PipeReader {
-  /** As `pipe:[4711]`. */
+  /** For example `pipe:[4711]`. */
   readonly #pipe: string;
   /** A file descriptor of the reader: `/proc/PID/fd/N`. */
   #found: string;
@@ -15,7 +15,7 @@ export class PipeReader {
     this.#found = found;
   }
 
-  /** @returns null when the file is no pipe, or when its reader is not visible to this process */
+  /** @returns null when the file is not a pipe, or when its reader is not visible to this process */
   static of(fd: number): PipeReader | null {
     if (process.platform !== 'linux' || !fstatSync(fd).isFIFO()) return null;
     const pipe = linkAt(`/proc/self/fd/${fd}`);

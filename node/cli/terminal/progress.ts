@@ -1,23 +1,23 @@
-import type { CommandContext } from './command-context.ts';
 import { formatDuration } from '../../client/format.ts';
+import type { CommandContext } from './command-context.ts';
 import type { Output } from './output.ts';
 import { RateWindow } from './rate-window.ts';
 import { cut, widthOf } from './text-width.ts';
 
 export interface ProgressOptions {
-  /** What becomes of the things that are counted, as "ended". */
+  /** The label after the count, such as "ended". */
   readonly what: string;
-  /** Null when it is not known how much comes. */
+  /** Null if unknown. */
   readonly total: number | null;
   /** Nothing is shown. */
-  readonly quiet?: true;
+  readonly quiet?: true | undefined;
 }
 
-/** Time as a progress needs it. */
+/** The clock of a progress bar. */
 export interface Ticker {
-  /** Milliseconds of a clock that never goes back. */
+  /** Monotonic milliseconds. */
   now(): number;
-  /** Returns what ends it. */
+  /** Returns a function that stops the timer. */
   every(ms: number, action: () => void): () => void;
 }
 
@@ -30,17 +30,17 @@ const TICKER: Ticker = {
 };
 
 const FRAME_MS = 100;
-/** Between lines where there is no terminal: few enough for a log that is kept. */
+/** The interval without a terminal, long enough not to flood a CI log. */
 const LINE_MS = 10_000;
 const RATE_MS = 10_000;
 const BAR_WIDTH = { min: 8, max: 24 } as const;
 const CLEAR = '\r\u001b[K';
 
 /**
- * How far something is: a bar on a terminal, a line now and then elsewhere, to standard error. Other lines go through
- * `line`, so that they stand above the bar.
+ * Shows progress on standard error: as a bar on a terminal, and as an occasional line elsewhere. Call `clear` before
+ * printing anything else, so that it appears above the bar.
  */
-export class Progress {
+export class Progress implements Disposable {
   readonly #stderr: Output;
   readonly #options: ProgressOptions;
   readonly #ticker: Ticker;
@@ -77,10 +77,12 @@ export class Progress {
     this.#detail = detail;
   }
 
-  /** A line of text to an output, above the bar where both are on a terminal. */
-  async line(output: Output, text: string): Promise<void> {
-    this.clear();
-    await output.line(text);
+  increment(): void {
+    this.#done += 1;
+  }
+
+  [Symbol.dispose](): void {
+    this.stop();
   }
 
   stop(): void {
@@ -97,7 +99,7 @@ export class Progress {
     void this.#stderr.write(CLEAR + cut(bar + text, columns)).catch(() => undefined);
   }
 
-  /** Takes the bar away until it is drawn again. */
+  /** Erases the bar until it is drawn again. */
   clear(): void {
     if (!this.#isShown) return;
     this.#isShown = false;
@@ -125,7 +127,7 @@ export class Progress {
   }
 }
 
-/** @param part not a number where nothing is counted: all of nothing */
+/** @param part NaN if the total is zero, which counts as complete */
 function barOf(part: number, width: number): string {
   const full = Math.round(Math.min(1, Number.isNaN(part) ? 1 : part) * width);
   return '#'.repeat(full) + '-'.repeat(width - full);

@@ -8,14 +8,14 @@ export class RateWindow {
   readonly #windowMs: number;
   #samples: Sample[] = [];
 
-  /** @param windowMs how far back it looks: short enough to be of now, long enough not to jump */
+  /** @param windowMs short enough for the rate to be current, and long enough for it to be steady */
   constructor(windowMs: number) {
     this.#windowMs = windowMs;
   }
 
   /**
-   * @param atMs of a clock that never goes back
-   * @returns how many in a second; null until two moments are known, and where the count went back
+   * @param atMs on a monotonic clock
+   * @returns the increase per second; null until there are two samples, and after the count has decreased
    */
   add(count: number, atMs: number): number | null {
     if (count < (this.#samples.at(-1)?.count ?? 0)) this.#samples = [];

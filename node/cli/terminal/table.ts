@@ -1,17 +1,17 @@
-import { plain } from '../../client/plain-text.ts';
+import { plain } from './plain-text.ts';
 import { cut, padEnd, widthOf } from './text-width.ts';
 
 const GAP = '  ';
-/** What a column that is cut keeps, however narrow the terminal: lines wrap then. */
+/** The minimum width of a truncated column. In a narrower terminal, lines wrap. */
 const CUT_MIN = 8;
-/** Other columns are left out to give the last one so much. */
+/** Other columns are omitted to give the last one this width. */
 const LAST_WANTED = 16;
 
 /**
  * Rows under a heading, each column as wide as its widest cell. To fit a terminal, columns without any value and then
  * optional ones are left out, which a last line says; after that cells are cut, but never those of the first column.
  * @param columns of the terminal; null for no limit
- * @param optional names of columns that a narrow terminal does without, the least important first
+ * @param optional names of columns that may be omitted, the least important first
  */
 export function table(
   heading: readonly string[],
@@ -84,7 +84,7 @@ function totalOf(widths: readonly number[]): number {
   return widths.reduce((sum, width) => sum + width, GAP.length * (widths.length - 1));
 }
 
-/** Names and values, one a line; a null value is left out. */
+/** Names and values, one pair per line. Null values are omitted. */
 export function fields(pairs: readonly (readonly [name: string, value: string | null])[]): string {
   const shown = pairs.flatMap(([name, value]) => (value === null ? [] : [[name, plain(value)]]));
   const width = shown.reduce((widest, [name = '']) => Math.max(widest, name.length), 0);

@@ -1,15 +1,15 @@
 import { createRequire } from 'node:module';
 import type * as StringWidth from 'string-width';
 
-/** Of one column each, and one code unit. */
+/** Characters that are one column wide and one code unit long. */
 const SIMPLE = /^[\x20-\x7e…█░]*$/;
 
-/** Columns that text takes on a terminal; what steers terminals must not be in it. */
+/** The width of the text on a terminal. It must not contain control characters. */
 export function widthOf(text: string): number {
   return SIMPLE.test(text) ? text.length : measure(text);
 }
 
-/** No wider than `columns`; what was cut off ends in an ellipsis. */
+/** Truncates the text to this width, with an ellipsis. */
 export function cut(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   if (columns <= 0) return '';
@@ -28,7 +28,7 @@ export function padEnd(text: string, columns: number): string {
   return text + ' '.repeat(Math.max(0, columns - widthOf(text)));
 }
 
-/** Loaded by the first text that needs it: that takes longer than all else that a command loads. */
+/** The package is loaded on demand, because that takes longer than loading all other modules of a command. */
 function measure(text: string): number {
   const { default: stringWidth } = createRequire(import.meta.url)('string-width') as typeof StringWidth;
   return stringWidth(text);

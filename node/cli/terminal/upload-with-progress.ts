@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
-import { type ScannedEntry, scanFolder, type ScanOptions } from '../../blobs/trees/scan-folder.ts';
+import { scanFolder, type ScannedEntry, type ScanOptions } from '../../blobs/trees/scan-folder.ts';
 import { type FolderTree, treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -9,45 +9,41 @@ import type { CommandContext } from './command-context.ts';
 import { undoneByInterrupt } from './interrupt.ts';
 import { Progress } from './progress.ts';
 
+interface UploadOptions {
+  readonly ignore: 'nothing' | 'git';
+  /** The message after an interrupt. */
+  readonly ifInterrupted: string;
+}
+
 /**
- * Puts what of a folder the cluster does not have. @returns the name of the tree's root, as `sha256:…`
- * @param left what a user reads who interrupts it
- * @throws UsageError when it is no folder; Rejection `invalidTree`, `tooLarge`
+ * Uploads the files of a folder that the cluster lacks. @returns the digest of the tree's root, as `sha256:…`
+ * @throws UsageError if it is not a folder; Rejection `invalidTree`, `tooLarge`
  */
 export async function uploadWithProgress(
   context: CommandContext,
   client: QuorateClient,
   folder: string,
-  { ignore, left }: { readonly ignore: 'nothing' | 'git'; readonly left: string },
+  { ignore, ifInterrupted }: UploadOptions,
 ): Promise<string> {
   const isFolder = (await stat(folder).catch(() => null))?.isDirectory() ?? false;
-  if (!isFolder) throw new UsageError(`${folder} is no folder`);
-  return undoneByInterrupt(context, left, async (signal) => {
+  if (!isFolder) throw new UsageError(`${folder} is not a folder`);
+  return undoneByInterrupt(context, ifInterrupted, async (signal) => {
     const tree = await readFolder(context, folder, { ignore, signal });
-    const progress = new Progress(context, { what: 'blobs sent', total: null });
-    try {
-      await sendMissing(client, tree, { signal, onSent: (sent, total) => progress.set(sent, { total }) });
-    } finally {
-      progress.stop();
-    }
+    using progress = new Progress(context, { what: 'blobs sent', total: null });
+    await sendMissing(client, tree, { signal, onSent: (sent, total) => progress.set(sent, { total }) });
     signal.throwIfAborted();
     return formatName(tree.root);
   });
 }
 
 async function readFolder(context: CommandContext, folder: string, options: ScanOptions): Promise<FolderTree> {
-  const progress = new Progress(context, { what: 'files and folders read', total: null });
+  using progress = new Progress(context, { what: 'files and folders read', total: null });
   async function* counted(): AsyncGenerator<ScannedEntry, void> {
-    let found = 0;
     for await (const entry of scanFolder(folder, options)) {
       options.signal?.throwIfAborted();
-      progress.set((found += 1));
+      progress.increment();
       yield entry;
     }
   }
-  try {
-    return await treeOf(counted());
-  } finally {
-    progress.stop();
-  }
+  return await treeOf(counted());
 }

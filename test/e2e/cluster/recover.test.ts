@@ -33,7 +33,7 @@ describe('a cluster of three that lost two nodes permanently', () => {
     const asked = await runQuorate(recover);
     expect(asked).toMatchObject({ code: 2, stderr: expect.stringContaining('--yes') });
     expect(asked.stdout).toMatch(/last entry +\d+ of term \d+/);
-    expect(asked.stdout).toMatch(new RegExp(`${oldId} +voter +is left behind`));
+    expect(asked.stdout).toMatch(new RegExp(`${oldId} +voter +excluded`));
     expect(asked.stdout).toMatch(new RegExp(`${leftId} +voter +stays`));
     const made = await runQuorate([...recover, '--yes', '--json']);
     expect(made.code, made.stderr).toBe(0);

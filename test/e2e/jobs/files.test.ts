@@ -214,7 +214,7 @@ describe('a job of a build', () => {
       code: 0,
       stdout: 'old\nnew\nfile\n',
     });
-    expect((await quorate(0, ['submit', '--writable', '--', 'true'])).stderr).toContain('--writable needs --input');
+    expect((await quorate(0, ['submit', '--writable', '--', 'true'])).stderr).toContain('--writable requires --input');
   });
 
   it('stores its cache after a failure if the spec asks for it', async () => {

@@ -175,7 +175,7 @@ describe('the command line', () => {
     expect(made.stdout).toMatch(/cron +0 2 \* \* \* \(Europe\/Stockholm\)/);
     const triggered = await quorate('trigger', 'cli');
     expect((await anyNode().waitFinal(triggered.stdout.trim())).state).toBe('succeeded');
-    expect((await quorate('show', 'cli')).stdout).toMatch(/by hand +fired/);
+    expect((await quorate('show', 'cli')).stdout).toMatch(/manual +fired/);
     expect(JSON.parse((await quorate('pause', 'cli', '--json')).stdout)).toMatchObject({ paused: true, next: [] });
     expect(await quorate('trigger', 'cli')).toMatchObject({ code: 4, stderr: expect.stringContaining('resume') });
     expect(await quorate('create', 'never', '--cron', '0 0 30 2 *', '--', 'true')).toMatchObject({

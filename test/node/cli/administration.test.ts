@@ -44,20 +44,20 @@ describe('quorate runners, cluster, token, blob', () => {
     settings: { voters: 5, replaceDeadAfter: '10m' },
   };
 
-  it('lists runners with what they have free, and drains one', async () => {
+  it('lists runners with their free resources, and drains one', async () => {
     cli.api.handler = ({ method }, response) => answerJson(response, method === 'GET' ? { items: [runner] } : runner);
     expect((await cli.quorate(['runners'])).stdout).toMatch(/r1 +draining +1 +1\.5 of 4 +8GiB of 8GiB +os=linux/);
-    expect((await cli.quorate(['drain', 'r1'])).stdout).toBe('r1 draining, 1 job there\n');
+    expect((await cli.quorate(['drain', 'r1'])).stdout).toBe('r1 draining, 1 job running\n');
     expect(cli.api.requests[1]).toMatchObject({ method: 'POST', path: '/v1/runners/r1/drain' });
   });
 
-  it('shows the members and who leads', async () => {
+  it('shows the members and the leader', async () => {
     cli.api.handler = (_request, response) => answerJson(response, cluster);
     const { stdout } = await cli.quorate(['cluster']);
     expect(stdout).toMatch(/leader +n2/);
     expect(stdout).toMatch(/n2 +voter +leader, leaving +unreachable +\? +\? +\? +\?/);
     expect(stdout).toMatch(/n1 +voter +alive +\? +\? +7 /);
-    expect(stdout).toContain('2 of 5 wanted; dead ones replaced: after 10m');
+    expect(stdout).toContain('2 of 5 desired; dead voters are replaced: after 10m');
     expect(stdout).toContain('warning: one more and it stops (quorumAtRisk)');
     expect(JSON.parse((await cli.quorate(['cluster', 'status', '--json', '--stale'])).stdout)).toEqual(cluster);
     expect(cli.api.requests.map(({ query }) => query.get('consistency'))).toEqual(['linearizable', 'stale']);
@@ -81,13 +81,13 @@ describe('quorate runners, cluster, token, blob', () => {
     expect(cli.api.requests[0]).toMatchObject({ method, path, body: body === null ? '' : JSON.stringify(body) });
   });
 
-  it('names the other nodes when the one that answers is removed', async () => {
+  it('names the other nodes when the contacted one is removed', async () => {
     cli.api.handler = (_request, response) => answerJson(response, { ...cluster, node: 'n2' });
     expect((await cli.quorate(['cluster', 'remove', 'n2'])).stderr).toContain('Use another: --url http://a');
     expect((await cli.quorate(['cluster', 'remove', 'n1'])).stderr).toBe('');
   });
 
-  it('forces a removal only when told to', async () => {
+  it('forces a removal only with --force', async () => {
     cli.api.handler = (_request, response) => answerJson(response, cluster);
     await cli.quorate(['cluster', 'remove', 'n3']);
     await cli.quorate(['cluster', 'remove', 'n3', '--force']);
@@ -107,14 +107,14 @@ describe('quorate runners, cluster, token, blob', () => {
   it.each([
     ['an even number of voters', ['set', '--voters', '4']],
     ['nothing to set', ['set']],
-    ['a time for the token of a member', ['add', 'n3', '--ttl', '1h']],
-  ])('cluster takes no %s', async (_what, args) => {
+    ['a --ttl for a member', ['add', 'n3', '--ttl', '1h']],
+  ])('cluster rejects %s', async (_what, args) => {
     expect((await cli.quorate(['cluster', ...args])).code).toBe(2);
     expect(cli.api.requests).toHaveLength(0);
   });
 
   it.each(['quorumAtRisk', 'memberBehind', 'memberUnreachable', 'notVoter', 'enoughVoters'])(
-    'tells what to do next after %s',
+    'suggests what to do after %s',
     async (code) => {
       const problem = { type: 'about:blank', title: 'Conflict', status: 409, code, detail: 'no' };
       cli.api.handler = (_request, response) => answerJson(response, problem, 409);
@@ -148,12 +148,12 @@ describe('quorate runners, cluster, token, blob', () => {
     ['the rights of a client for runners', ['create', '--gitlab-runner', '--scope', 'admin']],
     ['tags for clients', ['create', '--scope', 'admin', '--tag', 'linux']],
     ['two pools for a runner', ['create', '--gitlab-runner', '--pool', 'a', '--pool', 'b']],
-  ])('makes no token with %s', async (_what, args) => {
+  ])('creates no token with %s', async (_what, args) => {
     expect((await cli.quorate(['token', ...args])).code).toBe(2);
     expect(cli.api.requests).toHaveLength(0);
   });
 
-  it('makes tokens for gitlab-runner, whose tags become labels', async () => {
+  it('creates tokens for gitlab-runner, whose tags become labels', async () => {
     cli.api.handler = (_request, response) => answerJson(response, { token: 'glrt-x' }, 201);
     const flags = ['--tag', 'linux', '--tag', 'zone=a=b', '--pool', 'ci', '--max-jobs', '3', '--wait', '1s'];
     const { code, stdout } = await cli.quorate(['token', 'create', '--gitlab-runner', ...flags]);
@@ -165,7 +165,7 @@ describe('quorate runners, cluster, token, blob', () => {
     });
   });
 
-  it('makes tokens with roles, in projects or in the whole cluster', async () => {
+  it('creates tokens with roles, in projects or in the whole cluster', async () => {
     cli.api.handler = (_request, response) => answerJson(response, { token: 'qt_x' }, 201);
     const create = async (...args: string[]) => (await cli.quorate(['token', 'create', ...args])).code;
     expect(await create('--role', 'operator')).toBe(0);
@@ -234,7 +234,7 @@ describe('quorate runners, cluster, token, blob', () => {
     expect((await cli.quorate(['blob', 'get', hash])).stdout).toBe('content');
   });
 
-  it('tells the size of a blob, and that there is none', async () => {
+  it('shows the size of a blob, and reports a missing one', async () => {
     const hash = 'a'.repeat(64);
     cli.api.handler = ({ method }, response) =>
       response.writeHead(method === 'HEAD' ? 200 : 500, { 'content-length': '12' }).end();
@@ -246,7 +246,7 @@ describe('quorate runners, cluster, token, blob', () => {
     expect((await cli.quorate(['blob', 'stat', 'x'])).code).toBe(2);
   });
 
-  it('leaves no file behind when the bytes are not those of the hash', async () => {
+  it('leaves no file behind when the bytes do not match the hash', async () => {
     cli.api.handler = (_request, response) => response.end('other');
     const result = await cli.quorate(['blob', 'get', 'a'.repeat(64), '-o', join(cli.folder, 'out')]);
     expect(result.code).toBe(4);

@@ -38,7 +38,7 @@ function groupView(changes: Partial<GroupView> = {}): GroupView {
 }
 
 describe('quorate group', () => {
-  it('makes one and prints its id alone', async () => {
+  it('creates one and prints only its id', async () => {
     cli.api.handler = (_request, response) => answerJson(response, groupView(), 201);
     const { stdout } = await cli.quorate(['group', 'create', '--name', 'all', '--max-running', '3', '--fail-fast']);
     expect(stdout).toBe(`${GROUP_ID}\n`);
@@ -48,7 +48,7 @@ describe('quorate group', () => {
     });
   });
 
-  it('shows how its jobs stand', async () => {
+  it('shows the states of its jobs', async () => {
     cli.api.handler = (_request, response) => answerJson(response, groupView());
     expect((await cli.quorate(['group', 'status', GROUP_ID])).stdout).toMatch(/jobs +1 running, 2 succeeded/);
   });
@@ -65,7 +65,7 @@ describe('quorate group', () => {
     expect(cli.api.requests[0]).toMatchObject({ method: 'POST', path: `/v1/groups/${GROUP_ID}/close` });
   });
 
-  it('gives up waiting when it was told to', async () => {
+  it('stops waiting at the timeout', async () => {
     cli.api.handler = (_request, response) => answerJson(response, groupView());
     const { code, stderr } = await cli.quorate(['group', 'wait', GROUP_ID, '--timeout', '1ms']);
     expect(code).toBe(1);
@@ -75,11 +75,11 @@ describe('quorate group', () => {
 
 describe('quorate explain', () => {
   it.each<[ExplanationView, RegExp]>([
-    [{ state: 'waiting', why: 'dependencies', missing: [JOB_ID] }, /^waiting for the end of 019a/],
-    [{ state: 'waiting', why: 'group', inside: 2, ahead: 5 }, /2 jobs of it queued or running, 5 whose turn/],
+    [{ state: 'waiting', why: 'dependencies', missing: [JOB_ID] }, /^waiting for 019a\S+ to end/],
+    [{ state: 'waiting', why: 'group', inside: 2, ahead: 5 }, /2 jobs queued or running, 5 ahead of it/],
     [
       { state: 'running', runner: 'r1', attempt: 2, makesRoomFor: null, preempted: { times: 0, most: 3 } },
-      /^running: attempt 2 at the runner r1\n$/,
+      /^running: attempt 2 on runner r1\n$/,
     ],
     [
       {
@@ -89,7 +89,7 @@ describe('quorate explain', () => {
         makesRoomFor: { job: JOB_ID, priority: 90, since: '2030-01-01T00:00:00.000Z' },
         preempted: { times: 1, most: 3 },
       },
-      /to make room for the job 019a[^]*of priority 90\n {2}made room for others 1 of at most 3 times/,
+      /being preempted since .* by job 019a[^]*with priority 90\n {2}preempted 1 of at most 3 times/,
     ],
     [{ state: 'cancelled', reason: 'cancelled by local' }, /^cancelled: cancelled by local/],
     [
@@ -102,22 +102,22 @@ describe('quorate explain', () => {
           { kind: 'constraint', constraint: 'os == plan9', runners: 1 },
         ],
       }),
-      /3 jobs before it; 0 of 2 runners[^]*asks for 8, the most that is free at one is 1\.5 of 4[^]*"os == plan9"/,
+      /3 jobs ahead of it; 0 of 2 runners[^]*requests 8, and at most 1\.5 of 4 is free on one runner[^]*"os == plan9"/,
     ],
-    [queuedExplanation({ runners: 2 }), /no runner of the cluster could ever hold it/],
+    [queuedExplanation({ runners: 2 }), /no runner of the cluster could ever run it/],
     [
       queuedExplanation({
         able: 2,
         claim: { runner: 'r1', since: '2030-01-01T00:00:00.000Z', stopping: 2 },
         lower: { preemptible: 3, spared: { queue: 4, retryNever: 1, preemptions: 0, ending: 2 } },
       }),
-      /at the runner r1 since 2030[^]*2 attempts still[^]*10 attempts of lower priority: 3 may[^]*4 of queues without[^]*1 that may run once only, 2 being stopped/,
+      /on runner r1 since 2030[^]*2 attempts still[^]*10 attempts of lower priority: 3 preemptible[^]*4 in queues without[^]*1 that may run only once, 2 already stopping/,
     ],
     [
       { state: 'waiting', why: 'backoff', until: '2030', reason: 'its image: connection refused' },
-      /until 2030, to be tried again\n +the last attempt: its image: connection refused/,
+      /until 2030 before a retry\n +last attempt: its image: connection refused/,
     ],
-  ])('tells %j in words', async (explanation, text) => {
+  ])('describes %j in words', async (explanation, text) => {
     cli.api.handler = (_request, response) => answerJson(response, explanation);
     expect((await cli.quorate(['explain', JOB_ID])).stdout).toMatch(text);
     expect(cli.api.requests[0]).toMatchObject({ path: `/v1/jobs/${JOB_ID}/explain` });
@@ -125,7 +125,7 @@ describe('quorate explain', () => {
 });
 
 describe('the flags of a job', () => {
-  it('tell what binds it to others', async () => {
+  it('set its relations to other jobs', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView({ state: 'waiting', attempts: [] }), 201);
     const flags = [
       '--after',

@@ -4,7 +4,7 @@ import type { Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { run } from '../../../node/cli/commands/jobs/run.ts';
+import { runJob } from '../../../node/cli/commands/jobs/run.ts';
 import {
   answerJson,
   END_EVENT,
@@ -74,7 +74,7 @@ describe('quorate run', () => {
     expect(await run.stderr).toContain(`job ${JOB_ID} cancelled`);
   });
 
-  it('leaves at the second interrupt at once and tells the id', async () => {
+  it('exits immediately on the second interrupt and prints the id', async () => {
     const cancelAsked = Promise.withResolvers<void>();
     const { handler } = endlessJob();
     cli.api.handler = (request, response) => {
@@ -88,7 +88,9 @@ describe('quorate run', () => {
     run.interrupt();
     expect(await run.exit).toEqual([130, null]);
     expect(await run.stderr).toMatch(
-      new RegExp(`left job ${JOB_ID}, which may still run \\(interrupted\\)\\n  next: .*cancel ${JOB_ID}`),
+      new RegExp(
+        `detached from job ${JOB_ID}, which may still be running \\(interrupted\\)\\n  next: .*cancel ${JOB_ID}`,
+      ),
     );
   });
 
@@ -114,7 +116,7 @@ describe('quorate run', () => {
 });
 
 describe('quorate run with a reader that goes away', () => {
-  it('cancels the job and ends as a program of this machine would', async () => {
+  it('cancels the job and exits like a local program', async () => {
     const cancelled = Promise.withResolvers<void>();
     cli.api.handler = ({ method, path }, response) => {
       if (path.endsWith('/logs')) {
@@ -161,11 +163,11 @@ describe('a command whose reader goes away while there is nothing more to write'
     };
     const { stdout, stderr } = await beforeHead(['run', '--', 'x']);
     expect(stdout).toBe('line\n141\n');
-    expect(stderr).toContain(`cancelling job ${JOB_ID} was requested`);
+    expect(stderr).toContain(`cancellation of job ${JOB_ID} was requested`);
     expect(cancelled).toBe(true);
   });
 
-  it('ends at once, without a word, when it is logs -f', async () => {
+  it('exits immediately and silently when it is logs -f', async () => {
     cli.api.handler = ({ path }, response) => {
       if (!path.endsWith('/logs')) return answerJson(response, jobView({ state: 'running' }));
       return response.write(logEvent('stdout', 'line\n'));
@@ -173,12 +175,12 @@ describe('a command whose reader goes away while there is nothing more to write'
     expect(await beforeHead(['logs', '-f', JOB_ID])).toEqual({ stdout: 'line\n0\n', stderr: '' });
   });
 
-  it('ends at once, without a word, when it is events', async () => {
+  it('exits immediately and silently when it is events', async () => {
     const event = { id: '6.0', at: '2026-01-02T03:04:05.678Z', kind: 'runner', subject: 'r', runner: null };
     cli.api.handler = (_request, response) =>
       response.write(`id: 6.0\nevent: event\ndata: ${JSON.stringify(event)}\n\n`);
     const { stdout, stderr } = await beforeHead(['events']);
-    expect(stdout).toMatch(/r {2}is gone\n0\n$/);
+    expect(stdout).toMatch(/r {2}was removed\n0\n$/);
     expect(stderr).toBe('');
   });
 });
@@ -187,7 +189,7 @@ describe('quorate run at a terminal', () => {
   const waiting = { state: 'waiting', why: 'notBefore', until: '2030-01-01T00:00:00.000Z' };
 
   it.each<[string, object, boolean]>([
-    ['tells once why the job has not started', waiting, true],
+    ['shows once why the job has not started', waiting, true],
     [
       'says once that its image is being pulled',
       {
@@ -200,8 +202,8 @@ describe('quorate run at a terminal', () => {
       },
       true,
     ],
-    ['tells nothing of one that runs', { state: 'running', runner: 'r', attempt: 1 }, false],
-  ])('%s', async (_what, explanation, isTold) => {
+    ['shows nothing for a job that runs', { state: 'running', runner: 'r', attempt: 1 }, false],
+  ])('%s', async (_what, explanation, isShown) => {
     const explained = Promise.withResolvers<void>();
     cli.api.handler = async ({ method, path }, response) => {
       if (path.endsWith('/explain')) {
@@ -216,9 +218,9 @@ describe('quorate run at a terminal', () => {
       return answerJson(response, jobView(), method === 'POST' ? 201 : 200);
     };
     const context = fakeContext({ QUORATE_URL: cli.api.url }, new FakeTerminal({ columns: 200 }));
-    expect(await run(context, [['true']], {}, 1)).toBe(0);
+    expect(await runJob(context, ['true'], {}, 1)).toBe(0);
     const shown = context.terminal.lines.join('\n');
-    if (isTold)
+    if (isShown)
       expect(shown).toMatch(
         /not started yet, (waiting until 2030|assigned.*\n {2}waits: its image).*\n {2}next: .*quorate explain/,
       );
@@ -235,7 +237,7 @@ describe('quorate run at a terminal', () => {
       return answerJson(response, jobView({ state: isExplained ? 'lost' : 'waiting' }), method === 'POST' ? 201 : 200);
     };
     const context = fakeContext({ QUORATE_URL: cli.api.url }, new FakeTerminal({ columns: 200 }));
-    expect(await run(context, [['true']], { interactive: true }, 1)).not.toBe(0);
+    expect(await runJob(context, ['true'], { interactive: true }, 1)).not.toBe(0);
     await expect.poll(() => context.terminal.lines.join('\n')).toMatch(/not started yet, waiting until 2030/);
   });
 });
@@ -250,7 +252,7 @@ function holdAt(end: string, others: FakeHandler): Promise<void> {
 describe('an interrupt', () => {
   const GROUP = '019a0000-0000-7000-9000-000000000001';
 
-  it('of wait leaves the jobs that have not ended, and tells how to go on', async () => {
+  it('of wait leaves unfinished jobs running, and shows how to continue', async () => {
     const slow = JOB_ID.replace(/1$/, '2');
     const asked = holdAt(`${slow}/wait`, ({ path }, response) =>
       answerJson(response, jobView({ id: path.split('/')[3] ?? '' })),
@@ -260,23 +262,23 @@ describe('an interrupt', () => {
     wait.interrupt();
     expect(await wait.exit).toEqual([130, null]);
     expect(await wait.stderr).toBe(
-      `quorate: stopped waiting for 1 job, which goes on (interrupted)\n  next: quorate wait ${slow}, or quorate cancel ${slow}\n`,
+      `quorate: stopped waiting for 1 job, which will continue (interrupted)\n  next: quorate wait ${slow}, or quorate cancel ${slow}\n`,
     );
   });
 
-  it('of group wait tells how to go on', async () => {
+  it('of group wait shows how to continue', async () => {
     const open = { state: 'open', counts: {} };
     const asked = holdAt('/wait', (_request, response) => answerJson(response, open));
     const wait = start(['group', 'wait', GROUP]);
     await asked;
     wait.interrupt('SIGTERM');
     expect(await wait.exit).toEqual([143, null]);
-    expect(await wait.stderr).toMatch(/stopped waiting for the group .*\(interrupted\)\n {2}next: quorate group wait/);
+    expect(await wait.stderr).toMatch(/stopped waiting for group .*\(interrupted\)\n {2}next: quorate group wait/);
   });
 
   const taken: FakeHandler = ({ body }, response) => response.end(body.replaceAll(/.+/g, '{"id":$&}'));
 
-  it('of batch tells what was taken, also while nothing comes in', async () => {
+  it('of batch reports what was accepted, even while its input is idle', async () => {
     cli.api.handler = taken;
     const batch = start(['batch', '-'], 'open');
     batch.started.stdin?.write('"a"\n');
@@ -284,21 +286,21 @@ describe('an interrupt', () => {
     batch.interrupt();
     expect(await batch.exit).toEqual([130, null]);
     expect(await batch.stderr).toMatch(
-      /stopped after 1 job of the batch was taken.*\(interrupted\)\n {2}next: .*quorate jobs/,
+      /stopped after submitting at least 1 job of the batch.*\(interrupted\)\n {2}next: .*quorate jobs/,
     );
   });
 
-  it('of batch --wait tells that the jobs go on', async () => {
+  it('of batch --wait reports that the jobs continue', async () => {
     const asked = holdAt('/wait', taken);
     const batch = start(['batch', '--wait', '-'], 'open');
     batch.started.stdin?.end('"a"\n"b"\n');
     await asked;
     batch.interrupt();
     expect(await batch.exit).toEqual([130, null]);
-    expect(await batch.stderr).toMatch(/stopped waiting for 2 jobs, which go on.*\n {2}next: quorate wait a b/);
+    expect(await batch.stderr).toMatch(/stopped waiting for 2 jobs, which will continue.*\n {2}next: quorate wait a b/);
   });
 
-  it('of logs -f tells that the job goes on, with --json as problem details', async () => {
+  it('of logs -f reports that the job continues, with --json as problem details', async () => {
     cli.api.handler = ({ path }, response) => {
       if (!path.endsWith('/logs')) return answerJson(response, jobView({ state: 'running' }));
       return response.write(logEvent('stdout', 'ready'));
@@ -317,7 +319,7 @@ describe('an interrupt', () => {
 });
 
 describe('quorate logs -f', () => {
-  it('ends without a word when its reader goes away', async () => {
+  it('exits silently when its reader goes away', async () => {
     cli.api.handler = ({ path }, response) => {
       if (!path.endsWith('/logs')) return answerJson(response, jobView({ state: 'running' }));
       const timer = setInterval(() => response.write(logEvent('stdout', 'line\n')), 5);

@@ -6,7 +6,7 @@ import { NO_AUDIT, ofEachChain } from '../../../src/access/audit/entry.ts';
 import { EMPTY_BLOB, formatName } from '../../../src/content/cas/digest.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
 import { Output } from '../../../node/cli/terminal/output.ts';
-import { buildProgram } from '../../../node/cli/program.ts';
+import { buildProgram } from '../../../node/cli/run-program.ts';
 import {
   answerJson,
   answerProblem,
@@ -70,16 +70,16 @@ interface Case {
   readonly stdin?: string;
   readonly answer: FakeHandler;
   /** The documents that come out, one a line. */
-  readonly told: readonly unknown[];
+  readonly printed: readonly unknown[];
 }
 
-const job = (args: readonly string[] = [JOB_ID]): Case => ({ args, answer: always(jobView()), told: [jobView()] });
+const job = (args: readonly string[] = [JOB_ID]): Case => ({ args, answer: always(jobView()), printed: [jobView()] });
 const changed = (answer: unknown, ...args: readonly string[]): Case => ({
   args,
   answer: always(answer),
-  told: [answer],
+  printed: [answer],
 });
-const listed = (...items: readonly unknown[]): Case => ({ answer: page(...items), told: items });
+const listed = (...items: readonly unknown[]): Case => ({ answer: page(...items), printed: items });
 
 const top: FakeHandler = ({ path }, response) => {
   if (path === '/v1/stats') return answerJson(response, statsView());
@@ -98,7 +98,7 @@ const cached: FakeHandler = ({ path }, response) => {
   return path === '/v1/blobs/missing' ? answerJson(response, { missing: [] }) : response.end();
 };
 
-/** What each command tells with --json: shapes of the API, or those of docs/reference/command-line.md. */
+/** What each command prints with --json: shapes of the API, or those of docs/reference/command-line.md. */
 const CASES: Readonly<Record<string, Case>> = {
   run: job(['--', 'true']),
   submit: job(['--', 'true']),
@@ -106,7 +106,7 @@ const CASES: Readonly<Record<string, Case>> = {
     args: ['-'],
     stdin: '{}\n',
     answer: (_request, response) => response.end('{"id":"x"}\n'),
-    told: [{ id: 'x' }],
+    printed: [{ id: 'x' }],
   },
   jobs: listed(jobView({ id: 'a' }), jobView({ id: 'b' })),
   builds: listed({ id: 'a' }, { id: 'b' }),
@@ -116,7 +116,7 @@ const CASES: Readonly<Record<string, Case>> = {
   logs: {
     args: [JOB_ID],
     answer: logs,
-    told: [{ stream: 'stderr', at: expect.any(String), base64: btoa('hi'), attempt: 1 }],
+    printed: [{ stream: 'stderr', at: expect.any(String), base64: btoa('hi'), attempt: 1 }],
   },
   cancel: job(),
   retry: job(),
@@ -136,7 +136,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'schedule delete': {
     args: ['x'],
     answer: (_request, response) => response.writeHead(204).end(),
-    told: [{ name: 'x', deleted: true }],
+    printed: [{ name: 'x', deleted: true }],
   },
   'queues list': listed(queueView('a'), queueView('b')),
   'queues show': changed(queueView('a'), 'a'),
@@ -151,7 +151,7 @@ const CASES: Readonly<Record<string, Case>> = {
   top: {
     args: ['--once', '--interval', '100ms'],
     answer: top,
-    told: [
+    printed: [
       {
         at: expect.any(String),
         stats: statsView(),
@@ -178,44 +178,44 @@ const CASES: Readonly<Record<string, Case>> = {
   'secret remove': {
     args: ['TOKEN'],
     answer: (_request, response) => response.writeHead(204).end(),
-    told: [{ name: 'TOKEN', removed: true }],
+    printed: [{ name: 'TOKEN', removed: true }],
   },
-  'cache put': { args: ['deps', 'FOLDER'], answer: cached, told: [CACHE] },
-  'cache get': { args: ['deps', '-o', 'FOLDER/out'], answer: cached, told: [CACHE] },
+  'cache put': { args: ['deps', 'FOLDER'], answer: cached, printed: [CACHE] },
+  'cache get': { args: ['deps', '-o', 'FOLDER/out'], answer: cached, printed: [CACHE] },
   'cache list': listed(CACHE),
   'cache remove': {
     args: ['deps'],
     answer: (_request, response) => response.writeHead(204).end(),
-    told: [{ name: 'deps', removed: true }],
+    printed: [{ name: 'deps', removed: true }],
   },
   'auth can-i': {
     args: ['submit'],
     answer: always({ allowed: true }),
-    told: [{ scope: 'jobs:write', project: null, allowed: true }],
+    printed: [{ scope: 'jobs:write', project: null, allowed: true }],
   },
   'identity-provider set': {
     args: ['gitlab', '-'],
     stdin: '{}',
     answer: always({ name: 'gitlab', rules: [] }),
-    told: [{ name: 'gitlab', rules: [] }],
+    printed: [{ name: 'gitlab', rules: [] }],
   },
   'identity-provider list': listed({ name: 'gitlab', issuer: 'https://gitlab.example', audience: 'x', rules: [] }),
   'identity-provider remove': {
     args: ['gitlab'],
     answer: (_request, response) => response.writeHead(204).end(),
-    told: [{ name: 'gitlab', removed: true }],
+    printed: [{ name: 'gitlab', removed: true }],
   },
   'gitlab connect': {
     args: ['--url', 'https://gitlab.example', '--token', '-'],
     stdin: 'glrt-x',
     answer: always({ name: 'gitlab.example' }),
-    told: [{ name: 'gitlab.example' }],
+    printed: [{ name: 'gitlab.example' }],
   },
   'gitlab list': listed({ name: 'gitlab.example', job: {} }),
   'gitlab disconnect': {
     args: ['gitlab.example'],
     answer: (_request, response) => response.writeHead(204).end(),
-    told: [{ name: 'gitlab.example', disconnected: true }],
+    printed: [{ name: 'gitlab.example', disconnected: true }],
   },
   'identity-token': changed({ token: 'x.y.z', expiresAt: 'then' }, '--audience', 'vault'),
   'token create': changed({ id: 't', token: 'qt_x' }, '--scope', 'jobs:read'),
@@ -223,28 +223,28 @@ const CASES: Readonly<Record<string, Case>> = {
   'audit list': listed({ chain: 'settings', number: 1 }),
   'audit verify': {
     answer: always({ items: [], nextCursor: null, ends: NO_AUDIT }),
-    told: [{ checked: ofEachChain(() => 0), faults: [] }],
+    printed: [{ checked: ofEachChain(() => 0), faults: [] }],
   },
   'token revoke': {
     args: ['t'],
     answer: (_request, response) => response.writeHead(204).end(),
-    told: [{ id: 't', revoked: true }],
+    printed: [{ id: 't', revoked: true }],
   },
   get: { ...listed({ path: 'dist/a', kind: 'file', size: 3 }), args: [JOB_ID] },
-  'blob put': { args: ['-'], stdin: 'content', answer: always({}), told: [{ hash: HASH, size: 7 }] },
+  'blob put': { args: ['-'], stdin: 'content', answer: always({}), printed: [{ hash: HASH, size: 7 }] },
   'blob get': {
     args: [HASH, '--output', 'FOLDER/out'],
     answer: (_request, response) => response.end('content'),
-    told: [{ hash: HASH, size: 7, file: expect.stringMatching(/out$/) }],
+    printed: [{ hash: HASH, size: 7, file: expect.stringMatching(/out$/) }],
   },
   'blob stat': {
     args: [HASH],
     answer: (_request, response) => response.writeHead(200, { 'content-length': 7 }).end(),
-    told: [{ hash: HASH, size: 7 }],
+    printed: [{ hash: HASH, size: 7 }],
   },
   version: {
     answer: always({}),
-    told: [{ version: expect.any(String), node: process.versions.node, platform: expect.any(String) }],
+    printed: [{ version: expect.any(String), node: process.versions.node, platform: expect.any(String) }],
   },
 };
 
@@ -288,13 +288,13 @@ function documentsOf(text: string): readonly unknown[] {
 describe('--json', () => {
   const all = leavesOf(program);
 
-  it('is known of every command', () => {
+  it('is covered for every command', () => {
     expect(all.toSorted()).toEqual(
       [...Object.keys(CASES), ...Object.keys(ELSEWHERE), ...Object.keys(WITHOUT)].toSorted(),
     );
   });
 
-  it.each(all.filter((path) => !(path in WITHOUT)))('%s takes it', (path) => {
+  it.each(all.filter((path) => !(path in WITHOUT)))('%s accepts it', (path) => {
     const command = path
       .split(' ')
       .reduce<Command>((above, name) => above.commands.find((child) => child.name() === name) ?? above, program);
@@ -303,16 +303,16 @@ describe('--json', () => {
 
   it.each(Object.entries(CASES))(
     '%s answers in JSON alone, one document a line',
-    async (path, { args = [], stdin = '', answer, told }) => {
+    async (path, { args = [], stdin = '', answer, printed }) => {
       cli.api.handler = answer;
       const own = args.map((arg) => arg.replace('FOLDER', cli.folder));
       const result = await cli.quorate([...path.split(' '), '--json', ...own], stdin);
       expect(result).toMatchObject({ code: 0, stderr: '' });
-      expect(documentsOf(result.stdout)).toEqual(told);
+      expect(documentsOf(result.stdout)).toEqual(printed);
     },
   );
 
-  it.each(['blob stat', 'blob get'])('%s tells the code of a refusal that has no body', async (path) => {
+  it.each(['blob stat', 'blob get'])('%s reports the code of a refusal that has no body', async (path) => {
     cli.api.handler = (_request, response) => answerProblem(response, 403, 'forbidden');
     const words = [...path.split(' '), '--json', HASH];
     const args = path === 'blob get' ? [...words, '--output', `${cli.folder}/out`] : words;
@@ -321,10 +321,10 @@ describe('--json', () => {
     expect(documentsOf(stderr)).toMatchObject([{ status: 403, code: 'forbidden', exitCode: 4 }]);
   });
 
-  const asksNobody = ['version'];
-  const asksForHead = ['blob stat', 'blob get'];
-  it.each(Object.entries(CASES).filter(([path]) => ![...asksNobody, ...asksForHead].includes(path)))(
-    '%s tells a refusal as problem details on standard error',
+  const sendNoRequest = ['version'];
+  const sendHeadRequest = ['blob stat', 'blob get'];
+  it.each(Object.entries(CASES).filter(([path]) => ![...sendNoRequest, ...sendHeadRequest].includes(path)))(
+    '%s reports a refusal as problem details on standard error',
     async (path, { args = [], stdin = '' }) => {
       cli.api.handler = (_request, response) => answerProblem(response, 403, 'forbidden', { detail: 'no\u001b[2J' });
       const own = args.map((arg) => arg.replace('FOLDER', cli.folder));
@@ -348,9 +348,9 @@ describe('--json', () => {
     ['an unknown flag', ['queues', 'set', 'q', '--frob'], /unknown option '--frob'/, 'quorate queues set --help'],
     ['no command behind a group of them', ['token'], /unknown option|no command/, 'quorate token --help'],
     ['what a command finds out itself', ['token', 'create'], /at least one scope/, /--scope is one of/],
-    ['an address that is none', ['jobs', '--url', 'ftp://x'], /not an address/, /http:/],
+    ['an invalid address', ['jobs', '--url', 'ftp://x'], /invalid node address/, /http:/],
     ['bytes where JSON is to be', ['blob', 'get', HASH], /not JSON/, /--output/],
-  ])('tells %s as problem details too', async (_what, args, detail, next) => {
+  ])('reports %s as problem details too', async (_what, args, detail, next) => {
     const { code, stdout, stderr } = await cli.quorate([...args, '--json']);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
     expect(documentsOf(stderr)).toEqual([
@@ -365,12 +365,12 @@ describe('--json', () => {
     ]);
   });
 
-  it('behind -- is the flag of another command', async () => {
+  it('after -- is the flag of another command', async () => {
     const { stderr } = await cli.quorate(['jobs', '--frob', '--', '--json']);
     expect(stderr).toMatch(/^quorate: unknown option '--frob' \(usage\)/);
   });
 
-  it('of batch tells each refusal in its place, and of all as problem details at the end', async () => {
+  it('of batch prints each refusal in order, and a summary as problem details', async () => {
     const answers: Readonly<Record<string, string>> = {
       '1': '{"id":"a"}',
       '2': '{"error":{"code":"invalidRequest","detail":"no"}}',
@@ -384,7 +384,7 @@ describe('--json', () => {
     ]);
   });
 
-  it('of batch --wait tells each job again once it has ended', async () => {
+  it('of batch --wait prints each job again once it has ended', async () => {
     cli.api.handler = ({ path }, response) =>
       path.endsWith('/batch')
         ? response.end('{"id":"a"}\n')
@@ -395,7 +395,7 @@ describe('--json', () => {
     expect(documentsOf(stderr)).toMatchObject([{ code: 'jobsFailed', exitCode: 1 }]);
   });
 
-  it('of a wait that took too long tells the job as it is', async () => {
+  it('of a wait that timed out prints the current state of the job', async () => {
     cli.api.handler = always(jobView({ state: 'running' }));
     const { code, stdout, stderr } = await cli.quorate(['wait', '--json', '--timeout', '1ms', JOB_ID]);
     expect(code).toBe(1);

@@ -45,7 +45,7 @@ async function start(args: readonly string[]) {
 }
 
 describe('quorate dev', () => {
-  it('tells what to type next, runs it, and leaves nothing behind', async () => {
+  it('suggests a command, runs it, and leaves nothing behind', async () => {
     const node = await start(['dev']);
     expect(node.welcome).toContain(`curl -d '{"command":["echo","hi"]}' ${node.url}/v1/jobs`);
     expect(node.welcome).toContain('run -- echo hi');
@@ -67,7 +67,7 @@ describe('quorate dev', () => {
     for (const line of lines) expect(JSON.parse(line)).toHaveProperty('msg');
   });
 
-  it('tells programs in one line of JSON that it is up', async () => {
+  it('prints one line of JSON when it is ready', async () => {
     const node = await start(['dev', '--json']);
     expect(JSON.parse(node.welcome)).toEqual({
       nodeId: expect.stringMatching(/^12D3/) as string,
@@ -129,7 +129,7 @@ describe('quorate up', () => {
     await again.exit;
   });
 
-  it('ends at once at a second signal, whatever holds up the stop', async () => {
+  it('exits immediately on a second signal, even if the stop hangs', async () => {
     const node = await start(['up', '--bootstrap', '--kill-jobs', '--log-level', 'info']);
     const [token = ''] = /qt_[\w-]+/.exec(node.welcome) ?? [];
     const client = { env: { QUORATE_URL: node.url, QUORATE_TOKEN: token } };
@@ -144,7 +144,7 @@ describe('quorate up', () => {
     expect(await node.exit).toEqual([130, null]);
   });
 
-  it('tells what a start in an empty folder needs', async () => {
+  it('explains what a start in an empty folder needs', async () => {
     const result = await runQuorate(['up', ...ANY_PORT], { env: env() });
     expect(result).toMatchObject({ code: 4, stdout: '' });
     expect(result.stderr).toMatch(/--bootstrap .* --join/);
@@ -156,13 +156,13 @@ describe('quorate up', () => {
     ['two ways to a cluster', ['--bootstrap', '--join', 'qj1_x'], /one of them/],
     ['a level that there is not', ['--log-level', 'loud'], /trace, debug, info, warn, error/],
     ['a label without a value', ['--label', 'x'], /--label must be NAME=VALUE/],
-  ])('ends with 2 for %s', async (_what, args, message) => {
+  ])('exits with 2 for %s', async (_what, args, message) => {
     const result = await runQuorate(['up', ...args], { env: env() });
     expect(result.code).toBe(2);
     expect(result.stderr).toMatch(message);
   });
 
-  it('ends with 2 for a file with an unknown setting, and names it', async () => {
+  it('exits with 2 for a file with an unknown setting, and names it', async () => {
     const file = join(temp.path, 'node.json');
     await writeFile(file, '{"port": 80}');
     const result = await runQuorate(['up', '--config', file], { env: env() });

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { Output } from '../../../node/cli/terminal/output.ts';
-import { buildProgram } from '../../../node/cli/program.ts';
+import { buildProgram } from '../../../node/cli/run-program.ts';
 import { FLAG_OF } from '../../../node/server/config/settings.ts';
 
 const program = buildProgram(
@@ -96,27 +96,30 @@ describe('the commands', () => {
     );
   });
 
-  it.each(all)('%s tells what it does and what each option means', (_path, command) => {
+  it.each(all)('%s describes itself and each option', (_path, command) => {
     expect(command.description()).not.toBe('');
     for (const option of command.options) expect(option.description, option.flags).not.toBe('');
     expect(command.helpInformation()).toContain('Usage: quorate');
   });
 
   const local = ['dev', 'up', 'completion', 'version', 'recover', 'restore', 'token recover'];
-  it.each(leaves.filter(([path]) => !local.includes(path)))('%s takes --url, --token and --json', (_path, command) => {
-    expect(command.options.map((option) => option.long)).toEqual(
-      expect.arrayContaining(['--url', '--token', '--json']),
-    );
-  });
+  it.each(leaves.filter(([path]) => !local.includes(path)))(
+    '%s accepts --url, --token and --json',
+    (_path, command) => {
+      expect(command.options.map((option) => option.long)).toEqual(
+        expect.arrayContaining(['--url', '--token', '--json']),
+      );
+    },
+  );
 
-  it.each(['dev', 'up'])('%s takes every setting of a node as a flag', (name) => {
+  it.each(['dev', 'up'])('%s accepts every setting of a node as a flag', (name) => {
     const command = all.find(([path]) => path === name)?.[1];
     const flags = command?.options.map((option) => option.long);
     expect(flags).toEqual(expect.arrayContaining(Object.values(FLAG_OF)));
     expect(flags).toContain('--config');
   });
 
-  it('tell their environment and exit codes in the help', () => {
+  it('list their environment variables and exit codes in the help', () => {
     let help = '';
     program.configureOutput({ writeOut: (text) => (help += text) });
     program.outputHelp();

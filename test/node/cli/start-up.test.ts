@@ -31,34 +31,45 @@ async function loadedBy(args: readonly string[]): Promise<readonly string[]> {
 
 const packagesIn = (files: readonly string[]) =>
   new Set(files.flatMap((file) => /^node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1] ?? []));
-const ownFilesOutside = (files: readonly string[], allowed: RegExp) =>
-  files.filter((file) => !file.startsWith('node_modules/') && !allowed.test(file));
+const ownFilesOutside = (files: readonly string[], allowed: readonly RegExp[]) =>
+  files.filter((file) => !file.startsWith('node_modules/') && !allowed.some((pattern) => pattern.test(file)));
+
+/** What every start loads: the parser, the declarations, and the constants that these refer to. */
+const PARSER = [
+  /^node\/main\.ts$/,
+  /^node\/cli\/(run-program|command-list)\.ts$/,
+  /^node\/cli\/commands\/[\w-]+\/[\w-]+-commands?\.ts$/,
+  /^node\/cli\/flags\/(add-command|define-command|define-flags|options|raw-arguments)\.ts$/,
+  /^node\/cli\/terminal\/(command-context|exit-codes|output|pipe-reader|result)\.ts$/,
+  /^node\/(client\/usage-error|server\/config\/config)\.ts$/,
+  /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|state\/cluster\/voter-policy)\.ts$/,
+];
 
 describe('the help', () => {
-  it('loads nothing of the server, nothing of any command, and one package', async () => {
+  it('loads no action, nothing of the server, and only commander', async () => {
     const files = await loadedBy(['--help']);
-    expect(files).toContain('node/cli/program.ts');
+    expect(files).toContain('node/cli/command-list.ts');
     expect([...packagesIn(files)]).toEqual(['commander']);
-    const tree =
-      /^node\/(main\.ts|server\/config\/config\.ts|(cli|client)\/.+)$|^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|state\/cluster\/voter-policy)\.ts$/;
-    expect(ownFilesOutside(files, tree)).toEqual([]);
-    expect(files).not.toContain('node/cli/commands/jobs/run.ts');
-    expect(files).not.toContain('node/cli/commands/node/up.ts');
+    expect(ownFilesOutside(files, PARSER)).toEqual([]);
   });
 });
 
 describe('a client command', () => {
-  it('loads nothing of the server either', async () => {
+  it('loads only its own action, and nothing of the server', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView());
     const files = await loadedBy(['status', JOB_ID]);
     expect(files).toContain('src/client/client.ts');
     expect([...packagesIn(files)]).toEqual(['commander']);
-    expect(ownFilesOutside(files, /^src\/|^node\/(main\.ts|server\/config\/config\.ts|cli\/|client\/)/)).toEqual([]);
+    const shared = /^src\/|^node\/cli\/(flags|terminal)\/|^node\/client\/(format|job-exit)\.ts$/;
+    expect(ownFilesOutside(files, [...PARSER, shared]).toSorted()).toEqual([
+      'node/cli/commands/jobs/describe-wait.ts',
+      'node/cli/commands/jobs/status.ts',
+    ]);
   });
 });
 
 describe('a wrong flag of a node', () => {
-  it('is told before the server is loaded', async () => {
+  it('is reported before the server is loaded', async () => {
     const failure: unknown = await loadedBy(['dev', '--http', 'nowhere']).catch((error: unknown) => error);
     expect(failure).toMatchObject({ code: 2 });
     const files = (await readFile(join(cli.folder, 'loaded'), 'utf8')).split('\n');

@@ -39,7 +39,7 @@ describe('quorate run', () => {
     if ('reason' in end) expect(result.stderr).toContain(end.reason);
   });
 
-  it('still tells the end when the output cannot be had', async () => {
+  it('still reports the end when the output is unavailable', async () => {
     cli.api.handler = (request, response) => {
       if (request.path.endsWith('/logs')) answerProblem(response, 404, 'logUnavailable');
       else jobThatEnds({ state: 'failed', exitCode: 3 })(request, response);
@@ -49,7 +49,7 @@ describe('quorate run', () => {
     expect(result.stderr).toContain('(logUnavailable)');
   });
 
-  it('sends all that its flags say', async () => {
+  it('sends the spec that its flags describe', async () => {
     cli.api.handler = jobThatEnds({});
     const input = join(cli.folder, 'input');
     await writeFile(input, 'text');
@@ -141,7 +141,7 @@ describe('quorate run', () => {
     ]);
   });
 
-  it('prints the id and leaves when detached', async () => {
+  it('prints the id and exits when detached', async () => {
     cli.api.handler = jobThatEnds({});
     expect(await cli.quorate(['run', '--detach', '--', 'x'])).toEqual({ code: 0, stdout: `${JOB_ID}\n`, stderr: '' });
     expect(cli.api.requests).toHaveLength(1);
@@ -175,7 +175,7 @@ describe('quorate submit', () => {
 
   it.each([
     ['nothing to submit', ['submit'], ''],
-    ['a file that is no JSON', ['submit', '--file', '-'], '{'],
+    ['a file that is not JSON', ['submit', '--file', '-'], '{'],
     ['a list of specs', ['submit', '--file', '-'], '[]'],
     ['standard input taken twice', ['submit', '--file', '-', '--stdin', '-'], '{}'],
     ['a cache without a path', ['submit', '--cache', 'deps:', '--', 'a'], ''],
@@ -183,7 +183,7 @@ describe('quorate submit', () => {
     ['a label without a value', ['submit', '--label', 'x', '--', 'a'], ''],
     ['a variable that is not set here', ['submit', '--env', 'NOT_SET_ANYWHERE', '--', 'a'], ''],
     ['a number that is none', ['submit', '--cpu', 'two', '--', 'a'], ''],
-  ])('ends with 2 for %s, and asks nobody', async (_what, args, stdin) => {
+  ])('exits with 2 for %s, and sends no request', async (_what, args, stdin) => {
     expect(await cli.quorate(args, stdin)).toMatchObject({ code: 2, stdout: '' });
     expect(cli.api.requests).toHaveLength(0);
   });
@@ -218,7 +218,7 @@ describe('quorate batch', () => {
     expect(made).toMatch(/^[0-9a-f]{32}$/);
   });
 
-  it('ends with 4 and tells which line was refused', async () => {
+  it('exits with 4 and reports which line was refused', async () => {
     cli.api.handler = answerBatch((job) => (job === '2' ? { error: refusal } : { id: job }));
     const result = await cli.quorate(['batch', '-'], '1\n2\n3\n');
     expect(result).toMatchObject({ code: 4, stdout: '1\n3\n' });
@@ -226,7 +226,7 @@ describe('quorate batch', () => {
     expect(result.stderr).toContain('1 of 3 jobs');
   });
 
-  it('prints every answer in its place with --json', async () => {
+  it('prints every response in order with --json', async () => {
     cli.api.handler = answerBatch((job) => (job === '2' ? { error: refusal } : { id: job }));
     const { stdout } = await cli.quorate(['batch', '--json', '-'], '1\n2\n3\n');
     expect(
@@ -237,7 +237,7 @@ describe('quorate batch', () => {
     ).toEqual([{ id: '1' }, { error: refusal }, { id: '3' }]);
   });
 
-  it('waits for all, and ends with 1 when one failed', async () => {
+  it('waits for all, and exits with 1 when one failed', async () => {
     cli.api.handler = (request, response) => {
       if (request.path.endsWith('/batch')) return answerBatch((job) => ({ id: job }))(request, response);
       const id = request.path.split('/')[3] ?? '';
@@ -264,7 +264,7 @@ describe('quorate batch', () => {
     expect(cli.api.requests).toHaveLength(0);
   });
 
-  it('tells how to send an array, and that a file is missing', async () => {
+  it('explains how to send an array, and reports a missing file', async () => {
     expect(await cli.quorate(['batch', '-'], ' [{"command":["a"]}]')).toMatchObject({ code: 2 });
     const missing = await cli.quorate(['batch', join(cli.folder, 'gone')]);
     expect(missing.code).toBe(1);

@@ -7,7 +7,7 @@ import { treeOf } from '../../../node/blobs/trees/tree-of-folder.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { tempFolder } from '../server/storage/temp-folder.ts';
 
-test.each([0, 1_000_000])('a small file that has %i bytes when it is its turn is told, and not sent', async (size) => {
+test.each([0, 1_000_000])('a small file that has %i bytes at its upload is reported, and not sent', async (size) => {
   const folder = await tempFolder();
   await Promise.all(['a', 'b'].map((name) => writeFile(join(folder, name), name)));
   const tree = await treeOf(scanFolder(folder));

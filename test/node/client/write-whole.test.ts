@@ -9,7 +9,7 @@ async function* bytes(...texts: string[]): AsyncGenerator<Uint8Array, void> {
 }
 
 describe('a file that is written whole', () => {
-  it('replaces what a link leads to, and not the link', async () => {
+  it('replaces the target of a link, not the link', async () => {
     const folder = tempDataDir();
     const [file, link] = [join(folder, 'file'), join(folder, 'link')];
     await writeFile(file, 'before');
@@ -19,7 +19,7 @@ describe('a file that is written whole', () => {
     expect(await readFile(file, 'utf8')).toBe('after');
   });
 
-  it('leaves a device what it is: root may replace /dev/null by a file', async () => {
+  it('does not replace a device, as root could do with /dev/null', async () => {
     const folder = tempDataDir();
     const link = join(folder, 'device');
     await symlink('/dev/null', link);

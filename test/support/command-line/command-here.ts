@@ -1,7 +1,7 @@
 import { Readable, Writable } from 'node:stream';
 import type { StopSignal } from '../../../node/cli/terminal/command-context.ts';
 import { Output } from '../../../node/cli/terminal/output.ts';
-import { buildProgram } from '../../../node/cli/program.ts';
+import { buildProgram } from '../../../node/cli/run-program.ts';
 import type { CommandResult } from './command-line.ts';
 
 export interface CommandHere {

@@ -14,7 +14,7 @@ export interface FakeRequest {
 
 export type FakeHandler = (request: FakeRequest, response: ServerResponse) => unknown;
 
-/** An HTTP server in place of a node, that answers what a test tells it to and remembers what it was asked. */
+/** An HTTP server in place of a node. It responds through the handler of a test, and records the requests. */
 export class FakeApi {
   readonly requests: FakeRequest[] = [];
   readonly #server: Server;
@@ -84,7 +84,7 @@ export function answerProblem(
   code: string,
   rest: Partial<Problem> = {},
 ): void {
-  const problem = { type: 'about:blank', title: 'Error', status, code, detail: `told ${code}`, ...rest };
+  const problem = { type: 'about:blank', title: 'Error', status, code, detail: `fake ${code}`, ...rest };
   response.writeHead(status, { 'content-type': 'application/problem+json' }).end(JSON.stringify(problem));
 }
 
@@ -149,7 +149,7 @@ export function jobThatEnds(end: Partial<JobView>, output = END_EVENT): FakeHand
   };
 }
 
-/** Of a job that nothing else is to be told of. */
+/** The view of an unremarkable job. */
 export function queuedExplanation(
   some: Partial<Extract<ExplanationView, { state: 'queued' }>> = {},
 ): Extract<ExplanationView, { state: 'queued' }> {

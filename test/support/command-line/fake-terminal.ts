@@ -1,6 +1,7 @@
 import { PassThrough } from 'node:stream';
 import type { CommandContext, StopSignal } from '../../../node/cli/terminal/command-context.ts';
 import { Output } from '../../../node/cli/terminal/output.ts';
+import { type ActionContext, actionContext } from '../../../node/cli/terminal/result.ts';
 
 /** A terminal that shows what is written to it, as far as this project's control sequences go. */
 export class FakeTerminal extends PassThrough {
@@ -34,7 +35,7 @@ export class FakeTerminal extends PassThrough {
   resize(columns: number, rows: number): void {
     this.columns = columns;
     this.rows = rows;
-    // Terminals put lines together anew, each in its own way.
+    // Terminals reflow lines, each in its own way.
     this.#lines = Array.from({ length: rows }, () => '?'.repeat(columns));
     this.emit('resize');
   }
@@ -77,7 +78,7 @@ export class FakeKeyboard extends PassThrough {
   }
 }
 
-export interface FakeContext extends CommandContext {
+export interface FakeContext extends ActionContext {
   readonly terminal: FakeTerminal;
   readonly keyboard: FakeKeyboard;
   signal(signal: StopSignal): void;
@@ -85,7 +86,7 @@ export interface FakeContext extends CommandContext {
   exit(): void;
 }
 
-/** A person at a terminal. */
+/** The context of an action that prints text to a terminal. */
 export function fakeContext(
   env: Readonly<Record<string, string>> = {},
   terminal: FakeTerminal = new FakeTerminal(),
@@ -94,10 +95,8 @@ export function fakeContext(
   const onSignal = new Set<(signal: StopSignal) => void>();
   const onExit = new Set<() => void>();
   const output = new Output(terminal);
-  return {
+  const context: CommandContext = {
     env,
-    terminal,
-    keyboard,
     stdin: keyboard,
     stdout: output,
     stderr: output,
@@ -109,6 +108,11 @@ export function fakeContext(
       onExit.add(listener);
       return () => void onExit.delete(listener);
     },
+  };
+  return {
+    ...actionContext(context, 'text'),
+    terminal,
+    keyboard,
     signal: (signal) => onSignal.forEach((listener) => listener(signal)),
     exit: () => onExit.forEach((listener) => listener()),
   };

@@ -1,83 +1,73 @@
-import { type AuditEntryView, type AuditPageView, fromAuditView } from '../../../../src/api/views/audit-view.ts';
 import { AUDIT_CHAINS, type AuditEntry, ofEachChain } from '../../../../src/access/audit/entry.ts';
 import { AuditCheck } from '../../../../src/access/audit/verify.ts';
-import type { AuditFilter, AuditQuery } from '../../../../src/client/resources/audit-client.ts';
-import type { QuorateClient } from '../../../../src/client/client.ts';
+import { type AuditEntryView, type AuditPageView, fromAuditView } from '../../../../src/api/views/audit-view.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { durationOf } from '../../flags/duration-flag.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { followUntilStopped } from '../../terminal/follow-until-stopped.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { plain } from '../../../client/plain-text.ts';
-import { table } from '../../terminal/table.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import type { AuditQuery } from '../../../../src/client/resources/audit-client.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-
-export interface AuditOptions extends ConnectionOptions, AuditFilter {
-  readonly since?: string;
-  readonly until?: string;
-  readonly limit?: number;
-  readonly follow?: true;
-}
+import { connect } from '../../flags/connect.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { durationOf } from '../../flags/duration-flag.ts';
+import { pageResult } from '../../terminal/list-result.ts';
+import { printStream } from '../../terminal/print-stream.ts';
+import type { AUDIT } from './audit-commands.ts';
 
 const DEFAULT_LIMIT = 50;
 const HEADING = ['TIME', 'WHO', 'FROM', 'ACTION', 'OBJECT', 'PROJECT', 'OUTCOME'];
 const OPTIONAL = ['PROJECT', 'FROM'];
 
-export async function audit(context: CommandContext, _operands: readonly [], options: AuditOptions): Promise<number> {
-  const { principal, action, kind, object, project, outcome, since, until, limit = DEFAULT_LIMIT } = options;
-  const filter = { principal, action, kind, object, project, outcome };
-  const client = connect(context, options);
-  if (options.follow === true) {
-    if (since !== undefined || until !== undefined || options.limit !== undefined) {
-      throw new UsageError('--follow shows only new entries: leave out --since, --until and --limit');
+export const audit: Action<typeof AUDIT> = {
+  async list(context, _, options) {
+    const { principal, action, kind, object, project, outcome, since, until, limit = DEFAULT_LIMIT } = options;
+    const filter = { principal, action, kind, object, project, outcome };
+    const client = connect(context, options);
+    if (options.follow) {
+      if (since !== undefined || until !== undefined || options.limit !== undefined) {
+        throw new UsageError('--follow shows only new entries and cannot be used with --since, --until or --limit');
+      }
+      return printStream(
+        context,
+        (signal) => client.audit.follow(filter, { signal }),
+        (entry) => ({ value: entry, text: () => lineOf(entry) }),
+      );
     }
-    return follow(context, client, filter, options);
-  }
-  const times = { since: timeOf('--since', since), until: timeOf('--until', until) };
-  const found: AuditEntryView[] = [];
-  // Pages may have fewer entries than requested, also none, if few match.
-  for await (const { items } of pages(client, { ...filter, ...times, limit: Math.min(limit + 1, LIMITS.listMax) })) {
-    found.push(...items);
-    if (found.length > limit) break;
-  }
-  const shown = found.slice(0, limit);
-  if (options.json === true) {
-    for (const entry of shown) await context.stdout.json(entry);
-    return EXIT.done;
-  }
-  await context.stdout.line(table(HEADING, shown.map(rowOf), context.stdout.columns, OPTIONAL));
-  if (found.length > limit) await context.stderr.line(`There are more than these ${limit}: --limit N`);
-  return EXIT.done;
-}
+    const times = { since: timeOf('--since', since), until: timeOf('--until', until) };
+    const found: AuditEntryView[] = [];
+    // Pages may have fewer entries than requested, or none, if few match.
+    for await (const { items } of pages(client, { ...filter, ...times, limit: Math.min(limit + 1, LIMITS.listMax) })) {
+      found.push(...items);
+      if (found.length > limit) break;
+    }
+    const page = { items: found.slice(0, limit), nextCursor: found.length > limit ? String(limit) : null };
+    return pageResult(page, { heading: HEADING, rowOf, optional: OPTIONAL });
+  },
+  async verify(context, _, options) {
+    const { checked, faults } = await checkHashes(connect(context, options));
+    const lines = AUDIT_CHAINS.map((chain) => {
+      const fault = faults.find((one) => one.chain === chain);
+      const verdict = fault === undefined ? 'unaltered' : `entry ${fault.number} is ${fault.fault}`;
+      return `${chain}: ${checked[chain]} entries, ${verdict}`;
+    });
+    return {
+      value: { checked, faults },
+      text: lines.join('\n'),
+      exitCode: faults.length === 0 ? EXIT.done : EXIT.failed,
+    };
+  },
+};
 
-/** Checks the hashes of all entries. The exit code is 1 if one was altered or is missing. */
-export async function auditVerify(
-  context: CommandContext,
-  _operands: readonly [],
-  options: ConnectionOptions,
-): Promise<number> {
-  const client = connect(context, options);
-  let check: AuditCheck | null = null;
+async function checkHashes(client: QuorateClient) {
+  let started: AuditCheck | null = null;
   for await (const { items, ends } of pages(client, { limit: LIMITS.listMax })) {
-    check ??= new AuditCheck(ends);
-    for (const entry of items) check.add(fromAuditView(entry));
+    started ??= new AuditCheck(ends);
+    for (const entry of items) started.add(fromAuditView(entry));
   }
   const { ends } = await client.audit.list({ limit: 1 });
-  check ??= new AuditCheck(ends);
+  const check = started ?? new AuditCheck(ends);
   const faults = check.faults(ends);
-  const verified = check;
-  const checked = ofEachChain((chain) => verified.checked(chain));
-  if (options.json === true) await context.stdout.json({ checked, faults });
-  else {
-    for (const chain of AUDIT_CHAINS) {
-      const fault = faults.find((one) => one.chain === chain);
-      const what = fault === undefined ? 'unaltered' : `the entry ${fault.number} is ${fault.fault}`;
-      await context.stdout.line(`${chain}: ${checked[chain]} entries, ${what}`);
-    }
-  }
-  return faults.length === 0 ? EXIT.done : EXIT.failed;
+  return { checked: ofEachChain((chain) => check.checked(chain)), faults };
 }
 
 async function* pages(client: QuorateClient, query: AuditQuery): AsyncGenerator<AuditPageView, void> {
@@ -89,22 +79,9 @@ async function* pages(client: QuorateClient, query: AuditQuery): AsyncGenerator<
   }
 }
 
-async function follow(
-  context: CommandContext,
-  client: QuorateClient,
-  filter: AuditFilter,
-  { json }: ConnectionOptions,
-): Promise<number> {
-  const { stdout } = context;
-  await followUntilStopped(
-    context,
-    (signal) => client.audit.follow(filter, { signal }),
-    async (entry) => {
-      const cells = rowOf(entry).filter((cell) => cell !== '');
-      await (json === true ? stdout.json(entry) : stdout.line(cells.map(plain).join('  ')));
-    },
-  );
-  return EXIT.done;
+function lineOf(entry: AuditEntryView): string {
+  const cells = rowOf(entry).filter((cell) => cell !== '');
+  return cells.map(plain).join('  ');
 }
 
 function rowOf(entry: AuditEntryView): readonly string[] {

@@ -7,11 +7,11 @@ export interface TimelineEntry {
   readonly what: string;
   readonly state: JobState | FinalState;
   readonly runner: string;
-  /** From the start of the build to when it ran. */
+  /** Its start, relative to the start of the build. */
   readonly atMs: number;
-  /** Until it had a runner: for room. */
+  /** The wait for a runner. */
   readonly queuedMs: number;
-  /** Until it began there: for its files. */
+  /** The wait for its input files on that runner. */
   readonly preparedMs: number;
   readonly ranMs: number;
 }
@@ -19,9 +19,9 @@ export interface TimelineEntry {
 export interface Timeline {
   readonly jobs: number;
   readonly runners: number;
-  /** Of all of them together. */
+  /** The sum over all jobs. */
   readonly ranMs: number;
-  /** Those that took longest, in the order in which they began. */
+  /** The slowest jobs, in the order of their start. */
   readonly longest: readonly TimelineEntry[];
 }
 
@@ -42,15 +42,15 @@ export async function timelineOf(
     ranMs += entry.ranMs;
     entries.push(entry);
   }
-  const longest = entries.toSorted((a, b) => tookOf(b) - tookOf(a)).slice(0, limit);
+  const longest = entries.toSorted((a, b) => totalMs(b) - totalMs(a)).slice(0, limit);
   return { jobs: count, runners: runners.size, ranMs, longest: longest.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
-function tookOf({ queuedMs, preparedMs, ranMs }: TimelineEntry): number {
+function totalMs({ queuedMs, preparedMs, ranMs }: TimelineEntry): number {
   return queuedMs + preparedMs + ranMs;
 }
 
-/** Null for one that has not begun. */
+/** Null for a job that has not started. */
 function entryOf(job: JobView, startedAt: number, now: number): TimelineEntry | null {
   const attempt = job.attempts.at(-1);
   if (attempt?.startedAt === undefined || attempt.startedAt === null) return null;

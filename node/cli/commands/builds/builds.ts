@@ -1,17 +1,12 @@
 import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { type Timeline, type TimelineEntry, timelineOf } from './build-timeline.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
 import { formatCount, formatDuration, formatSize } from '../../../client/format.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { pageResult } from '../../terminal/list-result.ts';
 import { fields, table } from '../../terminal/table.ts';
-import { printPage } from '../../terminal/print-page.ts';
-
-export interface BuildsOptions extends ConnectionOptions {
-  readonly limit?: number;
-}
+import type { BUILDS } from './build-commands.ts';
+import { type Timeline, type TimelineEntry, timelineOf } from './build-timeline.ts';
 
 const LIST_HEADING = ['BUILD', 'STATE', 'STARTED', 'TOOK', 'ACTIONS', 'CACHED', 'USER', 'COMMAND'];
 const LIST_OPTIONAL = ['CACHED', 'USER', 'ACTIONS', 'STARTED'];
@@ -20,31 +15,24 @@ const TIMELINE_OPTIONAL = ['FILES', 'RUNNER', 'QUEUED', 'STATE'];
 /** The ends of ids distinguish runners, because their beginnings are equal. */
 const RUNNER_CHARACTERS = 8;
 
-/** The builds, or what one did. */
-export async function builds(
-  context: CommandContext,
-  [id]: readonly [id?: string],
-  { limit = 20, ...options }: BuildsOptions,
-): Promise<number> {
+export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, ...options }) => {
   const client = connect(context, options);
   if (id === undefined) {
     const page = await client.invocations.list({ limit });
-    return await printPage(context, options, page, { heading: LIST_HEADING, rowOf, optional: LIST_OPTIONAL });
+    return pageResult(page, { heading: LIST_HEADING, rowOf, optional: LIST_OPTIONAL });
   }
   const build = await client.invocations.get(id);
   const jobs = client.jobs.all({ labels: { invocation: id }, limit: LIMITS.listMax });
   const timeline = await timelineOf(jobs, { startedAt: Date.parse(build.startedAt), now: Date.now(), limit });
-  if (options.json === true) await context.stdout.json({ ...build, timeline });
-  else await context.stdout.line(describe(build, timeline, context.stdout.columns));
-  return EXIT.done;
-}
+  return { value: { ...build, timeline }, text: (columns) => describe(build, timeline, columns) };
+};
 
 function rowOf(build: InvocationView): readonly string[] {
   return [
     build.id,
     build.state,
     build.startedAt,
-    tookOf(build),
+    durationOf(build),
     String(build.actions ?? ''),
     String(build.cacheHits ?? ''),
     build.user ?? '',
@@ -62,14 +50,14 @@ function describe(build: InvocationView, timeline: Timeline, columns: number | n
     ['tool', build.tool],
     ['user', build.user],
     ['started', build.startedAt],
-    ['took', tookOf(build)],
+    ['took', durationOf(build)],
     ['exit code', build.exitCode === null ? null : String(build.exitCode)],
     ['actions', build.actions === null ? null : `${build.actions}, ${build.cacheHits ?? 0} of them from the cache`],
-    ['here', ran],
+    ['executed', ran],
     ['events', `${build.events.count}, ${formatSize(build.events.bytes)}`],
   ]);
   if (longest.length === 0) return head;
-  const more = longest.length < jobs ? `\n\nThe ${longest.length} that took longest:` : '';
+  const more = longest.length < jobs ? `\n\nThe ${longest.length} slowest jobs:` : '';
   return `${head}${more}\n\n${table(TIMELINE_HEADING, longest.map(entryRow), columns, TIMELINE_OPTIONAL)}`;
 }
 
@@ -86,7 +74,7 @@ function entryRow(entry: TimelineEntry): readonly string[] {
   ];
 }
 
-function tookOf({ durationMs, startedAt, state }: InvocationView): string {
+function durationOf({ durationMs, startedAt, state }: InvocationView): string {
   if (durationMs !== null) return formatDuration(durationMs);
   return state === 'running' ? formatDuration(Date.now() - Date.parse(startedAt)) : '';
 }

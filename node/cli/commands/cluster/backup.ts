@@ -1,14 +1,14 @@
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { formatCount, formatSize } from '../../../client/format.ts';
+import { syncFolder } from '../../../platform/fs/durable-file.ts';
 import { type BackupHead, readBackup } from '../../../server/storage/backup-codec.ts';
 import { readDump } from '../../../server/storage/dump-codec.ts';
-import { syncFolder } from '../../../platform/fs/durable-file.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
 import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { formatSize, formatCount } from '../../../client/format.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
+import type { Action } from '../../flags/define-command.ts';
+import type { Result } from '../../terminal/result.ts';
+import type { BACKUP } from './cluster-commands.ts';
 
 interface Written {
   readonly head: BackupHead;
@@ -16,12 +16,8 @@ interface Written {
   readonly bytes: number;
 }
 
-/** The file is there as a whole, checked and synced, or not at all. */
-export async function backup(
-  context: CommandContext,
-  [name]: readonly [file: string],
-  options: ConnectionOptions,
-): Promise<number> {
+/** The file appears only when it is complete, verified and synced. */
+export const backup: Action<typeof BACKUP> = async (context, { file: name }, options) => {
   const file = resolve(name);
   await expectAbsent(file);
   const part = `${file}.${process.pid}.part`;
@@ -31,19 +27,18 @@ export async function backup(
     await expectAbsent(file);
     await rename(part, file);
     await syncFolder(dirname(file));
-    await printWritten(context, options, file, written);
-    return EXIT.done;
+    return backupResult(file, written);
   } finally {
     await rm(part, { force: true });
   }
-}
+};
 
 async function expectAbsent(file: string): Promise<void> {
   const found = await stat(file).catch((error: unknown) => {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
     throw error;
   });
-  if (found !== null) throw new Rejection('conflict', `${file} is there already: choose another name`);
+  if (found !== null) throw new Rejection('conflict', `${file} already exists; choose another name`);
 }
 
 /** Reads the backup as it is written, which checks its framing, its counts and its checksums. */
@@ -68,13 +63,11 @@ async function write(chunks: AsyncIterable<Uint8Array>, part: string): Promise<W
   }
 }
 
-async function printWritten(context: CommandContext, options: ConnectionOptions, file: string, written: Written) {
-  const { head, records, bytes } = written;
+function backupResult(file: string, { head, records, bytes }: Written): Result {
   const { clusterId, node, snapshot, madeAt } = head;
-  if (options.json === true) {
-    await context.stdout.json({ file, clusterId, node, index: snapshot.index, madeAt, records, bytes });
-    return;
-  }
-  const what = `${formatCount(records, 'record')} at index ${snapshot.index}, ${formatSize(bytes)}`;
-  await context.stdout.line(`${file}: cluster ${clusterId}, ${what}`);
+  const content = `${formatCount(records, 'record')} at index ${snapshot.index}, ${formatSize(bytes)}`;
+  return {
+    value: { file, clusterId, node, index: snapshot.index, madeAt, records, bytes },
+    text: `${file}: cluster ${clusterId}, ${content}`,
+  };
 }

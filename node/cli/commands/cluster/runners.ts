@@ -1,23 +1,26 @@
 import type { RunnerView } from '../../../../src/api/views/views.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
+import { formatCount, formatSize } from '../../../client/format.ts';
 import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { formatSize } from '../../../client/format.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { table } from '../../terminal/table.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { formatLabels } from '../../terminal/format-values.ts';
+import { listResult } from '../../terminal/list-result.ts';
+import type { Result } from '../../terminal/result.ts';
+import type { DRAIN, RUNNERS, UNDRAIN } from './cluster-commands.ts';
 
 const HEADING = ['ID', 'STATE', 'JOBS', 'CPU FREE', 'MEMORY FREE', 'LOAD', 'LABELS'];
 const OPTIONAL = ['LABELS', 'LOAD', 'MEMORY FREE', 'CPU FREE'];
 
-export async function runners(
-  context: CommandContext,
-  _operands: readonly [],
-  options: ConnectionOptions,
-): Promise<number> {
-  const found = await connect(context, options).runners.list();
-  if (options.json === true) for (const runner of found) await context.stdout.json(runner);
-  else await context.stdout.line(table(HEADING, found.map(rowOf), context.stdout.columns, OPTIONAL));
-  return EXIT.done;
+export const runners: Action<typeof RUNNERS> = async (context, _, options) =>
+  listResult(await connect(context, options).runners.list(), { heading: HEADING, rowOf, optional: OPTIONAL });
+
+export const drain: Action<typeof DRAIN> = async (context, { id }, options) =>
+  runnerResult(await connect(context, options).runners.drain(id));
+
+export const undrain: Action<typeof UNDRAIN> = async (context, { id }, options) =>
+  runnerResult(await connect(context, options).runners.undrain(id));
+
+function runnerResult(runner: RunnerView): Result {
+  return { value: runner, text: `${runner.id} ${runner.state}, ${formatCount(runner.running.length, 'job')} running` };
 }
 
 function rowOf({ id, state, paused, running, free, total, load, labels, hosted }: RunnerView): readonly string[] {
@@ -29,8 +32,6 @@ function rowOf({ id, state, paused, running, free, total, load, labels, hosted }
     isCounted ? `${free.cpu} of ${total.cpu}` : '',
     isCounted ? `${formatSize(free.memory)} of ${formatSize(total.memory)}` : '',
     load === null ? '' : load.load1.toFixed(2),
-    Object.entries(labels)
-      .map(([name, value]) => `${name}=${value}`)
-      .join(' '),
+    formatLabels(labels),
   ];
 }

@@ -1,33 +1,37 @@
-import { type Declare, setAction } from '../../flags/declare.ts';
-import { connectionOptions, decimal, wholeNumber } from '../../flags/options.ts';
+import { defineCommand } from '../../flags/define-command.ts';
+import { decimal, JSON_FLAG, wholeNumber } from '../../flags/options.ts';
 
-export function declareGitlab(declare: Declare): void {
-  const gitlab = declare.program.command('gitlab').description('run the jobs of GitLab servers on the cluster');
-  const connect = gitlab
-    .command('connect')
-    .description('take jobs from a GitLab server, or replace the settings for one')
-    .requiredOption('--url <URL>', 'address of the GitLab server; that of a node is in QUORATE_URL')
-    .requiredOption('--token <TOKEN>', 'of the runner that was created there, as glrt-…; - for what comes in here')
-    .option('--name <NAME>', 'a name for the connection (the host of the server)')
-    .option('--project <NAME>', 'the project that its jobs run for (default)')
-    .option('--queue <NAME>', 'the queue of its jobs (default)')
-    .option('--max-jobs <N>', 'how many of them the cluster has at the same time (4)', wholeNumber)
-    .option('--cpu <N>', 'processors for each job (1)', decimal)
-    .option('--memory <SIZE>', 'memory for each job, as 2GiB')
-    .option('--isolation <KIND>', 'of jobs without an image: sandbox, or process for trusted ones (sandbox)')
-    .option('--ca <FILE>', 'certificates that the server is checked with, in PEM')
-    .option('--json', 'answer in JSON, for programs');
-  connect.addHelpText(
-    'after',
-    `
+export const GITLAB = defineCommand({
+  name: 'gitlab',
+  description: 'run the jobs of GitLab servers on the cluster',
+  subcommands: {
+    connect: {
+      description: 'accept jobs from a GitLab server, or replace the settings of a connection',
+      connectionFlags: false,
+      flags: {
+        '--url <URL>': { help: 'address of the GitLab server; set QUORATE_URL to select a node', required: true },
+        '--token <TOKEN>': {
+          help: 'GitLab runner token (glrt-…); read from standard input if TOKEN is -',
+          required: true,
+        },
+        '--name <NAME>': 'name of the connection (default: the host name of the server)',
+        '--project <NAME>': 'project of the jobs (default: "default")',
+        '--queue <NAME>': 'queue of the jobs (default: "default")',
+        '--max-jobs <N>': { help: 'maximum number of concurrent jobs (default: 4)', parse: wholeNumber },
+        '--cpu <N>': { help: 'CPUs per job (default: 1)', parse: decimal },
+        '--memory <SIZE>': 'memory per job, e.g. 2GiB',
+        '--isolation <MODE>': 'for jobs without an image: sandbox, or process if they are trusted (default: sandbox)',
+        '--ca <FILE>': 'CA certificates in PEM to verify the server with',
+        ...JSON_FLAG,
+      },
+      epilog: `
   quorate gitlab connect --url https://gitlab.example --token - < token.txt
   quorate gitlab list`,
-  );
-  setAction(declare, connect, async () => (await import('./gitlab.ts')).gitlabConnect);
-  const list = connectionOptions(gitlab.command('list').description('list the servers, and why they give no jobs'));
-  setAction(declare, list, async () => (await import('./gitlab.ts')).gitlabList);
-  const disconnect = connectionOptions(
-    gitlab.command('disconnect').description('take no further jobs from a server; those that run continue'),
-  ).argument('<NAME>', 'of the connection');
-  setAction(declare, disconnect, async () => (await import('./gitlab.ts')).gitlabDisconnect);
-}
+    },
+    list: { description: 'list the connections and their problems' },
+    disconnect: {
+      description: 'stop accepting jobs from a server; running jobs continue',
+      operands: { '<NAME>': 'name of the connection' },
+    },
+  },
+});

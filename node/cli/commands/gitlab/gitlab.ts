@@ -1,77 +1,41 @@
 import type { GitlabConnectionView } from '../../../../src/api/views/gitlab-view.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { printPage } from '../../terminal/print-page.ts';
 import { readText } from '../../../client/read-input.ts';
-import { readValue } from '../../flags/read-value.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { readValue } from '../../flags/read-value.ts';
+import { pageResult } from '../../terminal/list-result.ts';
+import type { GITLAB } from './gitlab-commands.ts';
 
-/** `url` and `token` are those of the GitLab server. */
-export interface GitlabOptions {
-  readonly url: string;
-  readonly token: string;
-  readonly name?: string;
-  readonly project?: string;
-  readonly queue?: string;
-  readonly maxJobs?: number;
-  readonly cpu?: number;
-  readonly memory?: string;
-  readonly isolation?: string;
-  readonly ca?: string;
-  readonly json?: true;
-}
+const HEADING = ['NAME', 'URL', 'PROJECT', 'JOBS', 'STATE', 'PROBLEM'];
 
-export async function gitlabConnect(
-  context: CommandContext,
-  _operands: readonly [],
-  { json, ...options }: GitlabOptions,
-): Promise<number> {
-  const { url, project, queue, maxJobs, cpu, memory, isolation } = options;
-  const host = URL.parse(url)?.hostname;
-  if (host === undefined) throw new UsageError(`not an address: ${url}`, 'write it as https://gitlab.example');
-  const token = options.token === '-' ? await readValue(context, 'Token of the runner: ') : options.token;
-  const ca = options.ca === undefined ? undefined : await readText(options.ca, context.stdin, 'bodyBytes');
-  const resources = { ...(cpu !== undefined && { cpu }), ...(memory !== undefined && { memory }) };
-  const job = {
-    ...(project !== undefined && { project }),
-    ...(queue !== undefined && { queue }),
-    ...(isolation !== undefined && { isolation: isolation as 'sandbox' }),
-    ...(Object.keys(resources).length > 0 && { resources }),
-  };
-  const body = { url, token, job, ...(maxJobs !== undefined && { maxJobs }), ...(ca !== undefined && { ca }) };
-  const client = connect(context, json === true ? { json } : {});
-  const connection = await client.call('PUT /v1/gitlab-connections/:name', {
-    params: { name: options.name ?? host },
-    body,
-  });
-  if (json === true) await context.stdout.json(connection);
-  else await context.stdout.line(`${connection.name} connected; see: quorate gitlab list`);
-  return EXIT.done;
-}
-
-export async function gitlabList(
-  context: CommandContext,
-  _operands: readonly [],
-  options: ConnectionOptions,
-): Promise<number> {
-  const page = await connect(context, options).call('GET /v1/gitlab-connections', {});
-  const heading = ['NAME', 'URL', 'PROJECT', 'JOBS', 'STATE', 'PROBLEM'];
-  return printPage(context, options, page, { heading, rowOf });
-}
+export const gitlab: Action<typeof GITLAB> = {
+  async connect(context, _, options) {
+    // Here --url and --token are those of the GitLab server, not of a node.
+    const { url, project, queue, maxJobs, cpu, memory, isolation, json } = options;
+    const host = URL.parse(url)?.hostname;
+    if (host === undefined) throw new UsageError(`invalid URL: ${url}`, 'use the form https://gitlab.example');
+    const token = options.token === '-' ? await readValue(context, 'Runner token: ') : options.token;
+    const ca = options.ca === undefined ? undefined : await readText(options.ca, context.stdin, 'bodyBytes');
+    const resources = cpu === undefined && memory === undefined ? undefined : omitUndefined({ cpu, memory });
+    const job = omitUndefined({ project, queue, isolation: isolation as 'sandbox' | undefined, resources });
+    const connection = await connect(context, omitUndefined({ json })).call('PUT /v1/gitlab-connections/:name', {
+      params: { name: options.name ?? host },
+      body: { url, token, job, ...omitUndefined({ maxJobs, ca }) },
+    });
+    return { value: connection, text: `${connection.name} connected; see: quorate gitlab list` };
+  },
+  async list(context, _, options) {
+    const page = await connect(context, options).call('GET /v1/gitlab-connections', {});
+    return pageResult(page, { heading: HEADING, rowOf });
+  },
+  async disconnect(context, { name }, options) {
+    await connect(context, options).call('DELETE /v1/gitlab-connections/:name', { params: { name } });
+    return { value: { name, disconnected: true }, text: `${name} disconnected; its running jobs continue` };
+  },
+};
 
 function rowOf({ name, url, job, jobs, maxJobs, state, problem }: GitlabConnectionView): readonly string[] {
   return [name, url, job.project ?? 'default', `${jobs}/${maxJobs}`, state, problem ?? ''];
-}
-
-export async function gitlabDisconnect(
-  context: CommandContext,
-  [name]: readonly [name: string],
-  options: ConnectionOptions,
-): Promise<number> {
-  await connect(context, options).call('DELETE /v1/gitlab-connections/:name', { params: { name } });
-  if (options.json === true) await context.stdout.json({ name, disconnected: true });
-  else await context.stdout.line(`${name} disconnected; its jobs that run continue`);
-  return EXIT.done;
 }

@@ -1,99 +1,118 @@
 import type { GroupView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
+import { JOB_STATES } from '../../../../src/jobs/job.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { formatCount } from '../../../client/format.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { pairs } from '../../flags/spec-from-flags.ts';
-import { fields } from '../../terminal/table.ts';
-import { printPage } from '../../terminal/print-page.ts';
-import { countsText } from '../jobs/wait-for-all.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { durationOf } from '../../flags/duration-flag.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { groupIdOf } from '../../flags/resolve-id.ts';
+import { labelsOf } from '../../flags/spec-from-flags.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+import { formatCounts } from '../../terminal/format-values.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { pageResult } from '../../terminal/list-result.ts';
+import { Progress } from '../../terminal/progress.ts';
+import { printReport } from '../../terminal/report-error.ts';
+import type { Result } from '../../terminal/result.ts';
+import { fields } from '../../terminal/table.ts';
+import type { GROUP } from './group-commands.ts';
 
-type Operand = readonly [id: string];
+export const group: Action<typeof GROUP> = {
+  async create(context, _, { name, project, label, maxRunning, failFast, ...options }) {
+    const client = connect(context, options);
+    const request = omitUndefined({ name, project, labels: labelsOf(label), maxRunning, failFast });
+    const created = await client.groups.create(request);
+    return { value: created, text: created.id };
+  },
+  async list(context, _, { limit, ...options }) {
+    return pageResult(await connect(context, options).groups.list({ limit }), { heading: LIST_HEADING, rowOf });
+  },
+  status: (context, { id }, options) => callOnGroup(connect(context, options), 'get', id),
+  close: (context, { id }, options) => callOnGroup(connect(context, options), 'close', id),
+  cancel: (context, { id }, options) => callOnGroup(connect(context, options), 'cancel', id),
+  async wait(context, { id: text }, { close, quiet, timeout, ...options }) {
+    const client = connect(context, options);
+    const id = await groupIdOf(client, text);
+    const endsAt = timeout === undefined ? Infinity : performance.now() + durationOf('--timeout', timeout);
+    const next = `quorate group wait ${id}, quorate group cancel ${id}`;
+    const report = (what: string, code: string, exitCode: number): Promise<number> =>
+      printReport(context.stderr, { what, code, next, exitCode }, context.format);
+    const work = async (signal: AbortSignal): Promise<number> => {
+      const first = await client.groups[close ? 'close' : 'get'](id, { signal });
+      const last = await waitForGroup(context, client, first, { quiet, endsAt, signal });
+      await context.print(groupResult(last));
+      if (last.state === 'finished') return last.counts.succeeded === totalOf(last) ? EXIT.done : EXIT.failed;
+      const why = last.state === 'open' ? 'it is still open: quorate group close' : 'some of its jobs have not ended';
+      return report(`group ${id} has not finished yet; ${why}`, 'timedOut', EXIT.failed);
+    };
+    return untilInterrupted(context, work, (exitCode) =>
+      report(`stopped waiting for group ${id}, whose jobs continue`, 'interrupted', exitCode),
+    );
+  },
+};
 
-export interface GroupCreateOptions extends ConnectionOptions {
-  readonly name?: string;
-  readonly project?: string;
-  readonly label?: readonly string[];
-  readonly maxRunning?: number;
-  readonly failFast?: true;
+async function callOnGroup(client: QuorateClient, method: 'get' | 'close' | 'cancel', text: string): Promise<Result> {
+  return groupResult(await client.groups[method](await groupIdOf(client, text)));
 }
 
-/** Prints the id alone, so that it can be put into a variable. */
-export async function groupCreate(
+function groupResult(view: GroupView): Result {
+  return { value: view, text: () => describeGroup(view) };
+}
+
+/** How often the progress is updated. */
+const POLL_MS = 1_000;
+
+interface WaitOptions {
+  readonly quiet: true | undefined;
+  /** On the clock of `performance.now`. */
+  readonly endsAt: number;
+  readonly signal: AbortSignal;
+}
+
+async function waitForGroup(
   context: CommandContext,
-  _operands: readonly [],
-  options: GroupCreateOptions,
-): Promise<number> {
-  const { name, project, label, maxRunning, failFast } = options;
-  const group = await connect(context, options).groups.create({
-    ...(name === undefined ? {} : { name }),
-    ...(project === undefined ? {} : { project }),
-    ...(label === undefined ? {} : { labels: pairs('--label', label, () => undefined) }),
-    ...(maxRunning === undefined ? {} : { maxRunning }),
-    ...(failFast === undefined ? {} : { failFast }),
-  });
-  await (options.json === true ? context.stdout.json(group) : context.stdout.line(group.id));
-  return EXIT.done;
+  { groups }: QuorateClient,
+  first: GroupView,
+  { quiet, endsAt, signal }: WaitOptions,
+): Promise<GroupView> {
+  using progress = new Progress(context, { what: 'ended', total: null, quiet });
+  let view = first;
+  while (view.state !== 'finished' && performance.now() < endsAt) {
+    const { counts } = view;
+    const total = totalOf(view);
+    const unfinished = counts.waiting + counts.queued + counts.assigned + counts.running;
+    progress.set(total - unfinished, { total, detail: formatCounts(counts) });
+    const timeoutMs = Math.min(POLL_MS, Math.max(0, endsAt - performance.now()));
+    view = await groups.wait(view.id, { timeoutMs, signal });
+  }
+  return view;
 }
 
-export function groupStatus(context: CommandContext, [id]: Operand, options: ConnectionOptions): Promise<number> {
-  return show(context, options, async (client) => client.groups.get(await groupIdOf(client, id)));
+function totalOf({ counts }: GroupView): number {
+  return JOB_STATES.reduce((sum, state) => sum + counts[state], 0);
 }
 
-export function groupClose(context: CommandContext, [id]: Operand, options: ConnectionOptions): Promise<number> {
-  return show(context, options, async (client) => client.groups.close(await groupIdOf(client, id)));
-}
-
-export function groupCancel(context: CommandContext, [id]: Operand, options: ConnectionOptions): Promise<number> {
-  return show(context, options, async (client) => client.groups.cancel(await groupIdOf(client, id)));
-}
-
-export interface GroupListOptions extends ConnectionOptions {
-  readonly limit?: number;
-}
-
-export async function groupList(
-  context: CommandContext,
-  _operands: readonly [],
-  { limit = 50, ...options }: GroupListOptions,
-): Promise<number> {
-  const page = await connect(context, options).groups.list({ limit });
-  return printPage(context, options, page, { heading: LIST_HEADING, rowOf });
-}
-
-async function show(
-  context: CommandContext,
-  options: ConnectionOptions,
-  ask: (client: QuorateClient) => Promise<GroupView>,
-): Promise<number> {
-  const group = await ask(connect(context, options));
-  await (options.json === true ? context.stdout.json(group) : context.stdout.line(describeGroup(group)));
-  return EXIT.done;
-}
-
-export function describeGroup(group: GroupView): string {
+function describeGroup(view: GroupView): string {
   return fields([
-    ['group', group.id],
-    ['state', group.state],
-    ['name', group.name],
-    ['project', group.project],
-    ['jobs', countsOf(group)],
-    ['at once', group.maxRunning === null ? null : String(group.maxRunning)],
-    ['cancelled', group.cancelledBy === null ? null : `by ${group.cancelledBy}`],
-    ['created', `${group.createdAt} by ${group.createdBy}`],
-    ['finished', group.finishedAt],
+    ['group', view.id],
+    ['state', view.state],
+    ['name', view.name],
+    ['project', view.project],
+    ['jobs', countsOf(view)],
+    ['max running', view.maxRunning === null ? null : String(view.maxRunning)],
+    ['cancelled', view.cancelledBy === null ? null : `by ${view.cancelledBy}`],
+    ['created', `${view.createdAt} by ${view.createdBy}`],
+    ['finished', view.finishedAt],
   ]);
 }
 
 const LIST_HEADING = ['ID', 'STATE', 'JOBS', 'NAME'];
 
-function rowOf(group: GroupView): readonly string[] {
-  return [group.id, group.state, countsOf(group), group.name ?? ''];
+function rowOf(view: GroupView): readonly string[] {
+  return [view.id, view.state, countsOf(view), view.name ?? ''];
 }
 
 function countsOf({ counts }: GroupView): string {
-  return countsText((state) => counts[state]) || formatCount(0, 'job');
+  return formatCounts(counts) || '0 jobs';
 }

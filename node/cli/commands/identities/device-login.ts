@@ -1,6 +1,6 @@
 import * as openid from 'openid-client';
-import { failureOf } from '../../../../src/client/http/network-failure.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { failureOf } from '../../../../src/client/http/network-failure.ts';
 
 interface Provider {
   readonly name: string;
@@ -35,11 +35,11 @@ export async function logInWithDevice(
       expiresAt: new Date(Date.now() + device.expires_in * 1000).toISOString(),
     });
     const { id_token: token } = await openid.pollDeviceAuthorizationGrant(config, device);
-    if (token === undefined) throw new Error('it gave no identity token: the scope must contain openid');
+    if (token === undefined) throw new Error('it returned no identity token: the scope must contain openid');
     return token;
   } catch (cause) {
     if (cause instanceof openid.ResponseBodyError && REFUSALS.has(cause.error)) {
-      throw new Rejection('forbidden', `the login at ${name} was refused or took too long (${cause.error})`);
+      throw new Rejection('forbidden', `the login at ${name} was refused or timed out (${cause.error})`);
     }
     throw new Fault('providerUnreachable', `the login at ${name} failed: ${failureOf(cause).reason}`, { cause });
   }

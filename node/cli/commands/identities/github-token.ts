@@ -1,10 +1,10 @@
-import { failureOf } from '../../../../src/client/http/network-failure.ts';
 import { Fault } from '../../../../src/base/errors.ts';
+import { failureOf } from '../../../../src/client/http/network-failure.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 
-const ANSWER_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
-/** GitHub gives jobs with the permission `id-token: write` an address for identity tokens. Null: this is no such job. */
+/** GitHub gives jobs with the permission `id-token: write` an address for identity tokens. Null outside such a job. */
 export async function requestGitHubToken(env: CommandContext['env'], audience: string): Promise<string | null> {
   const { ACTIONS_ID_TOKEN_REQUEST_URL: address = '', ACTIONS_ID_TOKEN_REQUEST_TOKEN: bearer = '' } = env;
   if (address === '' || bearer === '') return null;
@@ -12,11 +12,11 @@ export async function requestGitHubToken(env: CommandContext['env'], audience: s
   url.searchParams.set('audience', audience);
   try {
     const headers = { authorization: `Bearer ${bearer}` };
-    const answer = await fetch(url, { headers, redirect: 'error', signal: AbortSignal.timeout(ANSWER_MS) });
-    const { value } = (await answer.json()) as { readonly value?: unknown };
-    if (answer.ok && typeof value === 'string') return value;
-    throw new Error(`it answered with ${answer.status}`);
+    const response = await fetch(url, { headers, redirect: 'error', signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const { value } = (await response.json()) as { readonly value?: unknown };
+    if (response.ok && typeof value === 'string') return value;
+    throw new Error(`it responded with status ${response.status}`);
   } catch (cause) {
-    throw new Fault('providerUnreachable', `GitHub gives no identity token: ${failureOf(cause).reason}`, { cause });
+    throw new Fault('providerUnreachable', `GitHub returned no identity token: ${failureOf(cause).reason}`, { cause });
   }
 }

@@ -1,15 +1,15 @@
 import type { WaitView } from '../../../../src/api/views/views.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 
-/** To be read behind "waiting". */
+/** Continues the word "waiting". */
 export function describeWait(wait: WaitView): string {
   switch (wait.why) {
     case 'dependencies':
-      return `for the end of ${wait.missing.join(', ')}`;
+      return `for ${wait.missing.join(', ')} to end`;
     case 'notBefore':
-      return `until ${wait.until}, as its spec says`;
+      return `until ${wait.until}, its earliest start time`;
     case 'backoff':
-      return `until ${wait.until}, to be tried again`;
+      return `until ${wait.until} before a retry`;
     case 'resourceGroup':
       return 'for its turn in its resource group';
     case 'group':

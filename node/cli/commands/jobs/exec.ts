@@ -1,112 +1,100 @@
 import { spawnSync } from 'node:child_process';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import type { ExecEnd, ExecSession, TerminalSize } from '../../../../src/client/streams/exec-in-job.ts';
 import { UnreachableError } from '../../../../src/client/http/client-error.ts';
-import type { CommandContext, Input } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
+import type { ExecEnd, ExecSession, TerminalSize } from '../../../../src/client/streams/exec-in-job.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { exitCodeOfSignal } from '../../../client/job-exit.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import type { Output } from '../../terminal/output.ts';
-import { errorFormat, printReport } from '../../terminal/report-error.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { jobIdOf } from '../../flags/resolve-id.ts';
-
-export interface ExecFlags extends ConnectionOptions {
-  readonly interactive?: true;
-  readonly tty?: boolean;
-}
+import type { CommandContext, Input } from '../../terminal/command-context.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import type { Output } from '../../terminal/output.ts';
+import { printReport } from '../../terminal/report-error.ts';
+import type { ActionContext } from '../../terminal/result.ts';
+import type { EXEC, SHELL } from './job-commands.ts';
 
 /** Prefers bash, which not every image has. */
-const SHELL = ['sh', '-c', 'if command -v bash >/dev/null; then exec bash; else exec sh; fi'];
-/** What a node accepts. */
+const SHELL_COMMAND = ['sh', '-c', 'if command -v bash >/dev/null; then exec bash; else exec sh; fi'];
+/** The values of TERM that a node accepts. */
 const TERMINAL_TYPE = /^[\w.+-]{1,64}$/;
-/** For a terminal that is wanted where there is none, or one that does not know its size, such as a serial line. */
-const USUAL_SIZE = { columns: 80, rows: 24 };
+/** Used with --tty if there is no terminal, or if it does not know its size, like a serial line. */
+const DEFAULT_SIZE = { columns: 80, rows: 24 };
 
-export async function exec(
-  context: CommandContext,
-  [job, command]: readonly [job: string, command: readonly string[]],
-  { tty, interactive, ...options }: ExecFlags,
-): Promise<number> {
+export const exec: Action<typeof EXEC> = async (context, { id, command }, options) => {
   const client = connect(context, options);
-  const streams = streamsOf(context, { tty, interactive });
-  return useInJob(context, client, await jobIdOf(client, job), { command, streams, options });
-}
+  return execInJob(context, client, await jobIdOf(client, id), { command, streams: streamsOf(context, options) });
+};
 
-export async function shell(
-  context: CommandContext,
-  [job]: readonly [job: string],
-  options: ConnectionOptions,
-): Promise<number> {
+export const shell: Action<typeof SHELL> = async (context, { id }, options) => {
   const client = connect(context, options);
   const streams = streamsOf(context, { interactive: true });
-  return useInJob(context, client, await jobIdOf(client, job), { command: SHELL, streams, options });
-}
+  return execInJob(context, client, await jobIdOf(client, id), { command: SHELL_COMMAND, streams });
+};
 
-/** A terminal for the command by default if this program has one. */
+/** By default, the command gets a terminal if this program has one. */
 export function streamsOf(
   { stdin, stdout }: Pick<CommandContext, 'stdin' | 'stdout'>,
-  { tty, interactive }: { readonly tty?: boolean | undefined; readonly interactive?: true | undefined },
+  { tty, interactive }: Pick<OptionsOf<typeof EXEC>, 'tty' | 'interactive'>,
 ): Streams {
-  const terminal = (tty ?? (stdin.isTTY === true && stdout.isTerminal)) ? 'wanted' : 'none';
-  return { terminal, input: interactive === true || terminal === 'wanted' ? 'passed' : 'empty' };
+  const terminal = (tty ?? (stdin.isTTY === true && stdout.isTerminal)) ? 'allocated' : 'none';
+  return { terminal, input: interactive === true || terminal === 'allocated' ? 'forwarded' : 'empty' };
 }
 
-/** What a command gets of this program. */
+/** How a command in a job is attached to this program. */
 export interface Streams {
-  readonly terminal: 'wanted' | 'none';
-  readonly input: 'passed' | 'empty';
+  readonly terminal: 'allocated' | 'none';
+  readonly input: 'forwarded' | 'empty';
 }
 
-interface Wanted {
+interface ExecRequest {
   readonly command: readonly string[];
   readonly streams: Streams;
-  readonly options: ConnectionOptions;
   readonly role?: 'job';
   /**
-   * Returns the exit code once the job has ended before the end of the command was seen. Left out: that of the command,
-   * with a message.
+   * Returns the exit code if the job ends before the end of the command is seen. By default, a message is printed and
+   * the exit code of the command is used.
    */
   readonly jobEnded?: () => Promise<number>;
 }
 
 /** Runs a command in a running job with the streams of this program, and returns its exit code. */
-export async function useInJob(
-  context: CommandContext,
+export async function execInJob(
+  context: ActionContext,
   client: { readonly jobs: Pick<QuorateClient['jobs'], 'exec'> },
   id: string,
-  { command, streams: { terminal, input }, options, role, jobEnded }: Wanted,
+  { command, streams: { terminal, input }, role, jobEnded }: ExecRequest,
 ): Promise<number> {
   const size = (): TerminalSize => sizeOf(context.stdout);
   const type = context.env['TERM'] ?? '';
-  const wanted = { ...size(), ...(TERMINAL_TYPE.test(type) && { type }) };
+  const settings = { ...size(), ...(TERMINAL_TYPE.test(type) && { type }) };
   const work = async (signal: AbortSignal): Promise<number> => {
     const session = await client.jobs.exec(id, {
       command,
       signal,
-      ...(terminal === 'wanted' && { terminal: wanted }),
+      ...(terminal === 'allocated' && { terminal: settings }),
       ...(role !== undefined && { role }),
     });
-    const giveBack = terminal === 'wanted' ? useTerminal(context, () => session.resize(size())) : () => undefined;
-    const stopInput = input === 'passed' ? passInput(context.stdin, session) : () => undefined;
+    const restoreTerminal =
+      terminal === 'allocated' ? enterRawMode(context, () => session.resize(size())) : () => undefined;
+    const stopInput = input === 'forwarded' ? forwardInput(context.stdin, session) : () => undefined;
     if (input === 'empty') session.endInput();
     try {
       const end = await showOutput(context, session);
-      giveBack();
+      restoreTerminal();
       const exitCode = end.exitCode ?? exitCodeOfSignal(end.signal) ?? EXIT.failed;
       if (end.jobEnded !== true) return exitCode;
       if (jobEnded !== undefined) return await jobEnded();
-      await context.stderr.line(`quorate: job ${id} has ended, and this command with it`);
+      await context.stderr.line(`quorate: job ${id} has ended, which also ended this command`);
       return exitCode;
     } catch (error) {
-      giveBack();
+      restoreTerminal();
       signal.throwIfAborted();
       if (!(error instanceof UnreachableError)) throw error;
       const what = 'the connection to the job was lost, which ends the command';
       const next = `quorate status ${id}, then start it again`;
       const report = { exitCode: EXIT.unreachable, what, code: error.code, next };
-      return await printReport(context.stderr, report, errorFormat(options));
+      return await printReport(context.stderr, report, context.format);
     } finally {
       stopInput();
       session.close();
@@ -116,7 +104,7 @@ export async function useInJob(
 }
 
 function sizeOf({ columns, rows }: Pick<Output, 'columns' | 'rows'>): TerminalSize {
-  if (columns === null || rows === null || columns === 0 || rows === 0) return USUAL_SIZE;
+  if (columns === null || rows === null || columns === 0 || rows === 0) return DEFAULT_SIZE;
   return { columns, rows };
 }
 
@@ -143,29 +131,29 @@ async function showOutput({ stdout, stderr }: CommandContext, session: ExecSessi
   }
 }
 
-/** Passes on each key as it is pressed. Returns what gives the terminal back as it was; it is also done at the end. */
-function useTerminal({ stdin, stdout, onExit }: CommandContext, onResize: () => void): () => void {
+/** Makes each key available as it is pressed. Returns a function that restores the terminal; an exit does so too. */
+function enterRawMode({ stdin, stdout, onExit }: CommandContext, onResize: () => void): () => void {
   const leaveRaw = (): void => void (stdin.isTTY === true && stdin.setRawMode?.(false));
   const undo = [stdout.onResize(onResize), onExit(leaveRaw), leaveRaw];
   if (stdin.isTTY === true) {
     stdin.setRawMode?.(true);
-    // Node.js lets the terminal still turn each line feed into two characters, which programs such as editors do not expect.
+    // In the raw mode of Node.js, the terminal still turns each line feed into two characters, which programs such as editors do not expect.
     spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
   }
   return () => undo.splice(0).forEach((step) => step());
 }
 
-/** Returns what stops it. */
-function passInput(stdin: Input, session: ExecSession): () => void {
-  const pass = (data: Buffer): void => {
+/** Returns a function that stops the forwarding. */
+function forwardInput(stdin: Input, session: ExecSession): () => void {
+  const forward = (data: Buffer): void => {
     stdin.pause();
-    void session.write(data).then(() => isPassing && stdin.resume());
+    void session.write(data).then(() => isForwarding && stdin.resume());
   };
   const end = (): void => session.endInput();
-  let isPassing = true;
-  stdin.on('data', pass).once('end', end);
+  let isForwarding = true;
+  stdin.on('data', forward).once('end', end);
   return () => {
-    isPassing = false;
-    stdin.off('data', pass).off('end', end).pause();
+    isForwarding = false;
+    stdin.off('data', forward).off('end', end).pause();
   };
 }

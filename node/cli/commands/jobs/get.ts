@@ -1,214 +1,169 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobView, OutputItem } from '../../../../src/api/views/views.ts';
-import type { QuorateClient } from '../../../../src/client/client.ts';
-import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { transferProgress, watched } from '../blobs/blob.ts';
-import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatSize } from '../../../client/format.ts';
-import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import { expectJobOrGroup, jobsOfGroup } from './jobs-of-group.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { plain } from '../../../client/plain-text.ts';
-import { Progress } from '../../terminal/progress.ts';
-import { jobIdOf } from '../../flags/resolve-id.ts';
-import { table } from '../../terminal/table.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { permissionsOf, writeTree } from '../../../client/write-tree.ts';
-import { makeWhole, writeWhole } from '../../../client/write-whole.ts';
+import { writeWhole } from '../../../client/write-whole.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { jobIdOf } from '../../flags/resolve-id.ts';
+import { undoneByInterrupt } from '../../terminal/interrupt.ts';
+import type { ActionContext, Result } from '../../terminal/result.ts';
+import { table } from '../../terminal/table.ts';
+import { downloadFolder, withProgress } from '../../terminal/transfers.ts';
+import type { GET } from './job-commands.ts';
+import { expectJobOrGroup, jobsOfGroup } from './jobs-of-group.ts';
 
-export interface GetOptions extends ConnectionOptions {
-  readonly output?: string;
-  readonly attempt?: number;
-  readonly group?: string;
-}
+type GetOptions = OptionsOf<typeof GET>;
 
-/** Lists what a job left, prints one file of it, or writes that file or all of it here. */
-export async function get(
-  context: CommandContext,
-  [text, path]: readonly [id: string | undefined, path: string | undefined],
-  options: GetOptions,
-): Promise<number> {
+/** Lists the outputs of a job, prints one of its files, or downloads that file or all of them. */
+export const get: Action<typeof GET> = async (context, { id: text, path }, options) => {
   // With --group the only operand is a path. The id of a job is more likely a mistake than the name of a file.
   if (options.group !== undefined && path === undefined && !(text !== undefined && isJobId(text)))
-    return ofGroup(context, text, options);
+    return getOfGroup(context, options.group, text, options);
   expectJobOrGroup('get', text, options.group);
-  if (text === undefined) throw new UsageError('no job is named', 'quorate get ID [PATH]');
+  if (text === undefined) throw new UsageError('a job is required', 'quorate get ID [PATH]');
   const client = connect(context, options);
   const { output } = options;
-  const id = await jobIdOf(client, text);
-  if (path === undefined)
-    return output === undefined ? list(context, client, id, options) : all(context, client, id, output, options);
-  if (options.json === true) throw new UsageError('a file is no JSON: leave out --json');
-  if (output !== undefined) return one(context, client, id, { path, output, options });
-  for await (const chunk of await client.jobs.output(id, path, options)) await context.stdout.write(chunk);
-  return EXIT.done;
-}
-
-/** Lists what each job of a group left, or writes it into a folder named by the id of the job. */
-async function ofGroup(context: CommandContext, path: string | undefined, options: GetOptions): Promise<number> {
-  const client = connect(context, options);
-  const jobs = (await jobsOfGroup(client, options.group ?? '')).filter(({ attempts }) => attempts.at(-1)?.outputs);
-  const { output } = options;
-  if (path !== undefined) return oneOfEach(context, client, jobs, path, options);
-  if (output !== undefined) return allOf(context, client, jobs, output);
-  const rows: string[][] = [];
-  for (const { id } of jobs) {
-    for await (const item of client.jobs.allOutputs(id)) {
-      if (options.json === true) await context.stdout.json({ job: id, ...item });
-      else rows.push([id, ...rowOf(item)]);
-    }
-  }
-  if (options.json !== true) await context.stdout.line(table(['JOB', 'SIZE', 'PATH'], rows));
-  return EXIT.done;
-}
-
-/** Prints one file of each job that has it, one after another, or writes it into a folder for each job. */
-async function oneOfEach(
-  context: CommandContext,
-  client: QuorateClient,
-  jobs: readonly JobView[],
-  path: string,
-  { json, output, group = '' }: GetOptions,
-): Promise<number> {
-  if (json === true) throw new UsageError('a file is no JSON: leave out --json');
-  const found: JobView[] = [];
-  for (const job of jobs) if (await hasFile(client, job.id, path)) found.push(job);
-  if (found.length === 0) throw new Rejection('notFound', `no job of the group ${group} has the output file ${path}`);
-  if (output !== undefined) return allOf(context, client, found, output, path);
-  for (const { id } of found)
-    for await (const chunk of await client.jobs.output(id, path)) await context.stdout.write(chunk);
-  return EXIT.done;
-}
-
-async function hasFile(client: QuorateClient, id: string, path: string): Promise<boolean> {
-  try {
-    const { items } = await client.jobs.outputs(id, { path });
-    return items[0]?.kind === 'file';
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 'notFound') return false;
-    throw error;
-  }
-}
-
-/** @param path of the only file to write; without it, all are written */
-function allOf(
-  context: CommandContext,
-  client: QuorateClient,
-  jobs: readonly JobView[],
-  output: string,
-  path?: string,
-): Promise<number> {
-  return undoneByInterrupt(context, `there is no ${output}`, async (signal) => {
-    const entries = jobs.reduce((sum, { attempts }) => sum + (attempts.at(-1)?.outputs?.entries ?? 0), 0);
-    const total = path === undefined ? entries : jobs.length;
-    const progress = new Progress(context, { what: 'written', total });
-    let written = 0;
-    const onWritten = (): void => progress.set((written += 1));
-    try {
-      await makeWhole(output, async (parent) => {
-        for (const { id } of jobs) {
-          const folder = join(parent, id);
-          await mkdir(folder);
-          await fill(client, id, { folder, options: {}, onWritten, signal, only: path });
-        }
-      });
-    } finally {
-      progress.stop();
-    }
+  const job = { client, id: await jobIdOf(client, text), query: omitUndefined({ attempt: options.attempt }) };
+  if (path === undefined) {
+    if (output === undefined) return listOutputs(context, job);
+    await downloadFolder(context, output, {
+      count: async (signal) => (await client.jobs.outputs(job.id, { limit: 1, ...job.query }, { signal })).entries,
+      writeTo: (folder, signal, onWritten) => writeOutputs(job, { folder, signal, onWritten }),
+    });
     return EXIT.done;
+  }
+  expectTextFormat(context);
+  await (output === undefined ? printFile(context, job, path) : downloadFile(context, job, path, output));
+  return EXIT.done;
+};
+
+/** The outputs of one attempt of a job. */
+interface Outputs {
+  readonly client: QuorateClient;
+  readonly id: string;
+  readonly query: { readonly attempt?: number };
+}
+
+async function listOutputs({ print }: ActionContext, { client, id, query }: Outputs): Promise<Result> {
+  const rows: string[][] = [];
+  for await (const item of client.jobs.allOutputs(id, query)) {
+    await print({ value: item });
+    rows.push(rowOf(item));
+  }
+  return { text: () => table(['SIZE', 'PATH'], rows) };
+}
+
+async function printFile({ stdout }: ActionContext, { client, id, query }: Outputs, path: string): Promise<void> {
+  for await (const chunk of await client.jobs.output(id, path, query)) await stdout.write(chunk);
+}
+
+function downloadFile(context: ActionContext, { client, id, query }: Outputs, path: string, output: string) {
+  return undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
+    const [item] = (await client.jobs.outputs(id, { path, ...query }, { signal })).items;
+    const bytes = await client.jobs.output(id, path, query, { signal });
+    await writeWhole(output, withProgress(context, bytes, item?.size ?? 0), { mode: modeOf(item) });
   });
 }
 
-async function list(context: CommandContext, client: QuorateClient, id: string, options: GetOptions): Promise<number> {
-  const rows: string[][] = [];
-  for await (const item of client.jobs.allOutputs(id, options)) {
-    if (options.json === true) await context.stdout.json(item);
-    else rows.push(rowOf(item));
+/** Like `get`, for all jobs of a group. A download creates a folder for each job, named by its id. */
+async function getOfGroup(
+  context: ActionContext,
+  group: string,
+  path: string | undefined,
+  options: GetOptions,
+): Promise<Result | number> {
+  const client = connect(context, options);
+  const { output } = options;
+  let jobs = (await jobsOfGroup(client, group)).filter(({ attempts }) => attempts.at(-1)?.outputs);
+  if (path !== undefined) {
+    expectTextFormat(context);
+    jobs = await jobsWithFile(client, jobs, path);
+    if (jobs.length === 0) throw new Rejection('notFound', `no job of group ${group} has the output file ${path}`);
   }
-  if (options.json !== true) await context.stdout.line(table(['SIZE', 'PATH'], rows));
+  if (output !== undefined) {
+    const entries = jobs.reduce((sum, { attempts }) => sum + (attempts.at(-1)?.outputs?.entries ?? 0), 0);
+    await downloadFolder(context, output, {
+      count: async () => (path === undefined ? entries : jobs.length),
+      async writeTo(parent, signal, onWritten) {
+        for (const { id } of jobs) {
+          const folder = join(parent, id);
+          await mkdir(folder);
+          await writeOutputs({ client, id, query: {} }, { folder, signal, onWritten, only: path });
+        }
+      },
+    });
+    return EXIT.done;
+  }
+  if (path === undefined) return listOutputsOfGroup(context, client, jobs);
+  for (const { id } of jobs) await printFile(context, { client, id, query: {} }, path);
   return EXIT.done;
+}
+
+async function listOutputsOfGroup(
+  { print }: ActionContext,
+  client: QuorateClient,
+  jobs: readonly JobView[],
+): Promise<Result> {
+  const rows: string[][] = [];
+  for (const { id } of jobs) {
+    for await (const item of client.jobs.allOutputs(id)) {
+      await print({ value: { job: id, ...item } });
+      rows.push([id, ...rowOf(item)]);
+    }
+  }
+  return { text: () => table(['JOB', 'SIZE', 'PATH'], rows) };
+}
+
+async function jobsWithFile(client: QuorateClient, jobs: readonly JobView[], path: string): Promise<JobView[]> {
+  const found: JobView[] = [];
+  for (const job of jobs) {
+    try {
+      const { items } = await client.jobs.outputs(job.id, { path });
+      if (items[0]?.kind === 'file') found.push(job);
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 'notFound') throw error;
+    }
+  }
+  return found;
+}
+
+function expectTextFormat({ format }: ActionContext): void {
+  if (format === 'json') throw new UsageError('--json cannot be used to get a file');
 }
 
 function rowOf({ kind, size = 0, path, target = '' }: OutputItem): string[] {
   return [kind === 'file' ? formatSize(size) : '', plain(kind === 'symlink' ? `${path} → ${target}` : path)];
 }
 
-interface OneFile {
-  readonly path: string;
-  readonly output: string;
-  readonly options: GetOptions;
-}
-
-function one(
-  context: CommandContext,
-  client: QuorateClient,
-  id: string,
-  { path, output, options }: OneFile,
-): Promise<number> {
-  return undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
-    const { attempt } = options;
-    const { items } = await client.jobs.outputs(id, { path, ...(attempt && { attempt }) }, { signal });
-    const { size = 0 } = items[0] ?? {};
-    const progress = transferProgress(context, size);
-    try {
-      const bytes = await client.jobs.output(id, path, options, { signal });
-      await writeWhole(output, watched(bytes, progress), { mode: modeOf(items[0]) });
-    } finally {
-      progress.stop();
-    }
-    return EXIT.done;
-  });
-}
-
-/** Into a folder that is made: nothing that is there already is written over, and no link is written through. */
-function all(
-  context: CommandContext,
-  client: QuorateClient,
-  id: string,
-  output: string,
-  options: GetOptions,
-): Promise<number> {
-  return undoneByInterrupt(context, `there is no ${output}`, async (signal) => {
-    const { attempt } = options;
-    const { entries } = await client.jobs.outputs(id, { limit: 1, ...(attempt && { attempt }) }, { signal });
-    const progress = new Progress(context, { what: 'written', total: entries });
-    let written = 0;
-    const onWritten = (): void => progress.set((written += 1));
-    try {
-      await makeWhole(output, (folder) => fill(client, id, { folder, options, onWritten, signal }));
-    } finally {
-      progress.stop();
-    }
-    return EXIT.done;
-  });
-}
-
-interface Filling {
+interface Destination {
   readonly folder: string;
-  readonly options: GetOptions;
-  readonly onWritten: () => void;
   readonly signal: AbortSignal;
+  readonly onWritten: () => void;
   /** The path of the only file to write. */
   readonly only?: string | undefined;
 }
 
-async function fill(
-  client: QuorateClient,
-  id: string,
-  { folder, options, onWritten, signal, only }: Filling,
+async function writeOutputs(
+  { client, id, query }: Outputs,
+  { folder, signal, onWritten, only }: Destination,
 ): Promise<void> {
   async function* items(): AsyncGenerator<OutputItem, void> {
-    for await (const item of client.jobs.allOutputs(id, options, { signal })) {
+    for await (const item of client.jobs.allOutputs(id, query, { signal })) {
       if (only === undefined || item.path === only || only.startsWith(`${item.path}/`)) yield item;
     }
   }
   const read = async (item: OutputItem) => ({
-    bytes: await client.jobs.output(id, item.path, options, { signal }),
+    bytes: await client.jobs.output(id, item.path, query, { signal }),
     mode: modeOf(item),
   });
   await writeTree(folder, items(), read, onWritten);

@@ -1,104 +1,167 @@
-import { Option } from 'commander';
 import { EVENT_KINDS } from '../../../../src/api/views/event-view.ts';
 import { JOB_STATES } from '../../../../src/jobs/job.ts';
-import { clientCommand, type Declare, setAction } from '../../flags/declare.ts';
-import { atLeastOne, quietOption, repeated, wholeNumber } from '../../flags/options.ts';
+import { defineCommand } from '../../flags/define-command.ts';
+import { atLeastOne, FILE_FLAGS, QUIET_FLAG, SPEC_FLAGS, wholeNumber } from '../../flags/options.ts';
 
-export function declareJobs(declare: Declare): void {
-  declare.program.commandsGroup('Jobs:');
-  const jobs = clientCommand(declare, 'jobs', 'list jobs, newest first')
-    .addOption(new Option('--state <STATE>', 'only those in this state').choices(JOB_STATES))
-    .option('--queue <NAME>', 'only those of this queue')
-    .option('--project <NAME>', 'only those of this project')
-    .option('--name <NAME>', 'only those of this name')
-    .option('--group <ID>', 'only those of this group')
-    .option('--parent <ID>', 'only those that this job submitted')
-    .option('--schedule <NAME>', 'only those that this schedule submitted')
-    .option('--label <K=V>', 'only those with this label; may be repeated, then all must match', repeated)
-    .option('--limit <N>', 'how many at most (50)', atLeastOne)
-    .option('--all', 'every one');
-  setAction(declare, jobs, async () => (await import('./jobs.ts')).jobs);
+const JOB = 'ID, unique ID prefix or name of the job';
+const JOB_LIST = 'IDs, unique ID prefixes or names of the jobs';
+const COMMAND = 'command to run, after --';
+const ATTEMPT = { help: 'attempt number (default: the last attempt)', parse: atLeastOne };
 
-  const builds = clientCommand(declare, 'builds', 'list builds, newest first, or show what one did')
-    .argument('[ID]', 'as Bazel names it: its "invocation id"')
-    .option('--limit <N>', 'how many at most; of one, how many of its jobs (20)', atLeastOne);
-  setAction(declare, builds, async () => (await import('../builds/builds.ts')).builds);
+export const RUN = defineCommand({
+  name: 'run',
+  description: 'submit a job, follow its output, and exit with its exit code',
+  operands: { '[COMMAND...]': COMMAND },
+  flags: {
+    ...SPEC_FLAGS,
+    ...FILE_FLAGS,
+    '--detach': { help: 'print the job ID and exit without waiting', conflicts: ['interactive', 'tty'] },
+    '-i, --interactive': { help: 'forward standard input to the job', conflicts: ['json'] },
+    '-t, --tty': { help: 'allocate a terminal, as in: quorate run -it -- bash', conflicts: ['json'] },
+  },
+  passThrough: true,
+  epilog: `
+Ctrl-C cancels the job; a second Ctrl-C exits immediately.
 
-  const status = clientCommand(declare, 'status', 'show one job with its attempts').argument('<ID>');
-  setAction(declare, status, async () => (await import('./status.ts')).status);
+  quorate run --cpu 2 -- make test`,
+});
 
-  const explain = clientCommand(
-    declare,
-    'explain',
-    'explain why a job has not started, or why it is in its state',
-  ).argument('<ID>');
-  setAction(declare, explain, async () => (await import('./explain.ts')).explain);
+export const SUBMIT = defineCommand({
+  name: 'submit',
+  description: 'submit a job and print its ID',
+  operands: { '[COMMAND...]': COMMAND },
+  flags: {
+    ...SPEC_FLAGS,
+    ...FILE_FLAGS,
+    '--file <FILE>': 'job spec in JSON, which flags override; read from standard input if FILE is -',
+    '--idempotency-key <KEY>': 'repeated submissions with this key create only one job',
+  },
+  passThrough: true,
+});
 
-  const wait = quietOption(
-    clientCommand(declare, 'wait', 'wait until jobs have ended; the exit code is 1 if one did not succeed'),
-  )
-    .argument('<ID...>')
-    .option('--timeout <DURATION>', 'give up after this long, with exit code 1');
-  setAction(declare, wait, async () => (await import('./wait.ts')).wait);
+export const BATCH = defineCommand({
+  name: 'batch',
+  description: 'submit many jobs, one JSON spec per line, and print their IDs',
+  operands: { '<FILE>': 'file with job specs; read from standard input if FILE is -' },
+  flags: {
+    ...QUIET_FLAG,
+    '--idempotency-key <KEY>': 'resubmitting the batch with this key does not duplicate accepted jobs',
+    '--wait': 'wait until all jobs have ended; exit with 1 unless all succeed',
+  },
+});
 
-  const logs = clientCommand(declare, 'logs', 'show the output of a job, or of all jobs of a group')
-    .argument('[ID]')
-    .option('-f, --follow', 'continue until the job has ended, or the group is finished')
-    .addOption(
-      new Option(
-        '--group <ID>',
-        'of all jobs of this group: one after another, or with --follow as they write',
-      ).conflicts('attempt'),
-    )
-    .addOption(new Option('--stdout', 'only its standard output').conflicts('stderr'))
-    .addOption(new Option('--stderr', 'only its standard error'))
-    .option('--tail <N>', 'only the last lines', wholeNumber)
-    .option('--attempt <N>', 'of this attempt (the last one)', atLeastOne);
-  setAction(declare, logs, async () => (await import('./logs.ts')).logs);
+export const JOBS = defineCommand({
+  name: 'jobs',
+  description: 'list jobs, newest first',
+  flags: {
+    '--state <STATE>': { help: 'filter by state', choices: JOB_STATES },
+    '--queue <NAME>': 'filter by queue',
+    '--project <NAME>': 'filter by project',
+    '--name <NAME>': 'filter by job name',
+    '--group <ID>': 'filter by group',
+    '--parent <ID>': 'list only the jobs that this job submitted',
+    '--schedule <NAME>': 'list only the jobs that this schedule submitted',
+    '--label <K=V>': { help: 'filter by label; all given labels must match', repeatable: true },
+    '--limit <N>': { help: 'maximum number of jobs to list', parse: atLeastOne, default: 50 },
+    '--all': 'list all matching jobs, without a limit',
+  },
+});
 
-  const exec = clientCommand(declare, 'exec', 'run a command in a running job, and end with its exit code')
-    .argument('<ID>')
-    .argument('<COMMAND...>', 'the command, after --')
-    .option('-i, --interactive', 'pass on standard input; always with a terminal')
-    .option('-t, --tty', 'give it a terminal (if this is one)')
-    .option('--no-tty', 'give it none')
-    .addHelpText('after', '\n  quorate exec ID -- ps aux\n  tar c . | quorate exec -i ID -- tar x');
-  setAction(declare, exec, async () => (await import('./exec.ts')).exec);
+export const STATUS = defineCommand({
+  name: 'status',
+  description: 'show a job and its attempts',
+  operands: { '<ID>': JOB },
+});
 
-  const shell = clientCommand(declare, 'shell', 'open a shell in a running job').argument('<ID>');
-  setAction(declare, shell, async () => (await import('./exec.ts')).shell);
+export const EXPLAIN = defineCommand({
+  name: 'explain',
+  description: 'explain why a job has not started, or why it is in its state',
+  operands: { '<ID>': JOB },
+});
 
-  const events = clientCommand(
-    declare,
-    'events',
-    'follow the changes of jobs and of the cluster, until it is interrupted',
-  )
-    .addOption(new Option('--kind <KIND...>', 'only of these kinds').choices(EVENT_KINDS))
-    .addOption(new Option('--state <STATE...>', 'only jobs that came to one of these').choices(JOB_STATES))
-    .option('--job <ID>', 'only of this job')
-    .option('--project <NAME>', 'only of this project')
-    .option('--queue <NAME>', 'only of this queue')
-    .option('--group <ID>', 'only of this group and its jobs')
-    .option('--parent <ID>', 'only of what this job submitted')
-    .option('--label <K=V>', 'only with this label; may be repeated, then all must match', repeated)
-    .option('--after <ID>', 'start after this event or log index (by default, with the next event)');
-  setAction(declare, events, async () => (await import('./events.ts')).events);
+export const WAIT = defineCommand({
+  name: 'wait',
+  description: 'wait until jobs have ended; exit with 1 unless all succeed',
+  operands: { '<ID...>': JOB_LIST },
+  flags: { ...QUIET_FLAG, '--timeout <DURATION>': 'stop waiting after this time and exit with 1' },
+});
 
-  const get = clientCommand(declare, 'get', 'list what a job left, or read it')
-    .argument('[ID]')
-    .argument('[PATH]', 'one file, to standard output; with --group this file of each job that has it')
-    .option('-o, --output <PATH>', 'where to write the file, or without PATH all of it, as a new folder')
-    .addOption(
-      new Option('--group <ID>', 'what all jobs of this group left; with -o a folder for each').conflicts('attempt'),
-    )
-    .option('--attempt <N>', 'of this attempt (the last one)', atLeastOne);
-  setAction(declare, get, async () => (await import('./get.ts')).get);
+export const LOGS = defineCommand({
+  name: 'logs',
+  description: 'show the output of a job, or of all jobs of a group',
+  operands: { '[ID]': JOB },
+  flags: {
+    '-f, --follow': 'stream the output until the job or group has finished',
+    '--group <ID>': {
+      help: 'show all jobs of this group: one after another, or interleaved with --follow',
+      conflicts: ['attempt'],
+    },
+    '--stdout': { help: 'show only standard output', conflicts: ['stderr'] },
+    '--stderr': 'show only standard error',
+    '--tail <N>': { help: 'show only the last N lines', parse: wholeNumber },
+    '--attempt <N>': ATTEMPT,
+  },
+});
 
-  const cancel = clientCommand(declare, 'cancel', 'cancel jobs')
-    .argument('<ID...>')
-    .option('--queued', 'only those that do not run yet');
-  setAction(declare, cancel, async () => (await import('./cancel.ts')).cancel);
+export const EXEC = defineCommand({
+  name: 'exec',
+  description: 'run a command in a running job, and exit with its exit code',
+  operands: { '<ID>': JOB, '<COMMAND...>': COMMAND },
+  flags: {
+    '-i, --interactive': 'forward standard input; implied if a terminal is allocated',
+    '-t, --tty': 'allocate a terminal (default: if standard input and output are terminals)',
+    '--no-tty': 'do not allocate a terminal',
+  },
+  epilog: `
+  quorate exec ID -- ps aux
+  tar c . | quorate exec -i ID -- tar x`,
+});
 
-  const retry = clientCommand(declare, 'retry', 'give a job that ended another attempt').argument('<ID>');
-  setAction(declare, retry, async () => (await import('./retry.ts')).retry);
-}
+export const SHELL = defineCommand({
+  name: 'shell',
+  description: 'open a shell in a running job',
+  operands: { '<ID>': JOB },
+});
+
+export const EVENTS = defineCommand({
+  name: 'events',
+  description: 'stream job and cluster events until interrupted',
+  flags: {
+    '--kind <KIND...>': { help: 'filter by kind of event', choices: EVENT_KINDS },
+    '--state <STATE...>': { help: 'show only jobs that enter one of these states', choices: JOB_STATES },
+    '--job <ID>': 'filter by job',
+    '--project <NAME>': 'filter by project',
+    '--queue <NAME>': 'filter by queue',
+    '--group <ID>': 'show only this group and its jobs',
+    '--parent <ID>': 'show only what this job submitted',
+    '--label <K=V>': { help: 'filter by label; all given labels must match', repeatable: true },
+    '--after <ID>': 'start after this event or log index (default: only new events)',
+  },
+});
+
+export const GET = defineCommand({
+  name: 'get',
+  description: 'list or download the output files of a job',
+  operands: { '[ID]': JOB, '[PATH]': 'file to print; with --group, from every job that has it' },
+  flags: {
+    '-o, --output <PATH>': 'write the file here; if no file is named, write all outputs to this new folder',
+    '--group <ID>': {
+      help: 'get the outputs of all jobs of this group; -o creates a folder per job',
+      conflicts: ['attempt'],
+    },
+    '--attempt <N>': ATTEMPT,
+  },
+});
+
+export const CANCEL = defineCommand({
+  name: 'cancel',
+  description: 'cancel jobs',
+  operands: { '<ID...>': JOB_LIST },
+  flags: { '--queued': 'cancel only jobs that have not started' },
+});
+
+export const RETRY = defineCommand({
+  name: 'retry',
+  description: 'start another attempt of a job that has ended',
+  operands: { '<ID>': JOB },
+});

@@ -1,7 +1,7 @@
 import type { JobView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { groupIdOf } from '../../flags/resolve-id.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { groupIdOf } from '../../flags/resolve-id.ts';
 
 /** The jobs of a group that have run, in the order of their ids, which is about that of their submission. */
 export async function jobsOfGroup(client: QuorateClient, group: string): Promise<readonly JobView[]> {
@@ -11,9 +11,9 @@ export async function jobsOfGroup(client: QuorateClient, group: string): Promise
   return found.reverse();
 }
 
-/** Exactly one of them says what is meant. @throws UsageError */
+/** Exactly one of them must be given. @throws UsageError */
 export function expectJobOrGroup(command: string, id: string | undefined, group: string | undefined): void {
   if ((id === undefined) !== (group === undefined)) return;
-  const what = id === undefined ? 'neither a job nor a group is named' : 'a job and --group exclude each other';
+  const what = id === undefined ? 'a job or --group is required' : 'a job and --group are mutually exclusive';
   throw new UsageError(what, `quorate ${command} ID, or quorate ${command} --group ID`);
 }

@@ -1,74 +1,46 @@
 import type { AttemptView, JobView } from '../../../../src/api/views/views.ts';
-import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
-import type { JobState } from '../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
+import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { plain } from '../../../client/plain-text.ts';
-import { pairs } from '../../flags/spec-from-flags.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { withIds } from '../../flags/resolve-id.ts';
+import { labelsOf } from '../../flags/spec-from-flags.ts';
 import { table } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
-import { withIds } from '../../flags/resolve-id.ts';
+import type { JOBS } from './job-commands.ts';
 
-export interface JobsOptions extends ConnectionOptions {
-  readonly state?: JobState;
-  readonly queue?: string;
-  readonly project?: string;
-  readonly name?: string;
-  readonly group?: string;
-  readonly parent?: string;
-  readonly schedule?: string;
-  readonly label?: readonly string[];
-  readonly limit?: number;
-  readonly all?: true;
-}
-
-const DEFAULT_LIMIT = 50;
 const WHAT_WIDTH = 48;
 const HEADING = ['ID', 'STATE', 'EXIT', 'TRY', 'AGE', 'RAN', 'QUEUE', 'WHAT'];
 const OPTIONAL = ['QUEUE', 'TRY', 'RAN', 'EXIT'];
 
-export async function jobs(context: CommandContext, _operands: readonly [], options: JobsOptions): Promise<number> {
+export const jobs: Action<typeof JOBS> = async (context, _, options) => {
   const client = connect(context, options);
-  const limit = options.all === true ? Infinity : (options.limit ?? DEFAULT_LIMIT);
+  const limit = options.all ? Infinity : options.limit;
   const found: JobView[] = [];
-  let more = false;
-  // Pages may be shorter than asked for, also empty, where the filter passes few.
+  let hasMore = false;
   for await (const job of client.jobs.all(await withIds(client, queryOf(options, limit)))) {
-    more = found.length === limit;
-    if (more) break;
-    if (options.json === true) await context.stdout.json(job);
+    hasMore = found.length === limit;
+    if (hasMore) break;
+    await context.print({ value: job });
     if (context.stdout.closed) return EXIT.done;
     found.push(job);
   }
-  if (options.json === true) return EXIT.done;
   const now = Date.now();
-  await context.stdout.line(
-    table(
-      HEADING,
-      found.map((job) => rowOf(job, now)),
-      context.stdout.columns,
-      OPTIONAL,
-    ),
-  );
-  if (more) await context.stderr.line(`There are more than these ${limit}: --limit N, or --all`);
-  return EXIT.done;
-}
+  const rows = () => found.map((job) => rowOf(job, now));
+  return {
+    text: (columns) => table(HEADING, rows(), columns, OPTIONAL),
+    note: hasMore ? `Showing the first ${limit}; use --limit N or --all to see more` : undefined,
+  };
+};
 
-function queryOf(options: JobsOptions, limit: number): JobQuery {
+function queryOf(options: OptionsOf<typeof JOBS>, limit: number): JobQuery {
   const { state, queue, project, name, group, parent, schedule, label } = options;
   return {
-    ...(state === undefined ? {} : { state }),
-    ...(queue === undefined ? {} : { queue }),
-    ...(project === undefined ? {} : { project }),
-    ...(name === undefined ? {} : { name }),
-    ...(group === undefined ? {} : { group }),
-    ...(parent === undefined ? {} : { parent }),
-    ...(schedule === undefined ? {} : { schedule }),
-    ...(label === undefined ? {} : { labels: pairs('--label', label, () => undefined) }),
+    ...omitUndefined({ state, queue, project, name, group, parent, schedule, labels: labelsOf(label) }),
     // One job beyond the limit shows whether there are more.
     limit: Math.min(limit + 1, LIMITS.listMax),
   };

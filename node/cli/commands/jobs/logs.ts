@@ -1,34 +1,25 @@
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { followGroup, type StartedJob } from './follow-group.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { expectJobOrGroup, jobsOfGroup } from './jobs-of-group.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import type { Output } from '../../terminal/output.ts';
-import { plain } from '../../../client/plain-text.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { groupIdOf, jobIdOf } from '../../flags/resolve-id.ts';
-import { errorFormat, printReport, reportError } from '../../terminal/report-error.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import type { Output } from '../../terminal/output.ts';
+import { printReport, reportError } from '../../terminal/report-error.ts';
+import type { ActionContext } from '../../terminal/result.ts';
+import { followGroup, type StartedJob } from './follow-group.ts';
+import type { LOGS } from './job-commands.ts';
+import { expectJobOrGroup, jobsOfGroup } from './jobs-of-group.ts';
 
-export interface LogsOptions extends ConnectionOptions {
-  readonly follow?: true;
-  readonly stdout?: true;
-  readonly stderr?: true;
-  readonly tail?: number;
-  readonly attempt?: number;
-  readonly group?: string;
-}
+type LogsOptions = OptionsOf<typeof LOGS>;
 
 const NEWLINE = 0x0a;
 
-/** The job's output as it was written, standard error to standard error; with --json an event in a line. */
-export async function logs(
-  context: CommandContext,
-  [text]: readonly [id: string | undefined],
-  options: LogsOptions,
-): Promise<number> {
+/** Copies the job's two streams to those of this program. With --json, it prints one event per line. */
+export const logs: Action<typeof LOGS> = async (context, { id: text }, options) => {
   expectJobOrGroup('logs', text, options.group);
   const client = connect(context, options);
   if (text === undefined)
@@ -42,25 +33,25 @@ export async function logs(
     async (exitCode) => {
       if (options.follow !== true) return exitCode;
       const next = `quorate logs -f ${id}, quorate cancel ${id}`;
-      const report = { what: `stopped following job ${id}, which goes on`, code: 'interrupted', next, exitCode };
-      return printReport(context.stderr, report, errorFormat(options));
+      const report = { what: `stopped following job ${id}, which continues`, code: 'interrupted', next, exitCode };
+      return printReport(context.stderr, report, context.format);
     },
   );
-}
+};
 
-/** Each job's output under a line with its id. What cannot be read is reported, and the others follow. */
-function logsOfGroup(context: CommandContext, client: QuorateClient, options: LogsOptions): Promise<number> {
+/** Prints each job's output under a heading. A log that cannot be read is reported and skipped. */
+function logsOfGroup(context: ActionContext, client: QuorateClient, options: LogsOptions): Promise<number> {
   const { stdout, stderr } = context;
   const work = async (signal: AbortSignal): Promise<number> => {
     let code: number = EXIT.done;
     for (const { id, spec } of await jobsOfGroup(client, options.group ?? '')) {
       signal.throwIfAborted();
-      if (options.json !== true) await stdout.line(headingOf({ id, name: spec.name ?? null }));
+      await context.print({ text: headingOf({ id, name: spec.name ?? null }) });
       try {
         await show(context, client, id, options, signal);
       } catch (error) {
         if (signal.aborted || !(error instanceof ApiError)) throw error;
-        code = await reportError(stderr, error, { format: errorFormat(options), command: 'logs' });
+        code = await reportError(stderr, error, { format: context.format, command: 'logs' });
       }
     }
     return code;
@@ -72,12 +63,8 @@ function logsOfGroup(context: CommandContext, client: QuorateClient, options: Lo
   );
 }
 
-/** The output of all jobs as they write it, under a line with the id where another job continues. */
-async function followLogsOfGroup(
-  context: CommandContext,
-  client: QuorateClient,
-  options: LogsOptions,
-): Promise<number> {
+/** Interleaves the output of all jobs, with a heading whenever the job changes. */
+async function followLogsOfGroup(context: ActionContext, client: QuorateClient, options: LogsOptions): Promise<number> {
   const { stdout, stderr } = context;
   const group = await groupIdOf(client, options.group ?? '');
   let code: number = EXIT.done;
@@ -86,16 +73,16 @@ async function followLogsOfGroup(
   const work = async (signal: AbortSignal): Promise<number> => {
     await followGroup(client, group, signal, async (job) => {
       const beforeChunk = async (data: Uint8Array): Promise<void> => {
-        const heading = last === job.id ? '' : `${lineIsOpen ? '\n' : ''}${headingOf(job)}\n`;
+        const heading = last === job.id ? '' : `${lineIsOpen ? '\n' : ''}${headingOf(job)}`;
         last = job.id;
         lineIsOpen = data.at(-1) !== NEWLINE;
-        if (heading !== '' && options.json !== true) await stdout.write(heading);
+        if (heading !== '') await context.print({ text: heading });
       };
       try {
         await show(context, client, job.id, { ...options, beforeChunk }, signal);
       } catch (error) {
         if (signal.aborted || !(error instanceof ApiError)) throw error;
-        code = await reportError(stderr, error, { format: errorFormat(options), command: 'logs' });
+        code = await reportError(stderr, error, { format: context.format, command: 'logs' });
       }
     });
     return code;
@@ -105,8 +92,8 @@ async function followLogsOfGroup(
     (signal) => untilClosed(stdout, signal, work),
     (exitCode) => {
       const next = `quorate logs -f --group ${group}, quorate group cancel ${group}`;
-      const what = `stopped following the group ${group}, whose jobs continue`;
-      return printReport(stderr, { what, code: 'interrupted', next, exitCode }, errorFormat(options));
+      const what = `stopped following group ${group}, whose jobs continue`;
+      return printReport(stderr, { what, code: 'interrupted', next, exitCode }, context.format);
     },
   );
 }
@@ -115,7 +102,7 @@ function headingOf({ id, name }: StartedJob): string {
   return `==> ${id}${name === null ? '' : ` ${plain(name)}`} <==`;
 }
 
-/** Ends the work without an error when nobody reads the output any more. */
+/** Ends the work without an error when the output is closed. */
 async function untilClosed(
   stdout: Output,
   signal: AbortSignal,
@@ -138,7 +125,7 @@ interface ShowOptions extends LogsOptions {
 }
 
 async function show(
-  { stdout, stderr }: CommandContext,
+  { stdout, stderr, format, print }: ActionContext,
   client: QuorateClient,
   id: string,
   options: ShowOptions,
@@ -149,24 +136,23 @@ async function show(
   const chunks = client.jobs.logs(id, {
     stream: options.stdout === true ? 'stdout' : options.stderr === true ? 'stderr' : 'both',
     follow: options.follow === true,
-    ...(options.tail === undefined ? {} : { tail: options.tail }),
-    ...(options.attempt === undefined ? {} : { attempt: options.attempt }),
+    ...omitUndefined({ tail: options.tail, attempt: options.attempt }),
     signal,
   });
   for await (const { data, ...event } of chunks) {
-    // What is asked for alone goes where it can be piped on.
+    // With --stderr, that stream goes to standard output, so that it can be piped.
     const to = event.stream === 'stderr' && options.stderr !== true ? stderr : stdout;
     // Both writes start at once, so that no chunk of another job comes between them.
     const before = options.beforeChunk?.(data);
     const written =
-      options.json === true
-        ? stdout.json({ ...(options.group && { job: id }), ...event, base64: data.toBase64() })
+      format === 'json'
+        ? print({ value: { ...(options.group && { job: id }), ...event, base64: data.toBase64() } })
         : to.write(data);
     await Promise.all([before, written]);
-    if (event.truncated === true && options.json !== true) {
-      await stderr.write(
-        `quorate: ${event.stream} of attempt ${event.attempt} was longer than is kept; the rest of it was dropped\n`,
-      );
+    if (event.truncated === true) {
+      await print({
+        note: `quorate: ${event.stream} of attempt ${event.attempt} exceeded the log limit and was truncated`,
+      });
     }
     if (stdout.closed) break;
   }

@@ -1,16 +1,16 @@
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { type Streams, useInJob } from './exec.ts';
 import { HOLD, holderOf, untilRunning } from '../../../client/held-job.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { plain } from '../../../client/plain-text.ts';
-import { hintWhenItWaits } from './waiting-hint.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import type { ActionContext } from '../../terminal/result.ts';
+import { execInJob, type Streams } from './exec.ts';
+import { scheduleWaitingHint } from './waiting-hint.ts';
 
 /**
  * In an image, the runner process adds the words of its entrypoint and of its command as variables. Ctrl-C is for the
@@ -27,48 +27,43 @@ code=$?
 echo "$code" >&9
 exit "$code"`;
 
-/** A job ends at once after its command. */
+/** How long the job may take to end after its command. */
 const END_MS = 2_000;
 
 /**
- * Runs a command that its user talks to: the job holds a place on a machine, and the command is started in it with the
- * streams or the terminal of this program. It ends when this program is gone.
+ * Submits a job that only reserves resources on a machine, and starts the command in it with the streams or the terminal
+ * of this program. The job ends when this program exits.
  */
 export async function runInteractive(
-  context: CommandContext,
+  context: ActionContext,
   client: QuorateClient,
   spec: JobSpec,
-  {
-    options,
-    streams,
-    hintAfterMs,
-  }: { readonly options: ConnectionOptions; readonly streams: Streams; readonly hintAfterMs: number },
+  { streams, hintAfterMs }: { readonly streams: Streams; readonly hintAfterMs: number },
 ): Promise<number> {
   const { command } = spec;
   const { id } = await client.jobs.submit(holderOf({ name: titleOf(spec), ...spec }));
   const cancel = (): Promise<unknown> => client.jobs.cancel(id).catch(() => undefined);
   const work = async (signal: AbortSignal): Promise<number> => {
-    const stopHint = hintWhenItWaits(context, client, id, { afterMs: hintAfterMs, signal });
+    const stopHint = scheduleWaitingHint(context, client, id, { afterMs: hintAfterMs, signal });
     const job = await untilRunning(client, id, signal).finally(stopHint);
     if (isFinalView(job)) {
       await reportEnd(context, job);
       return exitCodeOfJob(job);
     }
-    const started = ['sh', '-c', COMMAND, 'sh', ...command];
+    const wrapped = ['sh', '-c', COMMAND, 'sh', ...command];
     try {
       const jobEnded = async (): Promise<number> => {
         const job = await client.jobs.wait(id, { signal });
         if (job.exitCode === null || job.reason !== null) await reportEnd(context, job);
         return exitCodeOfJob(job);
       };
-      const wanted = { command: started, role: 'job', streams, options, jobEnded } as const;
-      const exitCode = await useInJob(context, client, id, wanted);
+      const exitCode = await execInJob(context, client, id, { command: wrapped, role: 'job', streams, jobEnded });
       const ended = await client.jobs.wait(id, { timeoutMs: END_MS, signal });
-      // Its command was not started in it.
+      // The command never started, so the job would keep waiting for it.
       if (!isFinalView(ended)) await cancel();
       return exitCode;
     } catch (error) {
-      // Nobody will use it.
+      // The job would remain unused.
       if (error instanceof ApiError) await cancel();
       throw error;
     }

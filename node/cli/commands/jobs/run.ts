@@ -1,33 +1,30 @@
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { unreachable } from '../../../../src/base/errors.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { CommandContext, StopSignal } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
-import { describeEnd, exitCodeOfJob, exitCodeOfSignal } from '../../../client/job-exit.ts';
-import type { ConnectionOptions, FileOptions, SpecOptions } from '../../flags/options.ts';
-import { plain } from '../../../client/plain-text.ts';
-import { specFromFlags } from '../../flags/spec-from-flags.ts';
-import { type ErrorFormat, errorFormat, printReport, reportError } from '../../terminal/report-error.ts';
+import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { HINT_AFTER_MS, hintWhenItWaits } from './waiting-hint.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
+import { specFromFlags } from '../../flags/spec-from-flags.ts';
+import type { StopSignal } from '../../terminal/command-context.ts';
+import { interruptExitCode } from '../../terminal/interrupt.ts';
+import { printReport, reportError } from '../../terminal/report-error.ts';
+import type { ActionContext, Result } from '../../terminal/result.ts';
+import type { RUN } from './job-commands.ts';
+import { HINT_AFTER_MS, scheduleWaitingHint } from './waiting-hint.ts';
 
-export interface RunOptions extends ConnectionOptions, SpecOptions, FileOptions {
-  readonly detach?: true;
-  readonly interactive?: true;
-  readonly tty?: true;
-}
+export const run: Action<typeof RUN> = (context, { command }, options) =>
+  runJob(context, command, options, HINT_AFTER_MS);
 
-/** @param hintAfterMs for tests */
-export async function run(
-  context: CommandContext,
-  [command]: readonly [command: readonly string[]],
-  options: RunOptions,
-  hintAfterMs: number = HINT_AFTER_MS,
-): Promise<number> {
+export async function runJob(
+  context: ActionContext,
+  command: readonly string[],
+  options: OptionsOf<typeof RUN>,
+  hintAfterMs: number,
+): Promise<Result | number> {
   if (command.length === 0 && options.image === undefined) {
     throw new UsageError('nothing to run', 'quorate run -- COMMAND, or --image NAME');
   }
@@ -37,94 +34,88 @@ export async function run(
   if (options.interactive === true || options.tty === true) {
     const { runInteractive } = await import('./run-interactive.ts');
     const { streamsOf } = await import('./exec.ts');
-    return runInteractive(context, client, spec, { options, streams: streamsOf(context, options), hintAfterMs });
+    return runInteractive(context, client, spec, { streams: streamsOf(context, options), hintAfterMs });
   }
   if (options.detach === true) {
     const job = await client.jobs.submit(spec);
-    await (options.json === true ? context.stdout.json(job) : context.stdout.line(job.id));
-    return EXIT.done;
+    return { value: job, text: job.id };
   }
-  return new Attended(context, client, options, hintAfterMs).run(spec);
+  return new ForegroundJob(context, client, hintAfterMs).run(spec);
 }
 
-/** A job in the foreground: its output is shown here, and interrupts cancel it. */
-class Attended {
-  readonly #context: CommandContext;
+/** A job whose output is shown here, and which an interrupt cancels. */
+class ForegroundJob {
+  readonly #context: ActionContext;
   readonly #client: QuorateClient;
-  readonly #options: RunOptions;
-  readonly #format: ErrorFormat;
-  readonly #leave = new AbortController();
-  #id: string | null = null;
   readonly #hintAfterMs: number;
-  /** SIGPIPE: nobody reads its output any more. */
+  readonly #detach = new AbortController();
+  #id: string | null = null;
+  /** SIGPIPE: standard output was closed. */
   #interruptedBy: StopSignal | 'SIGPIPE' | null = null;
 
-  constructor(context: CommandContext, client: QuorateClient, options: RunOptions, hintAfterMs: number) {
+  constructor(context: ActionContext, client: QuorateClient, hintAfterMs: number) {
     this.#context = context;
     this.#client = client;
-    this.#options = options;
     this.#hintAfterMs = hintAfterMs;
-    this.#format = errorFormat(options);
   }
 
   async run(spec: JobSpec): Promise<number> {
     const stopListening = this.#context.onSignal((signal) => this.#interrupted(signal));
     try {
-      const job = await this.#toItsEnd(spec);
-      await this.#printEnd(job);
-      if (job.state === 'cancelled' && this.#interruptedBy !== null) return codeOf(this.#interruptedBy);
+      const job = await this.#submitAndWait(spec);
+      await this.#context.print({ value: job, note: noteOnEnd(job) });
+      if (job.state === 'cancelled' && this.#interruptedBy !== null) return interruptExitCode(this.#interruptedBy);
       return exitCodeOfJob(job);
     } catch (error) {
-      if (!this.#leave.signal.aborted) throw error;
-      await this.#reportLeft();
-      return codeOf(this.#interruptedBy ?? 'SIGINT');
+      if (!this.#detach.signal.aborted) throw error;
+      return await this.#reportDetached();
     } finally {
       stopListening();
     }
   }
 
-  async #toItsEnd(spec: JobSpec): Promise<JobView> {
-    const { signal } = this.#leave;
+  async #submitAndWait(spec: JobSpec): Promise<JobView> {
+    const { signal } = this.#detach;
     const { id } = await this.#client.jobs.submit(spec, { signal });
     this.#id = id;
     if (this.#interruptedBy !== null) void this.#cancel(id);
-    const hint = { afterMs: this.#hintAfterMs, signal };
-    const stopHint = this.#options.json === true ? null : hintWhenItWaits(this.#context, this.#client, id, hint);
+    if (this.#context.format === 'json') return await this.#client.jobs.wait(id, { signal });
+    const cancelHint = scheduleWaitingHint(this.#context, this.#client, id, { afterMs: this.#hintAfterMs, signal });
     try {
-      if (this.#options.json !== true) await this.#showOutput(id);
+      await this.#showOutput(id);
       return await this.#client.jobs.wait(id, { signal });
     } finally {
-      stopHint?.();
+      cancelHint();
     }
   }
 
-  /** The output is not the job: when it cannot be had, the end is still waited for. */
+  /** If the output is unavailable, this is reported and the job is still awaited. */
   async #showOutput(id: string): Promise<void> {
     const { stdout, stderr } = this.#context;
     let hasWritten = false;
-    // A job that writes nothing does not need a reader, as a program of this machine would not.
+    // Like a local program, a job that writes nothing needs no reader.
     const onClosed = (): void => {
       if (hasWritten && this.#interruptedBy === null) this.#interrupted('SIGPIPE');
     };
     const stopChecking = stdout.onClosed(onClosed);
     try {
-      for await (const chunk of this.#client.jobs.logs(id, { follow: true, signal: this.#leave.signal })) {
+      for await (const chunk of this.#client.jobs.logs(id, { follow: true, signal: this.#detach.signal })) {
         await (chunk.stream === 'stdout' ? stdout : stderr).write(chunk.data);
         hasWritten ||= chunk.stream === 'stdout';
         if (stdout.closed) onClosed();
       }
     } catch (error) {
-      if (this.#leave.signal.aborted || !(error instanceof ApiError)) throw error;
-      await reportError(stderr, error, { format: this.#format, command: 'run' });
+      if (this.#detach.signal.aborted || !(error instanceof ApiError)) throw error;
+      await reportError(stderr, error, { format: this.#context.format, command: 'run' });
     } finally {
       stopChecking();
     }
   }
 
-  /** The first one cancels the job, the second one leaves it alone. */
+  /** The first interrupt cancels the job; the second one detaches from it. */
   #interrupted(signal: StopSignal | 'SIGPIPE'): void {
     if (this.#interruptedBy !== null) {
-      this.#leave.abort(new Error('interrupted twice'));
+      this.#detach.abort(new Error('interrupted twice'));
       return;
     }
     this.#interruptedBy = signal;
@@ -133,64 +124,38 @@ class Attended {
 
   async #cancel(id: string): Promise<void> {
     const { stderr } = this.#context;
-    if (stderr.isTerminal) await stderr.line(`quorate: cancelling ${id}; again to leave at once`);
+    if (stderr.isTerminal) await stderr.line(`quorate: cancelling ${id}; press Ctrl-C again to exit immediately`);
     try {
-      const job = await this.#client.jobs.cancel(id, { signal: this.#leave.signal });
+      const job = await this.#client.jobs.cancel(id, { signal: this.#detach.signal });
       // The shell waits for this process, and nobody waits for the end of the job.
       if (this.#interruptedBy === 'SIGPIPE' && !isFinalView(job))
-        this.#leave.abort(new Error('nobody reads the output'));
+        this.#detach.abort(new Error('the output was closed'));
     } catch (error) {
-      if (this.#leave.signal.aborted || (error instanceof ApiError && error.code === 'alreadyFinal')) return;
-      await reportError(stderr, error, { format: this.#format, command: 'run' });
+      if (this.#detach.signal.aborted || (error instanceof ApiError && error.code === 'alreadyFinal')) return;
+      await reportError(stderr, error, { format: this.#context.format, command: 'run' });
     }
   }
 
-  async #printEnd(job: JobView): Promise<void> {
-    const { stdout, stderr } = this.#context;
-    if (this.#options.json === true) return stdout.json(job);
-    switch (job.state) {
-      case 'succeeded':
-        return;
-      case 'failed':
-        // A code of its own says it all.
-        if (job.exitCode !== null && job.reason === null) return;
-        break;
-      case 'timedOut':
-      case 'cancelled':
-      case 'lost':
-      case 'expired':
-        break;
-      case 'waiting':
-      case 'queued':
-      case 'assigned':
-      case 'running':
-        return;
-      default:
-        unreachable(job.state);
-    }
-    await stderr.line(`quorate: job ${job.id} ${plain(describeEnd(job))}`);
-  }
-
-  async #reportLeft(): Promise<void> {
-    const { stderr } = this.#context;
+  #reportDetached(): Promise<number> {
+    const id = this.#id;
     const report =
-      this.#id === null
-        ? { what: 'left before the answer; the job may have been taken', next: 'quorate jobs' }
+      id === null
+        ? { what: 'interrupted before the response; the job may have been submitted', next: 'quorate jobs' }
         : {
             what:
               this.#interruptedBy === 'SIGPIPE'
-                ? `nobody reads the output any more, so cancelling job ${this.#id} was requested`
-                : `left job ${this.#id}, which may still run`,
-            next: `quorate status ${this.#id}, quorate logs -f ${this.#id}, quorate cancel ${this.#id}`,
+                ? `the output was closed, so the cancellation of job ${id} was requested`
+                : `detached from job ${id}, which may still be running`,
+            next: `quorate status ${id}, quorate logs -f ${id}, quorate cancel ${id}`,
           };
-    await printReport(
-      stderr,
-      { ...report, code: 'interrupted', exitCode: codeOf(this.#interruptedBy ?? 'SIGINT') },
-      this.#format,
-    );
+    const exitCode = interruptExitCode(this.#interruptedBy ?? 'SIGINT');
+    return printReport(this.#context.stderr, { ...report, code: 'interrupted', exitCode }, this.#context.format);
   }
 }
 
-function codeOf(signal: StopSignal | 'SIGPIPE'): number {
-  return exitCodeOfSignal(signal) ?? EXIT.failed;
+/** Success needs no explanation, and neither does a failure with the command's own exit code. */
+function noteOnEnd(job: JobView): string | undefined {
+  if (!isFinalView(job) || job.state === 'succeeded') return undefined;
+  if (job.state === 'failed' && job.exitCode !== null && job.reason === null) return undefined;
+  return `quorate: job ${job.id} ${plain(describeEnd(job))}`;
 }

@@ -1,27 +1,20 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { describeWait } from './describe-wait.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
 import { formatCommand, formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action } from '../../flags/define-command.ts';
 import { jobIdOf } from '../../flags/resolve-id.ts';
+import { formatLabels } from '../../terminal/format-values.ts';
+import { fields, table } from '../../terminal/table.ts';
+import { describeWait } from './describe-wait.ts';
+import type { STATUS } from './job-commands.ts';
 
-export async function status(
-  context: CommandContext,
-  [id]: readonly [id: string],
-  options: ConnectionOptions,
-): Promise<number> {
+export const status: Action<typeof STATUS> = async (context, { id }, options) => {
   const client = connect(context, options);
   const job = await client.jobs.get(await jobIdOf(client, id));
-  await (options.json === true
-    ? context.stdout.json(job)
-    : context.stdout.line(describeJob(job, Date.now(), context.stdout.columns)));
-  return EXIT.done;
-}
+  return { value: job, text: (columns) => describeJob(job, Date.now(), columns) };
+};
 
 /** @param columns of the terminal; null for no limit */
 function describeJob(job: JobView, now: number, columns: number | null): string {
@@ -35,8 +28,8 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
     ['project', job.project],
     ['queue', job.queue],
     ['group', job.group],
-    ['schedule', job.schedule === null ? null : `${job.schedule.name}, ${job.schedule.due ?? 'by hand'}`],
-    ['labels', pairsOf(spec.labels)],
+    ['schedule', job.schedule === null ? null : `${job.schedule.name}, ${job.schedule.due ?? 'triggered manually'}`],
+    ['labels', spec.labels === undefined ? null : formatLabels(spec.labels)],
     ['resources', spec.resources === undefined ? null : JSON.stringify(spec.resources)],
     ['inputs', inputsOf(spec.inputs)],
     ['outputs', outputsOf(job)],
@@ -77,7 +70,7 @@ function whyNotEnded(job: JobView): string | null {
 }
 
 const HEADING = ['TRY', 'STATE', 'EXIT', 'STARTED', 'RAN', 'CPU', 'MEMORY', 'READ', 'WRITTEN', 'RUNNER', 'REASON'];
-/** The reason of the last attempt is the state of the job, too. */
+/** The reason of the last attempt is also shown in the state of the job. */
 const OPTIONAL = ['READ', 'WRITTEN', 'CPU', 'MEMORY', 'STARTED', 'REASON', 'RAN'];
 
 function attemptRow(attempt: AttemptView, now: number): readonly string[] {
@@ -90,15 +83,15 @@ function attemptRow(attempt: AttemptView, now: number): readonly string[] {
     startedAt ?? '',
     startedAt === null ? '' : formatDuration(end - Date.parse(startedAt)),
     usage === null ? '' : formatDuration(usage.cpuUserMs + usage.cpuSystemMs),
-    sizeOrNothing(Math.max(usage?.memoryPeakBytes ?? 0, usage?.maxRssBytes ?? 0)),
-    sizeOrNothing(usage?.readBytes ?? 0),
-    sizeOrNothing(usage?.writtenBytes ?? 0),
+    sizeOrBlank(Math.max(usage?.memoryPeakBytes ?? 0, usage?.maxRssBytes ?? 0)),
+    sizeOrBlank(usage?.readBytes ?? 0),
+    sizeOrBlank(usage?.writtenBytes ?? 0),
     attempt.runner,
     attempt.reason ?? '',
   ];
 }
 
-function sizeOrNothing(bytes: number): string {
+function sizeOrBlank(bytes: number): string {
   return bytes === 0 ? '' : formatSize(bytes);
 }
 
@@ -113,16 +106,9 @@ function inputsOf(inputs: JobView['spec']['inputs']): string | null {
   return parts.length === 0 ? null : parts.join(', ');
 }
 
-/** What the last attempt left, or else what is to be kept. */
+/** The outputs of the last attempt, or else the patterns of the spec. */
 function outputsOf({ id, spec, attempts }: JobView): string | null {
   const kept = attempts.at(-1)?.outputs ?? null;
   if (kept === null) return spec.outputs === undefined ? null : spec.outputs.join(', ');
   return `${formatCount(kept.entries, 'entry', 'entries')}, ${formatSize(kept.bytes)} (quorate get ${id})`;
-}
-
-function pairsOf(labels: Readonly<Record<string, string>> | undefined): string | null {
-  if (labels === undefined) return null;
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}=${value}`)
-    .join(' ');
 }

@@ -1,23 +1,14 @@
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
+import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
+import type { Action } from '../../flags/define-command.ts';
 import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
-import type { ConnectionOptions, FileOptions, SpecOptions } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { readSpec } from '../../flags/read-spec.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
-import { UsageError } from '../../../client/usage-error.ts';
+import type { SUBMIT } from './job-commands.ts';
 
-export interface SubmitOptions extends ConnectionOptions, SpecOptions, FileOptions {
-  readonly file?: string;
-  readonly idempotencyKey?: string;
-}
-
-export async function submit(
-  context: CommandContext,
-  [command]: readonly [command: readonly string[]],
-  options: SubmitOptions,
-): Promise<number> {
+export const submit: Action<typeof SUBMIT> = async (context, { command }, options) => {
   const { file, idempotencyKey } = options;
   if (file === undefined && command.length === 0 && options.image === undefined) {
     throw new UsageError('nothing to submit', 'quorate submit -- COMMAND, or --file FILE with a job spec');
@@ -29,7 +20,6 @@ export async function submit(
     await filesFromFlags(context, client, options),
   );
   const spec = file === undefined ? { command: [], ...flags } : { ...(await readSpec(context, file)), ...flags };
-  const job = await client.jobs.submit(spec as JobSpec, idempotencyKey === undefined ? {} : { idempotencyKey });
-  await (options.json === true ? context.stdout.json(job) : context.stdout.line(job.id));
-  return EXIT.done;
-}
+  const job = await client.jobs.submit(spec as JobSpec, omitUndefined({ idempotencyKey }));
+  return { value: job, text: job.id };
+};

@@ -9,7 +9,7 @@ const NEWLINE = 0x0a;
 const LINE_MAX_BYTES = 64 * 1024 * 1024;
 
 /**
- * Whole lines of a text file in UTF-8, however it was saved; each piece has at least one.
+ * Converts a text file to validated UTF-8, in pieces of whole lines. Unlike `splitLines`, it never replaces invalid bytes.
  * @throws Rejection `invalidRequest` with the line that is not text
  */
 export async function* textLines(input: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array, void> {
@@ -23,7 +23,7 @@ export async function* textLines(input: AsyncIterable<Uint8Array>, file: string)
     restBytes = 0;
     const place = isUtf8(whole) ? null : findInvalidUtf8(whole);
     if (place !== null) refuseInvalidUtf8({ ...place, line: lines + place.line }, what);
-    for (let at = whole.indexOf(NEWLINE); at !== -1; at = whole.indexOf(NEWLINE, at + 1)) lines += 1;
+    lines += countNewlines(whole);
     return whole;
   };
   for await (const chunk of toUtf8(input, what)) {
@@ -37,8 +37,21 @@ export async function* textLines(input: AsyncIterable<Uint8Array>, file: string)
   if (restBytes > 0) yield finish(new Uint8Array(0));
 }
 
-/** Checks a file before anything of it is sent. What can be read only once, such as a pipe, is checked as it is read. */
-export async function expectTextFile(file: string): Promise<void> {
-  if (file === '-' || !(await stat(file)).isFile()) return;
-  for await (const _ of textLines(createReadStream(file, { highWaterMark: 1024 * 1024 }), file));
+/**
+ * Validates a file before any of it is sent, and returns its number of lines. Returns null for input that can be read
+ * only once, such as a pipe, which is validated while it is sent.
+ */
+export async function checkTextFile(file: string): Promise<number | null> {
+  if (file === '-' || !(await stat(file)).isFile()) return null;
+  let lines = 0;
+  for await (const piece of textLines(createReadStream(file, { highWaterMark: 1024 * 1024 }), file)) {
+    lines += countNewlines(piece) + (piece.at(-1) === NEWLINE ? 0 : 1);
+  }
+  return lines;
+}
+
+function countNewlines(bytes: Uint8Array): number {
+  let count = 0;
+  for (let at = bytes.indexOf(NEWLINE); at !== -1; at = bytes.indexOf(NEWLINE, at + 1)) count += 1;
+  return count;
 }

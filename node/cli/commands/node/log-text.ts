@@ -1,7 +1,7 @@
 import { type DestinationStream, levels } from 'pino';
-import { plain } from '../../../client/plain-text.ts';
+import { plain } from '../../terminal/plain-text.ts';
 
-/** Writes the JSON lines of the node's logger as text for a person, to a terminal. */
+/** Formats the JSON lines of the node's logger as readable text for a terminal. */
 export function textLog(terminal: DestinationStream): DestinationStream {
   return { write: (line) => terminal.write(`${textOf(line)}\n`) };
 }
@@ -15,7 +15,7 @@ function textOf(line: string): string {
   return plain([`${at} ${label.padEnd(5)} ${String(msg)}`, shown.join(' ')].join('  ').trimEnd());
 }
 
-/** As JSON where it is not a single word. Of an error only the message: its stack is in the log for programs. */
+/** Uses JSON unless the value is a single word. Only the JSON log contains the stack of an error. */
 function valueOf(value: unknown): string {
   const isError = typeof value === 'object' && value !== null && 'stack' in value && 'message' in value;
   const text = isError ? value.message : value;

@@ -1,31 +1,22 @@
 import { resolve } from 'node:path';
-import { defaultDataDir } from '../../../server/config/load-config.ts';
-import { differenceText } from '../../../server/recovery/wrong-state.ts';
-import { openSurvivor, type Survivor } from '../../../server/recovery/recover.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { fields, table } from '../../terminal/table.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { defaultDataDir } from '../../../server/config/load-config.ts';
+import { openSurvivor, type Survivor } from '../../../server/recovery/recover.ts';
+import { differenceText } from '../../../server/recovery/wrong-state.ts';
+import type { Action } from '../../flags/define-command.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+import { fields, table } from '../../terminal/table.ts';
+import type { RECOVER } from './recovery-commands.ts';
 
-export interface OfflineOptions {
-  readonly data?: string;
-  readonly json?: true;
-}
-
-export interface RecoverOptions extends OfflineOptions {
-  readonly yes?: true;
-  readonly acceptWrongState?: true;
-}
-
-export async function recover(context: CommandContext, _: readonly [], options: RecoverOptions): Promise<number> {
+export const recover: Action<typeof RECOVER> = async (context, _, options) => {
   const dataDir = dataDirOf(context, options);
   const survivor = await openSurvivor(dataDir);
   try {
     const { recover: perform, close: _close, ...found } = survivor;
-    if (options.json !== true) await context.stdout.line(describe(found, dataDir));
+    await context.print({ text: describe(found, dataDir) });
     if (options.yes !== true) {
-      if (options.json === true) await context.stdout.json({ ...found, recoveredAs: null });
-      throw new UsageError('nothing was changed yet', 'if every voter that is gone is gone for good: add --yes');
+      await context.print({ value: { ...found, recoveredAs: null } });
+      throw new UsageError('nothing was changed yet', 'if all missing voters are permanently lost, add --yes');
     }
     if (found.wrongState !== null && options.acceptWrongState !== true) {
       throw new UsageError(
@@ -35,15 +26,13 @@ export async function recover(context: CommandContext, _: readonly [], options: 
       );
     }
     const recoveredAs = await perform();
-    if (options.json === true) await context.stdout.json({ ...found, recoveredAs });
-    else await context.stdout.line(`\n${done(recoveredAs, dataDir)}`);
-    return EXIT.done;
+    return { value: { ...found, recoveredAs }, text: `\n${describeRecovered(recoveredAs, dataDir)}` };
   } finally {
     await survivor.close();
   }
-}
+};
 
-export function dataDirOf({ env }: CommandContext, { data }: OfflineOptions): string {
+export function dataDirOf({ env }: CommandContext, { data }: { readonly data?: string }): string {
   return resolve(data ?? (env['QUORATE_DATA'] || defaultDataDir(env)));
 }
 
@@ -52,23 +41,23 @@ function describe(survivor: Survivor, dataDir: string): string {
   const head = fields([
     ['data', dataDir],
     ['cluster', clusterId],
-    ['last entry', `${lastIndex} of term ${lastTerm}; committed for certain: ${commitIndex}`],
+    ['last entry', `${lastIndex} of term ${lastTerm}; known to be committed: ${commitIndex}`],
     ...(wrongState === null ? [] : [['state', `WRONG: it ${differenceText(wrongState)}`] as const]),
   ]);
-  const rows = members.map(({ id, role, http }) => [id, role, id === nodeId ? 'stays' : 'is left behind', http ?? '']);
+  const rows = members.map(({ id, role, http }) => [id, role, id === nodeId ? 'kept' : 'excluded', http ?? '']);
   return `${head}
 
 ${table(['MEMBER', 'ROLE', '', 'HTTP'], rows)}
 
-What was acknowledged behind entry ${lastIndex} is lost. If another data folder is left, look at it too, and recover
-from the one whose last entry has the higher term, then the higher index. Attempts on the machines that are left
-behind are lost, and their jobs are tried again as their retry says.`;
+Changes acknowledged after entry ${lastIndex} are lost. If another data folder remains, inspect it too, and recover
+from the one whose last entry has the higher term, then the higher index. Attempts on the excluded machines are lost,
+and their jobs are retried according to their retry policy.`;
 }
 
-function done(clusterId: string, dataDir: string): string {
-  return `Recovered as cluster ${clusterId}, with this node as its only voter. All tokens but join tokens stay good.
+function describeRecovered(clusterId: string, dataDir: string): string {
+  return `Recovered as cluster ${clusterId}, with this node as its only voter. All tokens except join tokens remain valid.
 
-  quorate up --data ${dataDir}       start it, then make it three again:
+  quorate up --data ${dataDir}       start it, then add more nodes:
   quorate token create --join
 
 A former member joins as a new node, after \`quorate rejoin --join TOKEN\` on its machine.`;

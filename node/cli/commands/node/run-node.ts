@@ -1,4 +1,6 @@
 import { Rejection } from '../../../../src/base/errors.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
+import { UsageError } from '../../../client/usage-error.ts';
 import { logOutput } from '../../../platform/log-output.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
 import { type ConfigRequest, loadNodeConfig } from '../../../server/config/load-config.ts';
@@ -6,12 +8,12 @@ import type { RawSettings } from '../../../server/config/settings.ts';
 import { splitLabels } from '../../../server/config/sources.ts';
 import type { RunningNode } from '../../../server/node.ts';
 import { createLogger } from '../../../server/observability/logger.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
 import type { CommandContext, StopSignal } from '../../terminal/command-context.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
-import { exitCodeOfSignal } from '../../../client/job-exit.ts';
+import { interruptExitCode } from '../../terminal/interrupt.ts';
+import type { ActionContext } from '../../terminal/result.ts';
 import { textLog } from './log-text.ts';
-import type { NodeOptions } from '../../flags/node-options.ts';
-import { UsageError } from '../../../client/usage-error.ts';
+import type { NodeOptions } from './node-commands.ts';
 
 /** @throws UsageError when a flag, a variable or the file is wrong */
 export async function configFor(
@@ -34,29 +36,31 @@ function toSettings(options: Omit<NodeOptions, 'config' | 'json'>): RawSettings 
   const { label, resource, device, allowHost, allowOrigin, ...same } = options;
   return {
     ...same,
-    ...(label === undefined ? {} : { labels: splitLabels(label, '--label') }),
-    ...(resource === undefined ? {} : { resources: splitLabels(resource, '--resource') }),
-    ...(device === undefined ? {} : { devices: device }),
-    ...(allowHost === undefined ? {} : { allowHosts: allowHost }),
-    ...(allowOrigin === undefined ? {} : { allowOrigins: allowOrigin }),
+    ...omitUndefined({
+      labels: label && splitLabels(label, '--label'),
+      resources: resource && splitLabels(resource, '--resource'),
+      devices: device,
+      allowHosts: allowHost,
+      allowOrigins: allowOrigin,
+    }),
   };
 }
 
 /**
- * Starts a node and keeps it until a signal stops it or it stops by itself. A second signal ends the process at once,
- * also while it starts.
+ * Runs a node until a signal stops it or it stops by itself. A second signal ends the process at once,
+ * even during the start.
  * @throws what `startNode` throws, or the error for which the node stopped by itself
  */
 export async function runNode(
-  context: CommandContext,
+  context: ActionContext,
   config: NodeConfig,
-  { json, welcome }: { readonly json: true | undefined; readonly welcome: (node: RunningNode) => string },
-): Promise<void> {
+  welcome: (node: RunningNode) => string,
+): Promise<number> {
   const stopping = Promise.withResolvers<StopSignal>();
   let signals = 0;
   const stopListening = context.onSignal((signal) => {
     signals += 1;
-    if (signals > 1) process.exit(exitCodeOfSignal(signal) ?? EXIT.failed);
+    if (signals > 1) process.exit(interruptExitCode(signal));
     stopping.resolve(signal);
   });
   try {
@@ -64,13 +68,14 @@ export async function runNode(
     const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
     const { startNode } = await import('../../../server/node.ts');
     const node = await startNode(config, logger);
-    if (json === true) await context.stdout.json(upView(node, config));
-    else await context.stdout.line(welcome(node));
+    await context.print({ value: upView(node, config), text: welcome(node) });
     const signal = await Promise.race([stopping.promise, node.stopped.then(() => null)]);
-    if (signal === null) return;
+    if (signal === null) return EXIT.done;
     logger.info({ signal, onStop: config.onStop }, 'stopping');
-    if (context.stderr.isTerminal) await context.stderr.line('quorate: stopping; once more ends it at once');
+    if (context.stderr.isTerminal)
+      await context.stderr.line('quorate: stopping; press Ctrl-C again to exit immediately');
     await node.stop(config.onStop);
+    return EXIT.done;
   } finally {
     stopListening();
   }

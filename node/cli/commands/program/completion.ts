@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/quote.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
+import type { Action } from '../../flags/define-command.ts';
+import type { COMPLETION } from './program-commands.ts';
 
 type Shell = 'bash' | 'zsh' | 'fish';
 
@@ -24,16 +25,12 @@ interface Flag {
   readonly choices: readonly string[];
 }
 
-export async function completion(
-  context: CommandContext,
-  [shell]: readonly [shell: string],
-  program: Command,
-): Promise<number> {
-  await context.stdout.write(completionScript(shell as Shell, program));
+export const completion: Action<typeof COMPLETION> = async ({ stdout }, { shell }, _, program) => {
+  await stdout.write(completionScript(shell, program));
   return EXIT.done;
-}
+};
 
-/** A script that knows every command and option of the tree; it asks no node and starts no process. */
+/** A script that knows every command and option of the tree; it contacts no node and starts no process. */
 export function completionScript(shell: Shell, program: Command): string {
   const nodes = flatten(nodeOf(program, []));
   switch (shell) {
@@ -68,7 +65,7 @@ function flatten(node: Node): readonly Node[] {
   return [node, ...node.children.flatMap(flatten)];
 }
 
-/** What may stand after a command's own words. */
+/** What may follow a command's own words. */
 function wordsAfter(node: Node): readonly string[] {
   return [...node.children.map((child) => child.path.at(-1) ?? ''), ...node.choices];
 }
@@ -106,7 +103,7 @@ complete -o filenames -F _quorate quorate
 `;
 }
 
-/** What completes the value of the flag that stands before; the same syntax in both shells. */
+/** Completes the value of the preceding flag. The syntax is the same in both shells. */
 function valueCases(
   node: Node,
   complete: { readonly ofAny: string; readonly ofChoices: (choices: readonly string[]) => string },

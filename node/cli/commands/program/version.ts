@@ -1,14 +1,11 @@
 import { VERSION } from '../../../platform/version.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
+import type { Action } from '../../flags/define-command.ts';
+import type { Result } from '../../terminal/result.ts';
+import type { SHOW_VERSION } from './program-commands.ts';
 
-export async function version(
-  context: CommandContext,
-  _operands: readonly [],
-  options: { readonly json?: true },
-): Promise<number> {
-  const versions = { version: VERSION, node: process.versions.node, platform: `${process.platform}-${process.arch}` };
-  if (options.json === true) await context.stdout.json(versions);
-  else await context.stdout.line(`quorate ${versions.version} (Node ${versions.node}, ${versions.platform})`);
-  return EXIT.done;
+export const version: Action<typeof SHOW_VERSION> = async () => versionResult();
+
+export function versionResult(): Result {
+  const value = { version: VERSION, node: process.versions.node, platform: `${process.platform}-${process.arch}` };
+  return { value, text: `quorate ${value.version} (Node ${value.node}, ${value.platform})` };
 }

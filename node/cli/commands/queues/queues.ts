@@ -4,7 +4,9 @@ import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { formatLimits, formatShare, limitsOf } from '../../flags/limits.ts';
+import { formatLimits, limitsOf } from '../../flags/limits.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { formatShare } from '../../terminal/format-values.ts';
 import { pageResult } from '../../terminal/list-result.ts';
 import type { Result } from '../../terminal/result.ts';
 import { fields } from '../../terminal/table.ts';
@@ -37,17 +39,15 @@ export const queues: Action<typeof QUEUES> = {
 
 function requestOf(options: OptionsOf<typeof QUEUES.subcommands.set>): QueueRequest {
   const { weight, strategy, preemption, memory, isolation } = options;
-  const limits = limitsOf(options.maxRunning, options.maxCpu, options.maxMemory);
-  const projectLimits = limitsOf(options.projectMaxRunning, options.projectMaxCpu, options.projectMaxMemory);
-  const request: QueueRequest = {
-    ...(weight === undefined ? {} : { weight }),
-    ...(strategy === undefined ? {} : { strategy }),
-    ...(preemption === undefined ? {} : { preemption }),
-    ...(limits === null ? {} : { limits }),
-    ...(projectLimits === null ? {} : { projectLimits }),
-    ...(memory === undefined ? {} : { memory }),
-    ...(isolation === undefined ? {} : { isolation: isolation.includes('any') ? null : (isolation as Isolation[]) }),
-  };
+  const request = omitUndefined({
+    weight,
+    strategy,
+    preemption,
+    limits: limitsOf(options.maxRunning, options.maxCpu, options.maxMemory),
+    projectLimits: limitsOf(options.projectMaxRunning, options.projectMaxCpu, options.projectMaxMemory),
+    memory,
+    isolation: isolation?.includes('any') ? null : (isolation as Isolation[] | undefined),
+  });
   if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate queues set --help');
   return request;
 }
@@ -73,7 +73,7 @@ function describeQueue(queue: QueueView): string {
     // Earlier versions do not report these.
     ['memory', queue.memory ?? null],
     ['isolation', queue.isolation?.join(', ') ?? null],
-    ['set', queue.index === null ? 'nothing: all is as by default' : null],
+    ['settings', queue.index === null ? 'defaults' : null],
     ...projects.map((text): [string, string] => ['project', text]),
   ]);
 }
@@ -81,7 +81,7 @@ function describeQueue(queue: QueueView): string {
 function rowOf(queue: QueueView): readonly string[] {
   const { name, paused, weight, queued, running, share, strategy, limits, projectLimits } = queue;
   const own = formatLimits(limits);
-  const ofProjects = formatLimits(projectLimits);
+  const perProject = formatLimits(projectLimits);
   return [
     name,
     paused ? 'paused' : 'open',
@@ -90,6 +90,6 @@ function rowOf(queue: QueueView): readonly string[] {
     String(running),
     formatShare(share),
     strategy,
-    [own, ofProjects === '' ? '' : `each project ${ofProjects}`].filter((text) => text !== '').join('; '),
+    [own, perProject === '' ? '' : `per project ${perProject}`].filter((text) => text !== '').join('; '),
   ];
 }

@@ -1,70 +1,53 @@
-import { type Command, Option } from 'commander';
 import type { Overlap } from '../../../../src/schedules/schedule.ts';
-import { type Declare, setAction } from '../../flags/declare.ts';
-import { atLeastOne, connectionOptions, specOptions } from '../../flags/options.ts';
+import { defineCommand } from '../../flags/define-command.ts';
+import { defineFlags } from '../../flags/define-flags.ts';
+import { atLeastOne, UNNAMED_SPEC_FLAGS } from '../../flags/options.ts';
 
-const OVERLAP_CHOICES: readonly Overlap[] = ['skip', 'bufferOne', 'cancelOther', 'allowAll'];
+const OVERLAP_POLICIES: readonly Overlap[] = ['skip', 'bufferOne', 'cancelOther', 'allowAll'];
 
-export function declareSchedules(declare: Declare): void {
-  const schedule = declare.program
-    .command('schedule')
-    .description('submit jobs repeatedly, at the times of a cron expression');
-  declareCreate(declare, schedule);
-  const list = connectionOptions(schedule.command('list').description('list the schedules')).option(
-    '--limit <N>',
-    'how many at most (100)',
-    atLeastOne,
-  );
-  setAction(declare, list, async () => (await import('./schedules.ts')).scheduleList);
-  const one = (name: string, description: string) =>
-    connectionOptions(schedule.command(name).description(description)).argument('<NAME>');
-  const show = one('show', 'show a schedule with its next times and last firings');
-  setAction(declare, show, async () => (await import('./schedules.ts')).scheduleShow);
-  const set = timeOptions(one('set', 'change a schedule; settings that are not given stay')).option(
-    '--file <FILE>',
-    'a file with the job spec in JSON; - for standard input',
-  );
-  setAction(declare, set, async () => (await import('./schedules.ts')).scheduleSet);
-  const pause = one('pause', 'stop firing a schedule until it is resumed; its jobs continue');
-  setAction(declare, pause, async () => (await import('./schedules.ts')).schedulePause);
-  const resume = one('resume', 'resume a paused schedule from now on');
-  setAction(declare, resume, async () => (await import('./schedules.ts')).scheduleResume);
-  const trigger = one('trigger', 'fire a schedule now and print the id of the job');
-  setAction(declare, trigger, async () => (await import('./schedules.ts')).scheduleTrigger);
-  const remove = one('delete', 'delete a schedule; its jobs stay');
-  setAction(declare, remove, async () => (await import('./schedules.ts')).scheduleDelete);
-}
+const operands = { '<NAME>': 'name of the schedule' };
 
-function declareCreate(declare: Declare, schedule: Command): void {
-  const create = specOptions(
-    timeOptions(connectionOptions(schedule.command('create').description('create a schedule'))),
-    'job-name',
-  )
-    .argument('<NAME>', 'the name of the schedule')
-    .argument('[COMMAND...]', 'the command to run, after --')
-    .option('--file <FILE>', 'a file with a job spec in JSON; - for standard input; flags override its values')
-    .option('--paused', 'create it paused; it fires after `quorate schedule resume`');
-  create.addHelpText(
-    'after',
-    `
+const TIME_FLAGS = defineFlags({
+  '--cron <EXPRESSION>': 'cron expression with five fields, or six with seconds; or a name such as @daily',
+  '--time-zone <NAME>': 'time zone of the cron expression, e.g. Europe/Stockholm (default: UTC)',
+  '--overlap <POLICY>': {
+    help: 'what to do if the previous job has not ended (default: skip)',
+    choices: OVERLAP_POLICIES,
+  },
+  '--catch-up <DURATION>': 'how late a missed firing may still run (default: 1h)',
+});
+
+export const SCHEDULE = defineCommand({
+  name: 'schedule',
+  description: 'submit jobs on a cron schedule',
+  subcommands: {
+    create: {
+      description: 'create a schedule',
+      operands: { ...operands, '[COMMAND...]': 'command to run, after --' },
+      flags: {
+        ...TIME_FLAGS,
+        '--job-name <NAME>': 'display name of the jobs',
+        ...UNNAMED_SPEC_FLAGS,
+        '--file <FILE>': 'job spec in JSON, which flags override; read from standard input if FILE is -',
+        '--paused': 'do not fire until `quorate schedule resume`',
+      },
+      epilog: `
   quorate schedule create nightly --cron "0 2 * * *" --time-zone Europe/Stockholm -- make test
   quorate schedule create poll --cron "*/10 * * * * *" --overlap skip -- ./poll.sh`,
-  );
-  setAction(declare, create, async () => (await import('./schedules.ts')).scheduleCreate);
-}
-
-function timeOptions(command: Command): Command {
-  return command
-    .option(
-      '--cron <LINE>',
-      'when it fires: a cron expression of five fields, or six with seconds; or a name such as @daily',
-    )
-    .option('--time-zone <NAME>', 'the time zone of the cron expression, such as Europe/Stockholm (UTC)')
-    .addOption(
-      new Option(
-        '--overlap <HOW>',
-        'what a firing does while an earlier job of the schedule is not final (skip)',
-      ).choices(OVERLAP_CHOICES),
-    )
-    .option('--catch-up <DURATION>', 'how late a missed firing may still run (1h)');
-}
+    },
+    list: {
+      description: 'list the schedules',
+      flags: { '--limit <N>': { help: 'maximum number of schedules to list', parse: atLeastOne, default: 100 } },
+    },
+    show: { description: 'show a schedule with its upcoming and recent firings', operands },
+    set: {
+      description: 'change the given settings of a schedule; other settings are kept',
+      operands,
+      flags: { ...TIME_FLAGS, '--file <FILE>': 'job spec in JSON; read from standard input if FILE is -' },
+    },
+    pause: { description: 'stop firing a schedule until it is resumed; its jobs continue', operands },
+    resume: { description: 'resume a paused schedule from now on', operands },
+    trigger: { description: 'fire a schedule now and print the job ID', operands },
+    delete: { description: 'delete a schedule; its jobs are kept', operands },
+  },
+});

@@ -1,4 +1,3 @@
-import type { TokenView } from '../../../../src/api/views/views.ts';
 import { type Scope, SCOPES } from '../../../../src/access/auth.ts';
 import {
   CLUSTER_ROLES,
@@ -7,72 +6,70 @@ import {
   type ProjectScope,
   ROLES,
 } from '../../../../src/access/grants.ts';
+import type { TokenView } from '../../../../src/api/views/views.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
-import { connect } from '../../flags/connect.ts';
-import { durationOf } from '../../flags/duration-flag.ts';
-import { EXIT } from '../../../client/exit-codes.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
-import { table } from '../../terminal/table.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { durationOf } from '../../flags/duration-flag.ts';
+import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { listResult } from '../../terminal/list-result.ts';
+import type { AUTH, TOKEN } from './token-commands.ts';
 
-export interface TokenCreateOptions extends ConnectionOptions {
-  readonly name?: string;
-  readonly scope?: readonly string[];
-  readonly project?: readonly string[];
-  readonly role?: string;
-  readonly queue?: readonly string[];
-  readonly maxPriority?: number;
-  readonly isolation?: readonly Isolation[];
-  readonly image?: readonly string[];
-  readonly secret?: readonly string[];
-  readonly pool?: readonly string[];
-  readonly ttl?: string;
-  readonly join?: true;
-  readonly uses?: number;
-  readonly gitlabRunner?: true;
-  readonly tag?: readonly string[];
-  readonly maxJobs?: number;
-  readonly wait?: string;
-}
+type CreateOptions = OptionsOf<typeof TOKEN.subcommands.create>;
 
-/** Prints the token alone, so that it can be put into a file or a variable; the rest goes to standard error. */
-export async function tokenCreate(
-  context: CommandContext,
-  _operands: readonly [],
-  options: TokenCreateOptions,
-): Promise<number> {
-  if (options.join === true) return createJoinToken(context, options);
-  if (options.uses !== undefined) throw new UsageError('--uses is for join tokens', 'add --join');
-  const ttl = options.ttl === undefined ? {} : { ttl: options.ttl };
-  const rights = options.gitlabRunner === true ? { runners: runnerTermsOf(options) } : rightsOf(options);
-  const request = { name: options.name ?? 'cli', ...rights, ...ttl };
-  const created = await connect(context, options).tokens.create(request);
-  if (options.json === true) await context.stdout.json(created);
-  else await context.stdout.line(created.token);
-  return EXIT.done;
-}
+export const token: Action<typeof TOKEN> = {
+  /** Only the token goes to standard output, so that a script can store it. */
+  async create(context, _, options) {
+    const { name, ttl, uses } = options;
+    if (options.join) {
+      const created = await connect(context, options).tokens.createForJoining(omitUndefined({ uses, ttl }));
+      const validity = `valid for ${formatCount(created.uses, 'node')} until ${created.expiresAt}`;
+      return {
+        value: created,
+        text: created.token,
+        note: `${validity}; on the next machine:  quorate up --join TOKEN`,
+      };
+    }
+    if (uses !== undefined) throw new UsageError('--uses applies only to join tokens', 'add --join');
+    const permissions = options.gitlabRunner ? { runners: runnerTermsOf(options) } : permissionsOf(options);
+    const created = await connect(context, options).tokens.create({ name, ...permissions, ...omitUndefined({ ttl }) });
+    return { value: created, text: created.token };
+  },
+  async list(context, _, options) {
+    const tokens = await connect(context, options).tokens.list();
+    return listResult(tokens, { heading: ['ID', 'NAME', 'EXPIRES', 'SCOPES'], rowOf, optional: ['EXPIRES'] });
+  },
+  async revoke(context, { id }, options) {
+    await connect(context, options).tokens.revoke(id, options.withCreated ? { created: 'revoke' } : {});
+    return { value: { id, revoked: true }, text: `${id} revoked` };
+  },
+  // Imported on demand, because it needs modules of the server.
+  recover: async (context, _, options) => (await import('./token-recover.ts')).recoverToken(context, options),
+};
 
-async function createJoinToken(context: CommandContext, options: TokenCreateOptions): Promise<number> {
-  const { uses, ttl } = options;
-  const created = await connect(context, options).tokens.createForJoining({
-    ...(uses === undefined ? {} : { uses }),
-    ...(ttl === undefined ? {} : { ttl }),
-  });
-  if (options.json === true) {
-    await context.stdout.json(created);
-    return EXIT.done;
-  }
-  await context.stdout.line(created.token);
-  const until = `good for ${formatCount(created.uses, 'node')} until ${created.expiresAt}`;
-  await context.stderr.line(`${until}; on the next machine:  quorate up --join TOKEN`);
-  return EXIT.done;
-}
+const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
+
+export const auth: Action<typeof AUTH> = {
+  async 'can-i'(context, { action }, { project, ...options }) {
+    const [scope = action as Scope] = Object.hasOwn(SCOPE_ALIASES, action)
+      ? [SCOPE_ALIASES[action]]
+      : scopesOf([action]);
+    const allowed = await connect(context, options).tokens.can(scope, omitUndefined({ project }));
+    const where = project === undefined ? 'in the whole cluster' : `in project ${project}`;
+    return {
+      value: { scope, project: project ?? null, allowed },
+      text: allowed ? 'yes' : `no: this needs the scope ${scope} ${where}`,
+      exitCode: allowed ? EXIT.done : EXIT.failed,
+    };
+  },
+};
 
 /** A tag without a value becomes a label with the value `yes`. */
-function runnerTermsOf({ tag = [], pool = [], maxJobs, wait }: TokenCreateOptions) {
-  if (pool.length > 1) throw new UsageError('a runner has one pool', 'give --pool once');
+function runnerTermsOf({ tag = [], pool = [], maxJobs, wait }: CreateOptions) {
+  if (pool.length > 1) throw new UsageError('a runner can be in only one pool', 'use --pool once');
   const labels = [...tag, ...pool.map((name) => `pool=${name}`)].map((text) => {
     const at = text.indexOf('=');
     return at === -1 ? [text, 'yes'] : [text.slice(0, at), text.slice(at + 1)];
@@ -85,36 +82,35 @@ function runnerTermsOf({ tag = [], pool = [], maxJobs, wait }: TokenCreateOption
   };
 }
 
-/** With `--project` the rights are for these projects, otherwise for the whole cluster. */
-function rightsOf({ project, role, scope = [], ...options }: TokenCreateOptions) {
+/** With `--project` the permissions apply to these projects, otherwise to the whole cluster. */
+function permissionsOf({ project, role, scope = [], ...options }: CreateOptions) {
   if (options.tag !== undefined || options.maxJobs !== undefined || options.wait !== undefined)
-    throw new UsageError('--tag, --max-jobs and --wait are for runners', 'add --gitlab-runner');
+    throw new UsageError('--tag, --max-jobs and --wait apply only to runner tokens', 'add --gitlab-runner');
   const limits = limitsIn(options);
   if (project === undefined) {
     if (Object.keys(limits).length > 0)
-      throw new UsageError('only tokens that are limited to projects can limit what their jobs use', 'add --project');
+      throw new UsageError('job limits apply only to tokens that are limited to projects', 'add --project');
     return { scopes: scopesWithRole(role, scope, CLUSTER_ROLES) };
   }
   const scopes = scopesWithRole(role, scope, ROLES);
   const outside = scopes.find((one) => !isProjectScope(one));
   if (outside !== undefined)
-    throw new UsageError(`${outside} concerns the whole cluster`, 'leave out --project, or that scope');
+    throw new UsageError(`${outside} applies to the whole cluster`, 'omit either --project or that scope');
   return { grants: [{ projects: [...project], scopes: scopes.filter(isProjectScope), ...limits }] };
 }
 
-function limitsIn({ queue, maxPriority, isolation, image, secret, pool }: TokenCreateOptions): JobLimits {
-  const limits: { readonly [Name in keyof Required<JobLimits>]: JobLimits[Name] | undefined } = {
+function limitsIn({ queue, maxPriority, isolation, image, secret, pool }: CreateOptions): JobLimits {
+  return omitUndefined({
     queues: queue,
     priority: maxPriority,
-    isolation,
+    isolation: isolation as readonly Isolation[] | undefined,
     images: image,
     secrets: secret,
     pools: pool,
-  };
-  return Object.fromEntries(Object.entries(limits).filter(([, value]) => value !== undefined));
+  });
 }
 
-/** @param roles those that are possible here */
+/** @param roles the valid roles */
 function scopesWithRole(
   role: string | undefined,
   more: readonly string[],
@@ -126,7 +122,7 @@ function scopesWithRole(
   const [inCluster, inProjects] = [CLUSTER_ROLES, ROLES].map((some) => Object.keys(some).join(', '));
   const where = roles === ROLES ? 'in projects' : 'in the whole cluster';
   throw new UsageError(
-    `there is no role ${role} ${where}`,
+    `unknown role ${role} ${where}`,
     `--role is one of ${inCluster}, or with --project one of ${inProjects}`,
   );
 }
@@ -140,63 +136,20 @@ function scopesOf(texts: readonly string[]): readonly Scope[] {
   const list = `--scope is one of ${SCOPES.join(', ')}`;
   if (texts.length === 0) throw new UsageError('a token needs at least one scope', list);
   const unknown = texts.find((text) => !known.includes(text));
-  if (unknown !== undefined) throw new UsageError(`there is no scope ${unknown}`, list);
+  if (unknown !== undefined) throw new UsageError(`unknown scope ${unknown}`, list);
   return texts as readonly Scope[];
 }
 
-export async function tokenList(
-  context: CommandContext,
-  _operands: readonly [],
-  options: ConnectionOptions,
-): Promise<number> {
-  const tokens = await connect(context, options).tokens.list();
-  if (options.json === true) {
-    for (const token of tokens) await context.stdout.json(token);
-    return EXIT.done;
-  }
-  const rows = tokens.map(({ id, name, scopes, grants = [], expiresAt, runners }) => [
-    id,
-    name,
-    expiresAt ?? 'never',
-    [
-      ...(scopes.length > 0 ? [scopes.join(' ')] : []),
-      ...grants.map(describeGrant),
-      ...(runners === undefined ? [] : ['gitlab-runner']),
-    ].join('; '),
-  ]);
-  await context.stdout.line(table(['ID', 'NAME', 'EXPIRES', 'SCOPES'], rows, context.stdout.columns, ['EXPIRES']));
-  return EXIT.done;
+function rowOf({ id, name, scopes, grants = [], expiresAt, runners }: TokenView): readonly string[] {
+  const permissions = [
+    ...(scopes.length > 0 ? [scopes.join(' ')] : []),
+    ...grants.map(describeGrant),
+    ...(runners === undefined ? [] : ['gitlab-runner']),
+  ];
+  return [id, name, expiresAt ?? 'never', permissions.join('; ')];
 }
 
 function describeGrant({ projects, scopes, ...limits }: NonNullable<TokenView['grants']>[number]): string {
   const limited = Object.entries(limits).map(([name, limit]) => ` ${name}=${[limit].flat().join(',')}`);
   return `in ${projects.join(', ')}: ${scopes.join(' ')}${limited.join('')}`;
-}
-
-export async function tokenRevoke(
-  context: CommandContext,
-  [id]: readonly [id: string],
-  options: ConnectionOptions & { readonly withCreated?: true },
-): Promise<number> {
-  await connect(context, options).tokens.revoke(id, options.withCreated === true ? { created: 'revoke' } : {});
-  if (options.json === true) await context.stdout.json({ id, revoked: true });
-  else await context.stdout.line(`${id} revoked`);
-  return EXIT.done;
-}
-
-/** Short forms for people. */
-const ACTIONS: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
-
-export async function canI(
-  context: CommandContext,
-  [text]: readonly [action: string],
-  options: ConnectionOptions & { readonly project?: string },
-): Promise<number> {
-  const [scope = text as Scope] = Object.hasOwn(ACTIONS, text) ? [ACTIONS[text]] : scopesOf([text]);
-  const { project } = options;
-  const allowed = await connect(context, options).tokens.can(scope, project === undefined ? {} : { project });
-  const where = project === undefined ? 'in the whole cluster' : `in the project ${project}`;
-  if (options.json === true) await context.stdout.json({ scope, project: project ?? null, allowed });
-  else await context.stdout.line(allowed ? 'yes' : `no: this needs the scope ${scope} ${where}`);
-  return allowed ? EXIT.done : EXIT.failed;
 }

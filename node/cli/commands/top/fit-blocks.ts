@@ -1,14 +1,14 @@
 import type { Block, Line } from './frame.ts';
 
-/** Of a block: the empty line before it and its heading. */
-const AROUND = 2;
+/** The empty line before a block, and its heading. */
+const OVERHEAD = 2;
 
 /**
- * Puts blocks under one another in the rows that there are: each gets its part, and what one does not need goes to the
- * others. Where rows are left out, the last line says how many.
+ * Stacks blocks in the available rows. Each gets an equal share, and what one does not need goes to the others. The last
+ * line of a truncated block says how many rows were omitted.
  */
 export function fitBlocks(blocks: readonly Block[], rows: number | null): Line[] {
-  const wanted = blocks.map((block) => Math.max(1, block.rows.length) + AROUND);
+  const wanted = blocks.map((block) => Math.max(1, block.rows.length) + OVERHEAD);
   const given = rows === null ? wanted : divide(wanted, rows);
   return blocks.flatMap((block, i) => fitted(block, given[i] ?? 0));
 }
@@ -17,10 +17,10 @@ function divide(wanted: readonly number[], rows: number): readonly number[] {
   const given = wanted.map(() => 0);
   let left = rows;
   while (left > 0) {
-    const hungry = wanted.flatMap((want, i) => (want > (given[i] ?? 0) ? [i] : []));
-    if (hungry.length === 0) break;
-    const each = Math.max(1, Math.floor(left / hungry.length));
-    for (const i of hungry) {
+    const unsatisfied = wanted.flatMap((want, i) => (want > (given[i] ?? 0) ? [i] : []));
+    if (unsatisfied.length === 0) break;
+    const each = Math.max(1, Math.floor(left / unsatisfied.length));
+    for (const i of unsatisfied) {
       const more = Math.min(each, left, (wanted[i] ?? 0) - (given[i] ?? 0));
       given[i] = (given[i] ?? 0) + more;
       left -= more;
@@ -30,8 +30,8 @@ function divide(wanted: readonly number[], rows: number): readonly number[] {
 }
 
 function fitted({ heading, rows }: Block, room: number): Line[] {
-  if (room <= AROUND) return [];
-  const shown = rows.length + AROUND <= room ? rows : rows.slice(0, room - AROUND - 1);
+  if (room <= OVERHEAD) return [];
+  const shown = rows.length + OVERHEAD <= room ? rows : rows.slice(0, room - OVERHEAD - 1);
   const rest = rows.length - shown.length;
   return [
     { text: '', style: 'plain' },

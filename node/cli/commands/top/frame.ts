@@ -1,8 +1,9 @@
 import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { formatDuration, formatSize } from '../../../client/format.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { formatAge, formatLabels, formatShare } from '../../terminal/format-values.ts';
 import type { Style } from '../../terminal/output.ts';
-import { plain } from '../../../client/plain-text.ts';
 import { table } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
 import { fitBlocks } from './fit-blocks.ts';
@@ -12,18 +13,18 @@ export type Sort = 'busiest' | 'name';
 
 export interface FrameOptions {
   readonly columns: number;
-  /** Null: as many as it takes. */
+  /** Null for no limit. */
   readonly rows: number | null;
   readonly sort: Sort;
 }
 
-/** One line, with how it is to look as a whole. */
+/** One line and its style. */
 export interface Line {
   readonly text: string;
   readonly style: Style;
 }
 
-/** A heading and what stands under it; of the rows as many are shown as fit. */
+/** A heading and its rows, of which as many are shown as fit. */
 export interface Block {
   readonly heading: string;
   readonly rows: readonly Line[];
@@ -33,7 +34,7 @@ const BAR_WIDTH = 8;
 const NAME_WIDTH = 24;
 const WARNINGS = 2;
 
-/** A frame of at most so many rows, none wider than the columns; what a row or column has no room for is cut. */
+/** Renders a frame within the given rows and columns; what does not fit is cut. */
 export function renderFrame(snapshot: Snapshot, { columns, rows, sort }: FrameOptions): Line[] {
   const head = headOf(snapshot);
   const blocks = [
@@ -141,9 +142,7 @@ function runnerCells(runner: RunnerView): readonly string[] {
     isCounted ? `${bar(cpu, total.cpu)} ${trim(cpu)}/${trim(total.cpu)}` : '',
     isCounted ? `${bar(memory, total.memory)} ${formatSize(Math.max(0, memory))}/${formatSize(total.memory)}` : '',
     load === null ? '?' : load.load1.toFixed(2),
-    Object.entries(labels)
-      .map(([name, value]) => `${name}=${value}`)
-      .join(' '),
+    formatLabels(labels),
   ];
 }
 
@@ -159,14 +158,7 @@ function queuesBlock({ queues }: Snapshot, columns: number, sort: Sort): Block {
 
 function queueCells({ name, paused, weight, queued, running, share }: QueueView): readonly string[] {
   const state = paused ? 'paused' : 'open';
-  return [
-    cut(plain(name), NAME_WIDTH),
-    state,
-    String(weight),
-    count(queued),
-    count(running),
-    `${(100 * share).toFixed(1)}%`,
-  ];
+  return [cut(plain(name), NAME_WIDTH), state, String(weight), count(queued), count(running), formatShare(share)];
 }
 
 function block(
@@ -185,14 +177,9 @@ function bar(used: number, total: number): string {
   return '█'.repeat(full) + '░'.repeat(BAR_WIDTH - full);
 }
 
-/** Ids of nodes begin alike. */
+/** All node ids have the same prefix. */
 function shortId(id: string): string {
   return id.length > 12 ? `…${id.slice(-8)}` : id;
-}
-
-/** The clocks of two machines may differ a little. */
-function formatAge(ms: number): string {
-  return ms < 1000 ? 'now' : `${formatDuration(ms)} ago`;
 }
 
 function count(value: number): string {

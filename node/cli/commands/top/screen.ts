@@ -1,7 +1,7 @@
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { Line } from './frame.ts';
 
-/** Xterm's control sequences: the other screen, the cursor, and a frame that is shown when it is whole. */
+/** Xterm's control sequences: the alternate screen, the cursor, and synchronized updates. */
 const ENTER = '\u001b[?1049h\u001b[?25l\u001b[2J';
 const LEAVE = '\u001b[?25h\u001b[?1049l';
 const BEGIN_FRAME = '\u001b[?2026h';
@@ -9,7 +9,7 @@ const END_FRAME = '\u001b[?2026l';
 const CLEAR_BELOW = '\u001b[J';
 const CLEAR_REST = '\u001b[K';
 
-/** The whole of a terminal, given back as it was when it is closed or the process ends. */
+/** The alternate screen of a terminal. Closing it, or the exit of the process, restores the terminal. */
 export class Screen {
   readonly #context: CommandContext;
   readonly #undo: (() => void)[] = [];
@@ -24,7 +24,7 @@ export class Screen {
   async open({ onKey, onResize }: { onKey: (key: string) => void; onResize: () => void }): Promise<void> {
     const { stdin, stdout, onExit } = this.#context;
     this.#isOpen = true;
-    this.#undo.push(onExit(() => this.#giveBack()));
+    this.#undo.push(onExit(() => this.#restore()));
     this.#undo.push(
       stdout.onResize(() => {
         this.#shown = [];
@@ -59,12 +59,12 @@ export class Screen {
 
   async close(): Promise<void> {
     for (const undo of this.#undo.splice(0).toReversed()) undo();
-    this.#giveBack();
+    this.#restore();
     await this.#context.stdout.flush();
   }
 
-  /** At once: there may be no later. */
-  #giveBack(): void {
+  /** Synchronous, because the process may be exiting. */
+  #restore(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     const { stdin, stdout } = this.#context;

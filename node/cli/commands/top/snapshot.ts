@@ -1,10 +1,10 @@
 import type { ClusterView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import { RateWindow } from '../../terminal/rate-window.ts';
 
-/** Jobs in a second; null where it takes another snapshot to know. */
+/** Jobs per second; null until there are two snapshots. */
 export interface Rates {
   readonly submitted: number | null;
   readonly started: number | null;
@@ -17,19 +17,19 @@ export interface Snapshot {
   readonly at: string;
   readonly stats: StatsView;
   readonly rates: Rates;
-  /** Null where the token may not read it. */
+  /** Null if the token may not read it. */
   readonly cluster: ClusterView | null;
   readonly runners: readonly RunnerView[] | null;
   readonly queues: readonly QueueView[];
 }
 
-/** What rates are taken over. */
+/** The window over which rates are averaged. */
 const RATES_MS = 5_000;
-/** How long the members are asked before the node's own view has to do. */
+/** How long to wait for the members before falling back to the node's own view. */
 const MEMBERS_MS = 2_000;
-const ANSWER_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
-/** Takes snapshots through one client. What need not be of this very moment is read as the node that answers has it. */
+/** Takes snapshots through one client. It uses stale reads wherever they suffice. */
 export class SnapshotSource {
   readonly #client: QuorateClient;
   readonly #submitted = new RateWindow(RATES_MS);
@@ -41,15 +41,15 @@ export class SnapshotSource {
   }
 
   /** @throws the client's errors, or the signal's reason */
-  async take(over: AbortSignal): Promise<Snapshot> {
-    const signal = AbortSignal.any([over, AbortSignal.timeout(ANSWER_MS)]);
+  async take(stop: AbortSignal): Promise<Snapshot> {
+    const signal = AbortSignal.any([stop, AbortSignal.timeout(TIMEOUT_MS)]);
     const stale = { consistency: 'stale', signal } as const;
     const { cluster, runners, queues } = this.#client;
     const [stats, page, members, machines] = await Promise.all([
       cluster.stats(stale),
       queues.list({ limit: LIMITS.listMax }, stale),
-      whereAllowed(this.#cluster(signal)),
-      whereAllowed(runners.list(stale)),
+      nullIfForbidden(this.#cluster(signal)),
+      nullIfForbidden(runners.list(stale)),
     ]);
     return {
       at: new Date().toISOString(),
@@ -70,7 +70,7 @@ export class SnapshotSource {
     };
   }
 
-  /** With what the leader and the members say of themselves, where there is a leader and it answers soon. */
+  /** Includes what the members report about themselves, if a leader responds in time. */
   async #cluster(signal: AbortSignal): Promise<ClusterView> {
     const own = await this.#client.cluster.get({ consistency: 'stale', signal });
     if (own.leader === null) return own;
@@ -79,9 +79,9 @@ export class SnapshotSource {
   }
 }
 
-async function whereAllowed<Value>(asked: Promise<Value>): Promise<Value | null> {
+async function nullIfForbidden<Value>(request: Promise<Value>): Promise<Value | null> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (error instanceof ApiError && error.code === 'forbidden') return null;
     throw error;

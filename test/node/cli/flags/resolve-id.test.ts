@@ -38,7 +38,7 @@ describe('a job on the command line', () => {
     expect([code, JSON.parse(stdout)]).toEqual([0, BUILD]);
   });
 
-  it.each(['test', '019b1111', '019b'])('is never guessed: %s fits several, which are listed', async (text) => {
+  it.each(['test', '019b1111', '019b'])('is never guessed: %s matches several, which are listed', async (text) => {
     answerLists();
     const { code, stderr } = await cli.quorate(['cancel', text]);
     expect(code).toBe(2);
@@ -56,7 +56,7 @@ describe('a job on the command line', () => {
 
   it.each(['019', 'nothing', '019bffff'])('that does not exist is reported: %s', async (text) => {
     answerLists();
-    const stderr = `quorate: no job has the id or name ${text} (notFound)\n  next: list what there is: quorate jobs\n`;
+    const stderr = `quorate: no job has the ID or name ${text} (notFound)\n  next: list the existing ones: quorate jobs\n`;
     for (const command of ['status', 'get']) {
       expect(await cli.quorate([command, text])).toEqual({ code: 4, stdout: '', stderr });
     }
@@ -80,14 +80,14 @@ describe('a group on the command line', () => {
   it('that does not exist is reported', async () => {
     answerLists();
     const { code, stderr } = await cli.quorate(['group', 'status', '--json', 'nothing']);
-    const detail = 'no group has the id or name nothing';
+    const detail = 'no group has the ID or name nothing';
     expect([code, JSON.parse(stderr)]).toMatchObject([4, { status: 404, code: 'unknownGroup', detail }]);
   });
 
-  it.each(['twice', '019b3333'])('is never guessed: %s fits several', async (text) => {
+  it.each(['twice', '019b3333'])('is never guessed: %s matches several', async (text) => {
     answerLists();
     const { code, stderr } = await cli.quorate(['group', 'cancel', text]);
     expect(code).toBe(2);
-    expect(stderr).toContain('several groups fit');
+    expect(stderr).toContain('several groups match');
   });
 });

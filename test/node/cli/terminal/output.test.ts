@@ -9,7 +9,7 @@ function failing(code: string): Writable {
 }
 
 describe('an output', () => {
-  it('drops what comes once nobody reads any more', async () => {
+  it('drops further output once it is closed', async () => {
     const output = new Output(failing('EPIPE'));
     await output.line('one');
     await output.flush();
@@ -18,7 +18,7 @@ describe('an output', () => {
     await output.flush();
   });
 
-  it('throws anything else that goes wrong with it, under its name', async () => {
+  it('throws any other failure, with its name', async () => {
     const output = new Output(failing('ENOSPC'), 'standard output');
     await output.line('one').catch(() => undefined);
     await expect(output.flush()).rejects.toMatchObject({ code: 'ENOSPC', path: 'standard output' });

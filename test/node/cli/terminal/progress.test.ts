@@ -4,7 +4,7 @@ import { Output } from '../../../../node/cli/terminal/output.ts';
 import { Progress, type ProgressOptions } from '../../../../node/cli/terminal/progress.ts';
 import { FakeTerminal } from '../../../support/command-line/fake-terminal.ts';
 
-/** Time that passes when it is told to. */
+/** A clock that the test advances. */
 function fakeTicker() {
   let now = 0;
   const timers = new Set<{ readonly ms: number; next: number; readonly action: () => void }>();
@@ -51,7 +51,7 @@ describe('progress on a terminal', () => {
     expect(terminal.lines).toEqual(['[######-----------------] 50/200 ended, 49 succeeded, 1 failed, 9.8/s, 16s left']);
   });
 
-  it('tells how long it takes already where the end is not known', () => {
+  it('shows the elapsed time if the total is unknown', () => {
     const { ticker, terminal, progress } = onTerminal({ total: null });
     progress.set(50);
     ticker.pass(2_000);
@@ -69,10 +69,11 @@ describe('progress on a terminal', () => {
     expect(terminal.lines[0]?.length).toBeLessThan(columns);
   });
 
-  it('leaves nothing of itself behind, and lines stand above it', async () => {
+  it('erases itself, so that other lines appear above it', async () => {
     const { ticker, terminal, stderr, progress } = onTerminal();
     ticker.pass(200);
-    await progress.line(stderr, 'job 7 failed');
+    progress.clear();
+    await stderr.line('job 7 failed');
     ticker.pass(200);
     expect(terminal.lines).toEqual(['job 7 failed', expect.stringContaining('0/200 ended')]);
     progress.stop();
@@ -82,7 +83,7 @@ describe('progress on a terminal', () => {
 });
 
 describe('progress elsewhere', () => {
-  it('is a line now and then, and none for what is soon over', () => {
+  it('is an occasional line, and none for short tasks', () => {
     const { ticker, progress, text } = onPipe();
     ticker.pass(9_000);
     progress.set(90);
@@ -97,7 +98,7 @@ describe('progress elsewhere', () => {
     expect(text()).toBe('');
   });
 
-  it.each([onPipe, onTerminal])('is nothing when it is to be quiet', (make) => {
+  it.each([onPipe, onTerminal])('prints nothing when quiet', (make) => {
     const made = make({ quiet: true });
     made.ticker.pass(60_000);
     made.progress.stop();

@@ -7,7 +7,7 @@ function ratesOf(samples: readonly (readonly [atMs: number, count: number])[]): 
 }
 
 describe('a rate', () => {
-  it('takes two moments', () => {
+  it('needs two samples', () => {
     expect(
       ratesOf([
         [0, 10],
@@ -17,7 +17,7 @@ describe('a rate', () => {
     ).toEqual([null, null, 20]);
   });
 
-  it('is of the last seconds alone', () => {
+  it('covers only the last seconds', () => {
     const samples = Array.from({ length: 20 }, (_, i) => [i * 1000, i < 10 ? i * 100 : 900] as const);
     const rates = ratesOf(samples);
     expect(rates[9]).toBe(100);
@@ -25,7 +25,7 @@ describe('a rate', () => {
     expect(rates[19]).toBe(0);
   });
 
-  it('covers the whole window, however rarely it is told', () => {
+  it('covers the whole window, however rarely it is sampled', () => {
     expect(
       ratesOf([
         [0, 0],
@@ -35,7 +35,7 @@ describe('a rate', () => {
     ).toEqual([null, 100, 0]);
   });
 
-  it('begins anew where the count went back: another cluster answers', () => {
+  it('restarts when the count decreases, as when another cluster responds', () => {
     expect(
       ratesOf([
         [0, 100],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { plain } from '../../../../node/client/plain-text.ts';
+import { plain } from '../../../../node/cli/terminal/plain-text.ts';
 import { fields, table } from '../../../../node/cli/terminal/table.ts';
 import { cut, padEnd, widthOf } from '../../../../node/cli/terminal/text-width.ts';
 
@@ -11,7 +11,7 @@ describe('text on a terminal', () => {
     ['👩‍🚀', 2],
     ['█░…', 3],
     ['', 0],
-  ])('%j takes %i columns', (text, columns) => {
+  ])('%j is %i columns wide', (text, columns) => {
     expect(widthOf(text)).toBe(columns);
     expect(widthOf(padEnd(text, 10))).toBe(10);
   });
@@ -36,7 +36,7 @@ describe('text on a terminal', () => {
     ['invoice\u202egpj.exe', 'invoicegpj.exe'],
     ['ad\u200bmin\u2066\ufeff', 'admin'],
     ['日本語 é 👩', '日本語 é 👩'],
-  ])('%j of others is shown as %j', (text, shown) => {
+  ])('untrusted %j is shown as %j', (text, shown) => {
     expect(plain(text)).toBe(shown);
   });
 });
@@ -47,7 +47,7 @@ describe('a table', () => {
     ['22', 'ascii', `${'x'.repeat(50)}\u001b[31m`],
   ];
 
-  it('stands in line, whatever the names are written in', () => {
+  it('is aligned, whatever script the names are written in', () => {
     const lines = table(['ID', 'NAME', 'WHAT'], rows).split('\n');
     expect(lines).toEqual(['ID  NAME   WHAT', '1   日本   short', `22  ascii  ${'x'.repeat(50)}`]);
   });
@@ -85,7 +85,7 @@ describe('a table', () => {
     );
   });
 
-  it('of names and values holds no line that a value made', () => {
+  it('of names and values removes line breaks from values', () => {
     expect(
       fields([
         ['a', 'x\ny'],

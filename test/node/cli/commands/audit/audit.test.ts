@@ -34,7 +34,7 @@ function serve(entries: readonly AuditEntry[]): void {
   };
 }
 
-it('quorate audit shows who did what in a table, without what steers the terminal', async () => {
+it('quorate audit shows who did what in a table, without control characters', async () => {
   serve(chainOf(3));
   const { stdout, stderr, code } = await cli.quorate(['audit', '--limit', '2']);
   expect(stdout.split('\n').slice(0, 3)).toEqual([
@@ -42,7 +42,7 @@ it('quorate audit shows who did what in a table, without what steers the termina
     '2030-01-01T00:00:00.000Z  token:ci  10.0.0.7  setQueue  queue q3           allowed',
     '2030-01-01T00:00:00.000Z  token:ci  10.0.0.7  setQueue  queue q2           allowed',
   ]);
-  expect([code, stderr]).toEqual([0, 'There are more than these 2: --limit N\n']);
+  expect([code, stderr]).toEqual([0, 'Showing the first 2; use --limit N to see more\n']);
 });
 
 it('quorate audit verify names the first entry that was altered', async () => {
@@ -53,5 +53,5 @@ it('quorate audit verify names the first entry that was altered', async () => {
   expect(sound.stdout).toMatch(/^settings: 5 entries, unaltered\naccess: 0 entries, unaltered\n/);
   serve(entries.map((entry) => (entry.number === 2 ? { ...entry, principal: 'token:eve' } : entry)));
   const altered = await cli.quorate(['audit', 'verify']);
-  expect(altered).toMatchObject({ code: 1, stdout: expect.stringContaining('the entry 2 is altered') });
+  expect(altered).toMatchObject({ code: 1, stdout: expect.stringContaining('entry 2 is altered') });
 });

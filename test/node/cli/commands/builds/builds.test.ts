@@ -31,13 +31,13 @@ function ran(id: string, from: number, seconds: number) {
 }
 
 describe('quorate builds', () => {
-  it('lists them with what they took', async () => {
+  it('lists them with their durations', async () => {
     cli.api.handler = (_request, response) => answerJson(response, { items: [BUILD], nextCursor: null });
     const { stdout } = await cli.quorate(['builds']);
     expect(stdout).toMatch(/b-1 +succeeded +\S+ +50s +9 +4 +ada +test \/\/\.\.\./);
   });
 
-  it('tells what one did: what ran when, where, for how long, and what it waited for', async () => {
+  it('shows the timeline of one: what ran when, where, for how long, and what it waited for', async () => {
     const jobs = [ran('late', 30, 10), ran('short', 20, 1), ran('early', 10, 5)];
     cli.api.handler = ({ path }, response) =>
       answerJson(response, path === '/v1/jobs' ? { items: jobs, nextCursor: null } : BUILD);
@@ -49,8 +49,8 @@ describe('quorate builds', () => {
       expect.stringMatching(/^10s +1s +1s +5s +runner-1 +succeeded +early +Genrule \/\/:early$/),
       expect.stringMatching(/^30s +1s +1s +10s +runner-1 +succeeded +late +/),
     ]);
-    const told = JSON.parse((await cli.quorate(['builds', 'b-1', '--json'])).stdout);
-    expect(told).toMatchObject({
+    const printed = JSON.parse((await cli.quorate(['builds', 'b-1', '--json'])).stdout);
+    expect(printed).toMatchObject({
       id: 'b-1',
       timeline: { jobs: 3, ranMs: 16_000, longest: [{ job: 'early' }, {}, {}] },
     });

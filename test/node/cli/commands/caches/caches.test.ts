@@ -49,14 +49,14 @@ describe('quorate cache', () => {
     expect(await cache('get', 'deps', '-o', target)).toMatchObject({ code: 2 });
   });
 
-  it.each(['--all', "it's größe | #1", 'a\\b ../..', 'x'.repeat(512)])('has keys such as %s', async (key) => {
+  it.each(['--all', "it's größe | #1", 'a\\b ../..', 'x'.repeat(512)])('accepts keys such as %s', async (key) => {
     const { cache, source, target } = await useCaches();
     expect((await cache('put', '--ttl', '2h', '--', key, source)).code).toBe(0);
     expect(await cache('get', '-o', target, '--', key)).toMatchObject({ code: 0, stdout: `${key}\n` });
     const { stdout } = await cache('list', '--json');
     expect(JSON.parse(stdout)).toMatchObject({ name: key, ttl: '2h' });
     expect((await cache('remove', '--', key)).code).toBe(0);
-    expect((await cache('remove', '--', key)).stderr).toContain('next: list what there is: quorate cache list');
+    expect((await cache('remove', '--', key)).stderr).toContain('next: list the existing ones: quorate cache list');
   });
 
   it('finds another cache by a fallback, and says which', async () => {
@@ -69,7 +69,7 @@ describe('quorate cache', () => {
     expect(listed.stdout).toMatch(/^SIZE +PATH\n7B +größe "1".txt\n/);
   });
 
-  it('ends with 5 if there is none, or if it has lost a file, and leaves nothing behind', async () => {
+  it('exits with 5 on a miss, or if it has lost a file, and leaves nothing behind', async () => {
     const { cache, blobs, source, target } = await useCaches();
     const none = await cache('get', 'deps', '-o', target);
     expect(none).toMatchObject({ code: 5, stdout: '' });

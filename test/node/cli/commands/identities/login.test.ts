@@ -58,7 +58,7 @@ describe('quorate login', () => {
     expect(new Set(tokensSent())).toEqual(new Set([undefined]));
   });
 
-  it('forgets the token also if it cannot be revoked, and says so', async () => {
+  it('deletes the token even if it cannot be revoked, and warns', async () => {
     cli.api.handler = answer();
     await cli.quorate(['login', '--identity-token-file', '-'], 'x.y.z', home());
     const refusal = { type: 'about:blank', title: 'x', status: 403, code: 'forbidden', detail: 'not today' };
@@ -109,17 +109,17 @@ describe('quorate login', () => {
     expect(asked).toEqual([['/token?api=2&audience=quorate', 'Bearer secret']]);
   });
 
-  it('says which providers there are', async () => {
+  it('lists the available providers', async () => {
     const provider = (name: string) => ({ name, issuer: 'https://sso.example', clientId: 'x', scope: 'openid' });
     const items = ['sso', 'partners'].map(provider);
     cli.api.handler = (_request, response) => answerJson(response, { items, nextCursor: null });
     expect(await cli.quorate(['login'], '', home())).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('--provider is one of sso, partners'),
+      stderr: expect.stringContaining('set --provider to one of sso, partners'),
     });
     const unknown = await cli.quorate(['login', '--provider', 'x'], '', home());
     expect(unknown.stderr).toContain('there is no provider x');
     cli.api.handler = answer();
-    expect((await cli.quorate(['login'], '', home())).stderr).toContain('no identity provider for people');
+    expect((await cli.quorate(['login'], '', home())).stderr).toContain('no identity provider for interactive login');
   });
 });

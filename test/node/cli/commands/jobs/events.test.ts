@@ -22,7 +22,7 @@ const job = {
   reason: null,
 } as const;
 const at = '2026-01-02T03:04:05.678Z';
-const told: readonly EventView[] = [
+const recorded: readonly EventView[] = [
   { id: '5.0', at, kind: 'job', subject: JOB_ID, job },
   {
     id: '5.1',
@@ -39,36 +39,36 @@ function tellThenRefuse(): void {
   cli.api.handler = (_request, response) => {
     asked += 1;
     if (asked > 1) return answerProblem(response, 403, 'forbidden');
-    const text = told.map((event) => `id: ${event.id}\nevent: event\ndata: ${JSON.stringify(event)}\n\n`).join('');
+    const text = recorded.map((event) => `id: ${event.id}\nevent: event\ndata: ${JSON.stringify(event)}\n\n`).join('');
     return response.end(`${text}id: 9\nevent: gap\ndata: {"after":"6.0","resumed":"9"}\n\n`);
   };
 }
 
 describe('quorate events', () => {
-  it('shows a change in a line, and a gap beside them', async () => {
+  it('shows one change per line, and gaps on standard error', async () => {
     tellThenRefuse();
     const { stdout, stderr, code } = await cli.quorate(['events']);
     expect(stdout.split('\n')).toEqual([
       `${at}  job     ${JOB_ID}  running → failed, attempt 2, exit code 7, (unit tests)`,
       `${at}  queue   nightly  weight 2, paused`,
-      `${at}  runner  r  is gone`,
+      `${at}  runner  r  was removed`,
       '',
     ]);
-    expect(stderr).toContain('events after 6.0 up to 9 are not remembered any more');
+    expect(stderr).toContain('events after 6.0 up to 9 are no longer available');
     expect(code).toBe(4);
   });
 
-  it('prints each as the API tells it with --json', async () => {
+  it('prints each as the API returns it with --json', async () => {
     tellThenRefuse();
     const { stdout } = await cli.quorate(['events', '--json']);
     const lines = stdout
       .trim()
       .split('\n')
       .map((line): unknown => JSON.parse(line));
-    expect(lines).toEqual([...told, { kind: 'gap', after: '6.0', resumed: '9' }]);
+    expect(lines).toEqual([...recorded, { kind: 'gap', after: '6.0', resumed: '9' }]);
   });
 
-  it('asks for what the flags name', async () => {
+  it('sends the flags as filters', async () => {
     cli.api.handler = (_request, response) => answerProblem(response, 403, 'forbidden');
     await cli.quorate([
       'events',
@@ -89,7 +89,7 @@ describe('quorate events', () => {
     expect(asked?.headers['last-event-id']).toBe('3');
   });
 
-  it('refuses a kind that there is not', async () => {
+  it('rejects an unknown kind', async () => {
     const { code, stderr } = await cli.quorate(['events', '--kind', 'token']);
     expect(code).toBe(2);
     expect(stderr).toContain('job, group, queue, runner, member');

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { useInJob } from '../../../../../node/cli/commands/jobs/exec.ts';
+import { execInJob } from '../../../../../node/cli/commands/jobs/exec.ts';
 import { UnreachableError } from '../../../../../src/client/http/client-error.ts';
 import type { ExecOptions, ExecSession } from '../../../../../src/client/streams/exec-in-job.ts';
 import { fakeContext } from '../../../../support/command-line/fake-terminal.ts';
 
-const WANTED = { command: ['yes'], streams: { terminal: 'none', input: 'empty' }, options: {} } as const;
+const REQUEST = { command: ['yes'], streams: { terminal: 'none', input: 'empty' } } as const;
 
 /** A command that writes a line and then nothing until its connection is closed. */
 function quietCommand() {
@@ -27,14 +27,14 @@ describe('a command in a job', () => {
   it('ends when nobody reads its output any more, as in a pipe to `head`', async () => {
     const context = fakeContext();
     const { client, reading } = quietCommand();
-    const code = useInJob(context, client, 'id', WANTED);
+    const code = execInJob(context, client, 'id', REQUEST);
     await reading;
     context.terminal.emit('error', Object.assign(new Error('no reader'), { code: 'EPIPE' }));
     expect(await code).toBe(141);
     expect(context.terminal.written).toBe('y\n');
   });
 
-  it('has the exit code of its job if it does the work of that and both end together', async () => {
+  it('has the exit code of its job if it is the main command and both end together', async () => {
     async function* output(): ExecSession['output'] {
       yield { stream: 'stdout', data: Buffer.from('out') };
       return { exitCode: null, signal: 'SIGKILL', jobEnded: true };
@@ -42,14 +42,14 @@ describe('a command in a job', () => {
     const session = { output: output(), write: async () => {}, endInput() {}, resize() {}, close() {} };
     const client = { jobs: { exec: async () => session } };
     const context = fakeContext();
-    const wanted = { ...WANTED, role: 'job', jobEnded: async () => 3 } as const;
-    expect([await useInJob(context, client, 'id', wanted), context.terminal.written]).toEqual([3, 'out']);
+    const request = { ...REQUEST, role: 'job', jobEnded: async () => 3 } as const;
+    expect([await execInJob(context, client, 'id', request), context.terminal.written]).toEqual([3, 'out']);
   });
 
   it('ends without a message when it is interrupted', async () => {
     const context = fakeContext();
     const { client, reading } = quietCommand();
-    const code = useInJob(context, client, 'id', WANTED);
+    const code = execInJob(context, client, 'id', REQUEST);
     await reading;
     context.signal('SIGINT');
     expect(await code).toBe(130);

@@ -48,7 +48,7 @@ beforeEach(() => {
 });
 
 describe('quorate logs --group', () => {
-  it('shows the output of each job that has run, the first one first', async () => {
+  it('shows the output of each job that has run, oldest first', async () => {
     const { code, stdout } = await cli.quorate(['logs', '--group', GROUP]);
     expect(stdout).toBe(`==> ${JOB_ID} <==\nlog of ${JOB_ID}\n==> ${SECOND} second <==\nlog of ${SECOND}\n`);
     expect(code).toBe(0);
@@ -91,12 +91,12 @@ describe('quorate logs --follow --group', () => {
 });
 
 describe('quorate get --group', () => {
-  it('lists what each job left', async () => {
+  it('lists the outputs of each job', async () => {
     const { stdout } = await cli.quorate(['get', '--group', GROUP]);
     expect(stdout.split('\n').slice(1, 3)).toEqual([`${JOB_ID}  3B    app`, `${JOB_ID}  3B    other`]);
   });
 
-  it('writes what each job left into a folder of its own', async () => {
+  it('writes the outputs of each job into a folder of its own', async () => {
     const output = join(cli.folder, 'all');
     expect(await cli.quorate(['get', '--group', GROUP, '-o', output])).toEqual({ code: 0, stdout: '', stderr: '' });
     for (const id of [JOB_ID, SECOND]) expect(await readFile(join(output, id, 'app'), 'utf8')).toBe(id);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { jobs } from '../../../../../node/cli/commands/jobs/jobs.ts';
+import { runCommand } from '../../../../../node/cli/run-program.ts';
 import {
   answerJson,
   answerProblem,
@@ -28,7 +28,7 @@ describe('quorate jobs, status, wait', () => {
     expect(Object.fromEntries(cli.api.requests[0]?.query ?? [])).toMatchObject({ state: 'failed', label: 'a=b' });
   });
 
-  it('lists no more than asked for, and tells that there are more', async () => {
+  it('lists no more than the limit, and notes that there are more', async () => {
     const items = ['a', 'b', 'c'].map((id) => jobView({ id }));
     cli.api.handler = (_request, response) => answerJson(response, { items, nextCursor: null });
     const result = await cli.quorate(['jobs', '--limit', '2']);
@@ -79,16 +79,16 @@ describe('quorate jobs, status, wait', () => {
       answerJson(response, path === '/v1/jobs' ? { items: [job], nextCursor: null } : job);
     const context = fakeContext({ QUORATE_URL: cli.api.url }, new FakeTerminal({ columns: 80 }));
     // The terminal throws at what is written beyond its edge.
-    expect(await jobs(context, [], {})).toBe(0);
+    expect(await runCommand(context, ['jobs'])).toBe(0);
     expect(context.terminal.lines[1]).toContain(`${JOB_ID}  failed`);
   });
 
-  it('gives the job itself with --json', async () => {
+  it('prints the job itself with --json', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView());
     expect(JSON.parse((await cli.quorate(['status', '--json', JOB_ID])).stdout)).toEqual(jobView());
   });
 
-  it('waits for each job and ends with 1 when one did not succeed', async () => {
+  it('waits for each job and exits with 1 when one did not succeed', async () => {
     cli.api.handler = ({ path }, response) => {
       const id = path.split('/')[3] ?? '';
       answerJson(
@@ -105,7 +105,7 @@ describe('quorate jobs, status, wait', () => {
     });
   });
 
-  it('ends with 1 when the time to wait is over', async () => {
+  it('exits with 1 when the wait times out', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView({ state: 'running' }));
     const result = await cli.quorate(['wait', '--timeout', '1ms', JOB_ID]);
     expect(result.code).toBe(1);
@@ -115,7 +115,7 @@ describe('quorate jobs, status, wait', () => {
 });
 
 describe('quorate logs, cancel, retry', () => {
-  it('shows one stream alone where it can be piped on', async () => {
+  it('prints a single stream to standard output, so that it can be piped', async () => {
     cli.api.handler = jobThatEnds({}, logEvent('stderr', 'err') + END_EVENT);
     expect(await cli.quorate(['logs', '--stderr', '--tail', '3', JOB_ID])).toEqual({
       code: 0,

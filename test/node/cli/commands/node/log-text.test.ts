@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { textLog } from '../../../../../node/cli/commands/node/log-text.ts';
 import { createLogger } from '../../../../../node/server/observability/logger.ts';
 
-it('the log is shown to a person in short lines that no field can break', () => {
+it('the log is shown on a terminal in short lines that no field can break', () => {
   const lines: string[] = [];
   const logger = createLogger('info', textLog({ write: (line) => lines.push(line) }));
   logger.info('started');

@@ -1,18 +1,22 @@
+import { Command } from 'commander';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
+import type { RECOVER } from '../../../../../node/cli/commands/node/recovery-commands.ts';
+import type { OptionsOf } from '../../../../../node/cli/flags/define-command.ts';
 import { processContext } from '../../../../../node/cli/terminal/command-context.ts';
 import { Output } from '../../../../../node/cli/terminal/output.ts';
-import { recover, type RecoverOptions } from '../../../../../node/cli/commands/node/recover.ts';
+import { recover } from '../../../../../node/cli/commands/node/recover.ts';
+import { actionContext, type Result } from '../../../../../node/cli/terminal/result.ts';
 import { survivorFolder } from '../../../server/recovery/survivor-folder.ts';
 
 test('recover refuses a state that differs from that of the majority, unless it is accepted', async () => {
   const { path: data } = await survivorFolder('{"index":11,"tables":["job"]}');
-  const run = async (options: RecoverOptions) => {
+  const run = async (options: OptionsOf<typeof RECOVER>) => {
     const stream = new PassThrough();
-    const context = { ...processContext(), stdout: new Output(stream, 'the output') };
-    const error: unknown = await recover(context, [], { data, ...options }).then(
-      () => null,
+    const context = actionContext({ ...processContext(), stdout: new Output(stream) }, 'text');
+    const error: unknown = await recover(context, {}, { data, ...options }, new Command()).then(
+      (result) => context.print(result as Result).then(() => null),
       (thrown: unknown) => thrown,
     );
     stream.end();

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { completionScript } from '../../../../../node/cli/commands/program/completion.ts';
 import { Output } from '../../../../../node/cli/terminal/output.ts';
-import { buildProgram } from '../../../../../node/cli/program.ts';
+import { buildProgram } from '../../../../../node/cli/run-program.ts';
 
 const streams = {
   stdin: new PassThrough(),
@@ -63,11 +63,11 @@ describe('completion in bash', () => {
     expect(inBash(...words)).toEqual(expect.arrayContaining(offered));
   });
 
-  it('does not take the value of a flag for a command', () => {
+  it('does not mistake the value of a flag for a command', () => {
     expect(inBash('cluster', '--url', 'jobs', 'a')).toEqual(['add']);
   });
 
-  it('offers files where a file is wanted, and behind --', () => {
+  it('offers files where a file is expected, and after --', () => {
     expect(inBash('up', '--config', 'completion.')).toEqual(['completion.test.ts']);
     expect(inBash('run', '--', 'completion.')).toEqual(['completion.test.ts']);
   });

@@ -17,11 +17,11 @@ const PROJECT: ProjectView = {
 };
 
 describe('quorate project', () => {
-  it('lists them with their use', async () => {
+  it('lists them with their usage', async () => {
     cli.api.handler = (_request, response) => answerJson(response, { items: [PROJECT], nextCursor: null });
     const { stdout } = await cli.quorate(['project', 'list']);
     expect(stdout).toMatch(
-      /team-a +2 +5 +50 +25\.0% +50 jobs, 64 processors at once; 10000 queued; 1TiB of files; 20 requests\/s/,
+      /team-a +2 +5 +50 +25\.0% +50 jobs, 64 CPUs at once; 10000 queued; 1TiB of files; 20 requests\/s/,
     );
   });
 
@@ -50,7 +50,7 @@ describe('quorate project', () => {
     });
   });
 
-  it('is not set to nothing', async () => {
+  it('rejects set without a setting', async () => {
     const { code, stderr } = await cli.quorate(['project', 'set', 'team-a']);
     expect(code).toBe(2);
     expect(stderr).toMatch(/no setting was given/);

@@ -32,7 +32,7 @@ describe('quorate queues', () => {
     cli.api.handler = (_request, response) =>
       answerJson(response, { items: [queueView(), queueView({ name: 'b', paused: true })], nextCursor: null });
     const { stdout } = await cli.quorate(words.split(' '));
-    expect(stdout).toMatch(/nightly +open +2 +5 +2 +25\.0% +spread +8 jobs, 2GiB; each project 1\.5 processors/);
+    expect(stdout).toMatch(/nightly +open +2 +5 +2 +25\.0% +spread +8 jobs, 2GiB; per project 1\.5 CPUs/);
     expect(stdout).toMatch(/b +paused/);
     expect(cli.api.requests[0]).toMatchObject({ method: 'GET', path: '/v1/queues' });
   });
@@ -73,7 +73,7 @@ describe('quorate queues', () => {
     });
   });
 
-  it('sets nothing when nothing is named', async () => {
+  it('rejects set without a setting', async () => {
     const { code, stderr } = await cli.quorate(['queues', 'set', 'nightly']);
     expect(code).toBe(2);
     expect(stderr).toMatch(/no setting was given/);
@@ -82,7 +82,7 @@ describe('quorate queues', () => {
 });
 
 describe('quorate explain', () => {
-  it('tells of a paused queue, of limits, and whose turn it is', async () => {
+  it('reports a paused queue, limits and shares', async () => {
     const explanation = queuedExplanation({
       runners: 2,
       able: 2,
@@ -124,10 +124,10 @@ describe('quorate explain', () => {
     });
     cli.api.handler = (_request, response) => answerJson(response, explanation);
     const { stdout } = await cli.quorate(['explain', JOB_ID]);
-    expect(stdout).toMatch(/the queue nightly is paused/);
-    expect(stdout).toMatch(/the project web has 1\.5 of at most 2 processors in use, and the job asks for 1/);
-    expect(stdout).toMatch(/the project team-a has 5 of at most 5 jobs in use in all queues, and the job asks for 1/);
-    expect(stdout).toMatch(/the limit of the queue nightly is below what the job asks for: 1 of 2 processors/);
-    expect(stdout).toMatch(/nightly \(weight 2\) holds 50\.0% of the cluster, the project web in it 12\.5%/);
+    expect(stdout).toMatch(/queue nightly is paused/);
+    expect(stdout).toMatch(/project web has 1\.5 of at most 2 CPUs in use, and the job requests 1/);
+    expect(stdout).toMatch(/project team-a has 5 of at most 5 jobs in use in all queues, and the job requests 1/);
+    expect(stdout).toMatch(/the limit of queue nightly is below what the job requests: 1 of 2 CPUs/);
+    expect(stdout).toMatch(/nightly \(weight 2\) uses 50\.0% of the cluster, and project web in it uses 12\.5%/);
   });
 });

@@ -63,7 +63,7 @@ describe('quorate schedule', () => {
       /nightly +active +0 2 \* \* \* +Europe\/Stockholm +2026-01-02T02:00:00.000Z +7 +2 +30 +1 +make test/,
     );
     expect(stdout).toMatch(/b +over .*at least 30/);
-    expect(stderr).toMatch(/more than these 2/);
+    expect(stderr).toMatch(/Showing the first 2/);
     expect(cli.api.requests[0]).toMatchObject({ method: 'GET', path: '/v1/schedules' });
     expect(cli.api.requests[0]?.query.get('limit')).toBe('2');
   });
@@ -79,7 +79,7 @@ describe('quorate schedule', () => {
     expect(stdout).toMatch(/missed 30/);
   });
 
-  it('makes one of flags, and tells it in JSON', async () => {
+  it('creates one from flags, and prints it as JSON', async () => {
     answer(scheduleView());
     const words = ['schedule', 'create', 'nightly', '--cron', '0 2 * * *', '--time-zone', 'Europe/Stockholm'];
     const more = [
@@ -109,7 +109,7 @@ describe('quorate schedule', () => {
     });
   });
 
-  it('makes one of a file, which flags go before', async () => {
+  it('creates one from a file, which flags override', async () => {
     answer(scheduleView());
     const file = join(cli.folder, 'spec.json');
     await writeFile(file, JSON.stringify({ command: ['true'], queue: 'slow', priority: 1 }));
@@ -126,10 +126,10 @@ describe('quorate schedule', () => {
     [['create', 's', '--cron', '@daily'], /nothing to submit/],
     [['create', 's', '--cron', '@daily', '--overlap', 'never', '--', 'x'], /Allowed choices/],
     [['set', 's'], /no setting was given/],
-  ])('asks for what is missing: %j', async (words, told) => {
+  ])('reports what is missing: %j', async (words, printed) => {
     const { code, stderr } = await cli.quorate(['schedule', ...words]);
     expect(code).toBe(2);
-    expect(stderr).toMatch(told);
+    expect(stderr).toMatch(printed);
     expect(cli.api.requests).toHaveLength(0);
   });
 
@@ -168,11 +168,11 @@ describe('quorate schedule', () => {
     ['unknownSchedule', 404, /quorate schedule list/],
     ['schedulePaused', 409, /quorate schedule resume/],
     ['scheduleBusy', 409, /--overlap allowAll/],
-  ])('tells what to do after %s', async (code, status, next) => {
+  ])('suggests what to do after %s', async (code, status, next) => {
     cli.api.handler = (_request, response) => answerProblem(response, status, code);
-    const told = await cli.quorate(['schedule', 'trigger', 'nightly']);
-    expect(told.code).toBe(4);
-    expect(told.stderr).toMatch(next);
+    const printed = await cli.quorate(['schedule', 'trigger', 'nightly']);
+    expect(printed.code).toBe(4);
+    expect(printed.stderr).toMatch(next);
   });
 });
 

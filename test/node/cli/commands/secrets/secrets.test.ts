@@ -10,12 +10,12 @@ const cli = useCommandLine();
 const SECRET = { name: 'TOKEN', project: 'web', state: 'set', createdAt: 'then', changedAt: 'now' };
 
 describe('quorate secret', () => {
-  it('sets what comes in at standard input, and takes no value as an argument', async () => {
+  it('reads the value from standard input, and accepts none as an argument', async () => {
     cli.api.handler = (_request, response) => answerJson(response, SECRET, 201);
     const set = (stdin: string) => cli.quorate(['secret', 'set', 'TOKEN', '--project', 'web'], stdin);
     expect(await set('correct horse\n')).toMatchObject({
       code: 0,
-      stdout: 'TOKEN set for jobs of the project web\n',
+      stdout: 'TOKEN set for jobs of project web\n',
       stderr: '',
     });
     await set('-----BEGIN\nKEY-----\n');
@@ -28,7 +28,7 @@ describe('quorate secret', () => {
     expect((await cli.quorate(['secret', 'set', 'TOKEN', 'correct horse'])).code).toBe(2);
   });
 
-  it('asks at a terminal, and shows nothing of what is typed', async () => {
+  it('prompts at a terminal without echoing the input', async () => {
     const shown = new PassThrough();
     const stdin = Object.assign(new PassThrough(), { isTTY: true, setRawMode: () => undefined });
     const never = () => () => undefined;

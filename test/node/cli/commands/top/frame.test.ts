@@ -10,7 +10,7 @@ function textOf(snapshot: Snapshot, options: Partial<FrameOptions> = {}): string
 }
 
 describe('a frame', () => {
-  it('tells of jobs, rates, members, runners and queues', () => {
+  it('shows jobs, rates, members, runners and queues', () => {
     const text = textOf(snapshotOf());
     expect(text).toMatch(/10:20:30Z +cluster c1 +leader n1 +term 3 +committed 12/);
     expect(text).toContain('1 waiting, 2,000 queued, 3 assigned, 4 running');
@@ -22,13 +22,13 @@ describe('a frame', () => {
     expect(text).toMatch(/b +paused +1 +7 +0 +25\.0%/);
   });
 
-  it('tells of the oldest queued job, of its age by the time of the frame', () => {
+  it('shows the oldest queued job, with its age at the time of the frame', () => {
     const oldest = { id: 'j1', name: 'slow', queue: 'q', project: 'p', submittedAt: '2026-01-01T10:17:18.000Z' };
     const text = textOf(snapshotOf({ stats: statsView({ oldestQueued: oldest }) }));
     expect(text).toContain('oldest  submitted 3m 12s ago: j1 slow, in q for p');
   });
 
-  it('marks what needs a look', () => {
+  it('highlights problems', () => {
     const warnings = [{ code: 'quorumAtRisk', detail: 'one more and it stops', member: null }] as const;
     const cluster = clusterView([memberView('n1'), memberView('n2', { health: 'unreachable' })], {
       leader: null,
@@ -50,7 +50,7 @@ describe('a frame', () => {
     expect(text).toMatch(/QUEUE/);
   });
 
-  it('puts the busiest first, or goes by name', () => {
+  it('sorts by activity or by name', () => {
     const order = (sort: FrameOptions['sort']) =>
       [...textOf(snapshotOf(), { sort }).matchAll(/^(r\d|a|b) /gm)].map((match) => match[1]);
     expect(order('busiest')).toEqual(['r2', 'r1', 'b', 'a']);
@@ -62,7 +62,7 @@ describe('a frame', () => {
     [40, 12],
     [20, 5],
     [1, 1],
-  ])('fits a terminal of %i columns and %i rows, whatever there is', (columns, rows) => {
+  ])('fits a terminal of %i columns and %i rows, whatever the content', (columns, rows) => {
     const many = Array.from({ length: 50 }, (_, i) => i);
     const snapshot = snapshotOf({
       cluster: clusterView(many.map((i) => memberView(`12D3KooWmember${i}`))),

@@ -1,8 +1,11 @@
+import { Command } from 'commander';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { top, type TopOptions } from '../../../../../node/cli/commands/top/top.ts';
+import type { TOP } from '../../../../../node/cli/commands/top/top-commands.ts';
+import { top } from '../../../../../node/cli/commands/top/top.ts';
 import type { Snapshot } from '../../../../../node/cli/commands/top/snapshot.ts';
+import type { OptionsOf } from '../../../../../node/cli/flags/define-command.ts';
 import {
   answerJson,
   answerProblem,
@@ -38,9 +41,9 @@ beforeEach(async () => {
 afterEach(() => api.close());
 
 /** As a person starts it; `over` is its end. */
-function start(options: Partial<TopOptions> = {}, terminal = new FakeTerminal()) {
+function start(options: Partial<OptionsOf<typeof TOP>> = {}, terminal = new FakeTerminal()) {
   const context = fakeContext({ QUORATE_URL: api.url }, terminal);
-  const over = top(context, [], { interval: '100ms', ...options });
+  const over = top(context, {}, { interval: '100ms', ...options }, new Command());
   over.catch(() => undefined);
   const shows = (text: string) =>
     waitUntil(`the screen to show ${text}`, () => (terminal.lines.join('\n').includes(text) ? true : null));
@@ -48,7 +51,7 @@ function start(options: Partial<TopOptions> = {}, terminal = new FakeTerminal())
 }
 
 describe('quorate top', () => {
-  it('takes the terminal, shows what comes, and gives it back at q', async () => {
+  it('takes over the terminal, shows updates, and restores it on q', async () => {
     const { context, terminal, over, shows } = start();
     await shows('nightly');
     expect([terminal.screen, terminal.cursor, context.keyboard.isRaw]).toEqual(['other', 'hidden', true]);
@@ -57,7 +60,7 @@ describe('quorate top', () => {
     await shows('/s submitted, 0.0/s');
     expect(terminal.lines.join('\n')).not.toContain(' 0.0/s submitted');
     context.keyboard.write('s');
-    await shows('sort by work');
+    await shows('sort by activity');
     context.keyboard.write('q');
     expect(await over).toBe(0);
     expect([terminal.screen, terminal.cursor, context.keyboard.isRaw]).toEqual(['main', 'shown', false]);
@@ -76,7 +79,7 @@ describe('quorate top', () => {
     await over;
   });
 
-  it('fills the terminal anew when its size changes', async () => {
+  it('redraws the terminal when its size changes', async () => {
     const { context, terminal, over, shows } = start();
     await shows('nightly');
     terminal.resize(40, 10);
@@ -91,7 +94,7 @@ describe('quorate top', () => {
     ['ctrl-C as a key', (context: ReturnType<typeof fakeContext>) => void context.keyboard.write('\u0003'), 0],
     ['SIGTERM', (context: ReturnType<typeof fakeContext>) => context.signal('SIGTERM'), 143],
     ['SIGINT', (context: ReturnType<typeof fakeContext>) => context.signal('SIGINT'), 130],
-  ])('gives the terminal back at %s', async (_what, stop, code) => {
+  ])('restores the terminal on %s', async (_what, stop, code) => {
     const { context, terminal, over, shows } = start();
     await shows('nightly');
     stop(context);
@@ -99,7 +102,7 @@ describe('quorate top', () => {
     expect([terminal.screen, terminal.cursor, context.keyboard.isRaw]).toEqual(['main', 'shown', false]);
   });
 
-  it('gives the terminal back when the process ends while it is shown', async () => {
+  it('restores the terminal when the process ends while it is shown', async () => {
     const { context, terminal, over, shows } = start();
     await shows('nightly');
     context.exit();
@@ -110,7 +113,7 @@ describe('quorate top', () => {
   });
 
   // A terminal of the system's, where there is what makes one.
-  it.skipIf(spawnSync('script', ['--version']).status !== 0)('gives a real terminal back', async () => {
+  it.skipIf(spawnSync('script', ['--version']).status !== 0)('restores a real terminal', async () => {
     const command = `stty cols 80 rows 24; ${QUORATE} top --interval 100ms; stty -a`;
     const person = spawn('script', ['--quiet', '--flush', '--command', command, '/dev/null'], {
       env: cleanEnvironment({ QUORATE_URL: api.url, TERM: 'xterm', SHELL: '/bin/sh' }),
@@ -127,7 +130,7 @@ describe('quorate top', () => {
     expect(after).toMatch(/ echo /);
   });
 
-  it('keeps the last picture while no node answers, says so, and goes on', async () => {
+  it('keeps the last frame while no node responds, says so, and continues', async () => {
     const { context, terminal, over, shows } = start();
     await shows('nightly');
     await api.close();
@@ -138,7 +141,7 @@ describe('quorate top', () => {
     api = await FakeApi.start(cluster);
   });
 
-  it('ends at what does not pass, and tells it once the terminal is given back', async () => {
+  it('exits on a permanent error, and reports it after restoring the terminal', async () => {
     const { terminal, over, shows } = start();
     await shows('nightly');
     api.handler = (_request, response) => answerProblem(response, 401, 'tokenExpired');
@@ -146,10 +149,12 @@ describe('quorate top', () => {
     expect([terminal.screen, terminal.cursor]).toEqual(['main', 'shown']);
   });
 
-  it('does not take the terminal when nobody answers from the start', async () => {
+  it('leaves the terminal alone if the first request fails', async () => {
     const terminal = new FakeTerminal();
     const context = fakeContext({ QUORATE_URL: await refusedUrl() }, terminal);
-    await expect(top(context, [], {})).rejects.toMatchObject({ code: 'noNodeReachable' });
+    await expect(top(context, {}, { interval: '1s' }, new Command())).rejects.toMatchObject({
+      code: 'noNodeReachable',
+    });
     expect(terminal.written).toBe('');
   });
 
@@ -183,10 +188,10 @@ describe('quorate top', () => {
   });
 
   it.each([
-    ['no terminal', [], /no terminal.*\n {2}next: .*--once/],
+    ['no terminal', [], /not a terminal.*\n {2}next: .*--once/],
     ['an interval that is none', ['--once', '--interval', 'soon'], /--interval must be a duration/],
     ['an interval that is too short', ['--once', '--interval', '1ms'], /at least 100ms/],
-  ])('ends with 2 for %s', async (_what, args, message) => {
+  ])('exits with 2 for %s', async (_what, args, message) => {
     const result = await runQuorate(['top', ...args], { env: { QUORATE_URL: api.url } });
     expect(result).toMatchObject({ code: 2, stdout: '' });
     expect(result.stderr).toMatch(message);

@@ -3,10 +3,10 @@ import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { answerJson, answerProblem, JOB_ID, jobView, refusedUrl } from '../../support/command-line/fake-api.ts';
-import { cleanEnvironment } from '../../support/nodes/node-process.ts';
-import { QUORATE } from '../../support/nodes/program.ts';
-import { useCommandLine } from '../cli/use-command-line.ts';
+import { answerJson, answerProblem, JOB_ID, jobView, refusedUrl } from '../../../support/command-line/fake-api.ts';
+import { cleanEnvironment } from '../../../support/nodes/node-process.ts';
+import { QUORATE } from '../../../support/nodes/program.ts';
+import { useCommandLine } from '../use-command-line.ts';
 
 const cli = useCommandLine();
 
@@ -61,7 +61,7 @@ describe('the exit code', () => {
     expect(result.stderr).toContain('[resources.memory] (invalidRequest)');
   });
 
-  it('is 4 with a word on tokens for one that is not known', async () => {
+  it('is 4 for an unknown token, with advice on tokens', async () => {
     cli.api.handler = (_request, response) => answerProblem(response, 401, 'unauthenticated');
     const result = await cli.quorate(['jobs']);
     expect(result.code).toBe(4);
@@ -77,10 +77,10 @@ describe('a refusal', () => {
     ['group status', ['group', 'status', 'x'], 'quorate group list'],
     ['token revoke', ['token', 'revoke', 'x'], 'quorate token list'],
     ['cluster remove', ['cluster', 'remove', 'x'], 'quorate cluster status'],
-  ])('of %s for what is not there tells what lists what is', async (_what, args, list) => {
+  ])('of %s for a missing object suggests the command that lists them', async (_what, args, list) => {
     cli.api.handler = (_request, response) => answerProblem(response, 404, 'notFound');
     expect((await cli.quorate(args)).stderr).toBe(
-      `quorate: told notFound (notFound)\n  next: list what there is: ${list}\n`,
+      `quorate: fake notFound (notFound)\n  next: list the existing ones: ${list}\n`,
     );
   });
 
@@ -90,7 +90,7 @@ describe('a refusal', () => {
     ['unknownGroup', 404, /quorate group list/],
     ['groupClosed', 409, /quorate group create/],
     ['idempotencyConflict', 409, /another key/],
-  ])('with the code %s tells what to do next', async (code, status, next) => {
+  ])('with the code %s suggests what to do next', async (code, status, next) => {
     cli.api.handler = (_request, response) => answerProblem(response, status, code);
     const { stderr } = await cli.quorate(['submit', '--', 'true']);
     expect(stderr).toMatch(next);
@@ -98,16 +98,16 @@ describe('a refusal', () => {
   });
 });
 
-describe('a wrong word', () => {
+describe('a misspelled word', () => {
   it.each([
     ['a flag of a command', ['jobs', '--frob'], 'quorate jobs --help'],
     ['a flag of a command below another', ['queues', 'set', 'q', '--frob'], 'quorate queues set --help'],
     ['an operand that is missing below another', ['group', 'wait'], 'quorate group wait --help'],
-  ])('for %s is answered with the help that tells the right one', async (_what, args, help) => {
+  ])('for %s points to the relevant help', async (_what, args, help) => {
     expect((await cli.quorate(args)).stderr).toMatch(new RegExp(`\\(usage\\)\\n  next: ${help}\\n$`));
   });
 
-  it('that is nearly a right one is answered with that', async () => {
+  it('gets the closest match as a suggestion', async () => {
     const { stderr } = await cli.quorate(['jbos']);
     expect(stderr).toBe("quorate: unknown command 'jbos'; did you mean jobs? (usage)\n  next: quorate --help\n");
   });
@@ -125,12 +125,12 @@ describe('standard output', () => {
     ['is closed', '>&-', 'ended with 0\n'],
     ['and standard error are closed', '>&- 2>&-', 'ended with 0\n'],
     ['is on a full disk', '2>&1 >/dev/full', 'quorate: standard output: the disk is full (ENOSPC)\nended with 1\n'],
-  ])('that %s is no bug', async (_what, redirection, told) => {
+  ])('that %s is not reported as a bug', async (_what, redirection, printed) => {
     cli.api.handler = (_request, response) => answerJson(response, { items: [jobView()], nextCursor: null });
-    expect(await inShell(redirection)).toBe(told);
+    expect(await inShell(redirection)).toBe(printed);
   });
 
-  it('that nobody reads any more ends a list without a word, however long it is', async () => {
+  it('that is closed ends a list silently, however long it is', async () => {
     const items = Array.from({ length: 100 }, () => jobView());
     cli.api.handler = (_request, response) => answerJson(response, { items, nextCursor: 'more' });
     expect(await inShell('--all --json 2>&1 | head -n 1 | cut -c 1-5')).toBe('{"id"\nended with 0\n');
@@ -138,7 +138,7 @@ describe('standard output', () => {
 });
 
 describe('addresses and tokens', () => {
-  it('come from flags before the environment, on either side of the command', async () => {
+  it('come from flags rather than the environment, on either side of the command', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView());
     const env = { QUORATE_URL: await refusedUrl(), QUORATE_TOKEN: 'qt_env' };
     const flags = ['--url', cli.api.url, '--token', 'qt_flag'];

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
 
 /**
- * Text of others in one line: what it holds must not steer the terminal. That is control characters, the ends of lines,
- * and what turns the direction of writing or is not seen (Unicode's Bidi_Control, zero width and tags).
+ * Makes untrusted text safe to print on one line. It removes escape sequences, control characters and line breaks, and
+ * characters that are invisible or change the writing direction (Unicode's Bidi_Control, zero width and tags).
  */
 export function plain(text: string): string {
   return stripVTControlCharacters(text)

@@ -1,17 +1,18 @@
-import type { CommandContext } from './command-context.ts';
+import { EXIT } from './exit-codes.ts';
+import type { ActionContext, Result } from './result.ts';
 
-/** Prints each item of a stream until the user interrupts it or nobody reads the output any more. */
-export async function followUntilStopped<Item>(
-  { stdout, onSignal }: Pick<CommandContext, 'stdout' | 'onSignal'>,
+/** Prints each item of a stream until the user interrupts it or the output is closed. Returns the exit code. */
+export async function printStream<Item>(
+  { stdout, onSignal, print }: ActionContext,
   follow: (signal: AbortSignal) => AsyncIterable<Item>,
-  print: (item: Item) => Promise<void>,
-): Promise<void> {
+  resultOf: (item: Item) => Result,
+): Promise<number> {
   const stopped = new AbortController();
   const offSignal = onSignal(() => stopped.abort());
   const offClosed = stdout.onClosed(() => stopped.abort());
   try {
     for await (const item of follow(stopped.signal)) {
-      await print(item);
+      await print(resultOf(item));
       if (stdout.closed) break;
     }
   } catch (error) {
@@ -20,4 +21,5 @@ export async function followUntilStopped<Item>(
     offSignal();
     offClosed();
   }
+  return EXIT.done;
 }

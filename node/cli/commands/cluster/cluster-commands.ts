@@ -1,0 +1,60 @@
+import { VOTER_COUNTS } from '../../../../src/state/cluster/voter-policy.ts';
+import { defineCommand } from '../../flags/define-command.ts';
+
+const runner = { '<ID>': 'ID of the runner' };
+const member = { '<ID>': 'ID of the member' };
+const force = { '--force': 'proceed even if no majority of the voters would be alive' };
+
+export const RUNNERS = defineCommand({
+  name: 'runners',
+  description: 'list the machines that run jobs, and their free resources',
+});
+
+export const DRAIN = defineCommand({ name: 'drain', description: 'stop assigning jobs to a runner', operands: runner });
+
+export const UNDRAIN = defineCommand({
+  name: 'undrain',
+  description: 'resume assigning jobs to a drained runner',
+  operands: runner,
+});
+
+export const CLUSTER = defineCommand({
+  name: 'cluster',
+  description: 'show or change the members of the cluster',
+  subcommands: {
+    status: {
+      description: 'show members, roles, leader, health and warnings',
+      isDefault: true,
+      flags: { '--stale': "show the contacted node's own view, which needs no leader" },
+    },
+    add: {
+      description: 'print the join command for a new machine, or make a member a voter',
+      operands: { '[ID]': 'ID of the learner to promote' },
+      flags: { '--ttl <DURATION>': 'how long the join command is valid (default: 1h)' },
+    },
+    remove: { description: 'remove a member permanently', operands: member, flags: force },
+    demote: { description: 'make a member a learner that is never promoted', operands: member, flags: force },
+    release: { description: 'let the leader decide again whether a member votes', operands: member },
+    transfer: { description: 'transfer leadership to a voter', operands: member },
+    upgrade: { description: 'enable the features of a new version once all members run it' },
+    set: {
+      description: 'change cluster settings, such as the number of voters',
+      flags: {
+        '--voters <N>': { help: 'desired number of voters', choices: VOTER_COUNTS.map(String) },
+        '--replace-dead-after <DURATION>':
+          'replace a voter with a learner after it is silent for this long, or "never"',
+        '--upgrade-after <DURATION>': 'enable a new version this long after all members run it, or "never"',
+        '--issuer-url <URL>': 'where other systems find the keys that verify identity tokens of jobs, or "none"',
+      },
+    },
+  },
+});
+
+export const BACKUP = defineCommand({
+  name: 'backup',
+  description: 'write the state of the running cluster to a file',
+  operands: { '<FILE>': 'file to create; it must not exist' },
+  epilog: `
+Requires the scope admin. The file is a consistent snapshot of jobs, members and token hashes; it contains no job output
+and no blobs. \`quorate restore FILE\` creates a new cluster from it.`,
+});

@@ -1,0 +1,66 @@
+import { defineCommand } from '../../flags/define-command.ts';
+import { defineFlags } from '../../flags/define-flags.ts';
+import { atLeastOne, JSON_FLAG, wholeNumber } from '../../flags/options.ts';
+
+const CREATE_FLAGS = defineFlags({
+  '--name <NAME>': { help: 'display name', default: 'cli' },
+  '--scope <SCOPE>': { help: 'grant this scope, e.g. jobs:write', repeatable: true },
+  '--project <NAME>': { help: 'limit the token to this project, or to subprojects with "team/*"', repeatable: true },
+  '--role <ROLE>': 'operator or admin; with --project: reader, submitter or maintainer',
+  '--queue <NAME>': { help: 'with --project: allow only this queue', repeatable: true },
+  '--max-priority <N>': { help: 'with --project: highest allowed job priority', parse: wholeNumber },
+  '--isolation <MODE>': {
+    help: 'with --project: allow process, sandbox or image; by default, sandbox and image',
+    repeatable: true,
+  },
+  '--image <NAME>': { help: 'with --project: allow only these images, e.g. "docker.io/library/*"', repeatable: true },
+  '--secret <NAME>': { help: 'with --project: allow only these secrets, e.g. "CI_*"', repeatable: true },
+  '--pool <NAME>': {
+    help: 'with --project: allow only runners with the label pool=NAME; with --gitlab-runner: the pool of the runners',
+    repeatable: true,
+  },
+  '--ttl <DURATION>': 'how long the token is valid (default: no expiry; 1h for a join token)',
+  '--join': {
+    help: 'create a join token for new nodes',
+    conflicts: ['scope', 'name', 'project', 'role', 'queue', 'maxPriority', 'isolation', 'image', 'secret', 'pool'],
+  },
+  '--uses <N>': { help: 'with --join: how many nodes may join (default: 1)', parse: atLeastOne },
+  '--gitlab-runner': {
+    help: 'create a token with which gitlab-runner requests jobs from the cluster',
+    conflicts: ['scope', 'project', 'role', 'join'],
+  },
+  '--tag <TAG>': { help: 'with --gitlab-runner: label of the runners, e.g. linux or zone=a', repeatable: true },
+  '--max-jobs <N>': { help: 'with --gitlab-runner: maximum number of concurrent jobs per runner', parse: atLeastOne },
+  '--wait <DURATION>': 'with --gitlab-runner: how long a request waits for a job, at most 5s (default: 2s)',
+});
+
+export const TOKEN = defineCommand({
+  name: 'token',
+  description: 'create, list and revoke tokens',
+  subcommands: {
+    create: { description: 'create a token and print it; it cannot be shown again', flags: CREATE_FLAGS },
+    list: { description: 'list the tokens; their secrets are not stored' },
+    revoke: {
+      description: 'revoke a token',
+      operands: { '<ID>': 'ID of the token' },
+      flags: { '--with-created': 'also revoke the tokens that were created with it' },
+    },
+    recover: {
+      description: 'create an admin token on the machine of a running node, if all tokens were lost',
+      connectionFlags: false,
+      flags: { '--data <DIR>': 'data folder of the node', ...JSON_FLAG },
+    },
+  },
+});
+
+export const AUTH = defineCommand({
+  name: 'auth',
+  description: 'check the permissions of your token',
+  subcommands: {
+    'can-i': {
+      description: 'check whether your token has a scope; exit with 1 if not',
+      operands: { '<ACTION>': 'submit, read, or a scope such as secrets:write' },
+      flags: { '--project <NAME>': 'check in this project (default: the whole cluster)' },
+    },
+  },
+});

@@ -1,0 +1,24 @@
+import { JOB_STATES, type JobState } from '../../../src/jobs/job.ts';
+import { formatDuration } from '../../client/format.ts';
+
+export function formatLabels(labels: Readonly<Record<string, string>>): string {
+  return Object.entries(labels)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(' ');
+}
+
+/** For example "3 running, 2 succeeded"; empty if there are no jobs. */
+export function formatCounts(counts: Readonly<Partial<Record<JobState, number>>>): string {
+  return JOB_STATES.filter((state) => (counts[state] ?? 0) > 0)
+    .map((state) => `${counts[state]} ${state}`)
+    .join(', ');
+}
+
+export function formatShare(share: number): string {
+  return `${(100 * share).toFixed(1)}%`;
+}
+
+/** The age may be slightly negative, because the clocks of two machines differ. */
+export function formatAge(ms: number): string {
+  return ms < 1000 ? 'now' : `${formatDuration(ms)} ago`;
+}

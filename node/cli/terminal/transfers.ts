@@ -1,0 +1,36 @@
+import { makeWhole } from '../../client/write-whole.ts';
+import type { CommandContext } from './command-context.ts';
+import { undoneByInterrupt } from './interrupt.ts';
+import { Progress } from './progress.ts';
+
+interface FolderSource {
+  /** Returns the number of entries, or null if it is unknown. */
+  readonly count: (signal: AbortSignal) => Promise<number | null>;
+  readonly writeTo: (folder: string, signal: AbortSignal, onWritten: () => void) => Promise<void>;
+}
+
+/** Creates a new folder atomically, and shows the progress. An interrupt leaves nothing behind. */
+export function downloadFolder(context: CommandContext, path: string, { count, writeTo }: FolderSource): Promise<void> {
+  return undoneByInterrupt(context, `${path} was not created`, async (signal) => {
+    using progress = new Progress(context, { what: 'files and folders written', total: await count(signal) });
+    await makeWhole(path, (folder) => writeTo(folder, signal, () => progress.increment()));
+  });
+}
+
+/** Passes the chunks of a transfer through, and shows its progress. @param size in bytes */
+export async function* withProgress(
+  context: Pick<CommandContext, 'stderr'>,
+  chunks: AsyncIterable<Uint8Array>,
+  size: number,
+): AsyncGenerator<Uint8Array, void> {
+  using progress = new Progress(context, { what: 'MiB', total: inMiB(size) });
+  let transferred = 0;
+  for await (const chunk of chunks) {
+    progress.set(inMiB((transferred += chunk.length)));
+    yield chunk;
+  }
+}
+
+function inMiB(bytes: number): number {
+  return Math.ceil(bytes / (1024 * 1024));
+}
