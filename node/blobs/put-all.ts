@@ -62,12 +62,14 @@ async function* blobsIn(source: AsyncIterable<Uint8Array>, held: HeldBytes): Asy
     try {
       decoder.push(chunk);
     } catch (error) {
-      throw error instanceof BadFrame ? new Rejection('invalidRequest', `the blobs: ${error.message}`) : error;
+      throw error instanceof BadFrame
+        ? new Rejection('invalidRequest', `the batch of blobs is malformed: ${error.message}`)
+        : error;
     }
     count += come.length;
     if (count > LIMITS.blobNames) {
       const limit = { name: 'blobNames', value: LIMITS.blobNames };
-      throw new Rejection('tooLarge', `a request has at most ${limit.value} blobs`, { limit });
+      throw new Rejection('tooLarge', `a request may contain at most ${limit.value} blobs`, { limit });
     }
     for (const blob of come) {
       await held.add(blob.length);
@@ -75,5 +77,6 @@ async function* blobsIn(source: AsyncIterable<Uint8Array>, held: HeldBytes): Asy
     }
     come = [];
   }
-  if (decoder.partialBytes > 0) throw new Rejection('invalidRequest', 'the last blob is shorter than its length says');
+  if (decoder.partialBytes > 0)
+    throw new Rejection('invalidRequest', 'the last blob is shorter than its declared length');
 }

@@ -66,7 +66,7 @@ export class Uploads {
   async append(id: string, at: number | null, source: AsyncIterable<Uint8Array>): Promise<number> {
     return await this.#use(id, async (upload) => {
       if (at !== null && at !== upload.size) {
-        throw new Rejection('conflict', `the upload has ${upload.size} bytes, so the next ones cannot start at ${at}`);
+        throw new Rejection('conflict', `the upload has ${upload.size} bytes, so it cannot continue at offset ${at}`);
       }
       const file = await this.#orEnd(id, () => this.#local.disk.append(upload.path));
       const synced = new SyncedFile(file, this.#limits.syncEveryBytes);

@@ -66,7 +66,7 @@ async function main(): Promise<void> {
 
 function lockFolder(layout: RunnerLayout, incarnation: Incarnation): RunnerFile {
   const identity = identifyProcess(process.pid);
-  assert(identity !== null, 'this process lives');
+  assert(identity !== null, 'this process is running');
   const socket = chooseSocketPath(layout.root, identity);
   const own = { ...identity, incarnation, socket };
   try {

@@ -75,7 +75,7 @@ export function wrongHash(name: BlobName): Rejection {
 
 export function tooLarge({ blobBytes }: BlobLimits): Rejection {
   const limit = { name: 'blobBytes', value: blobBytes };
-  return new Rejection('tooLarge', `a blob has at most ${limit.value} bytes`, { limit });
+  return new Rejection('tooLarge', `a blob may have at most ${limit.value} bytes`, { limit });
 }
 
 /**

@@ -100,10 +100,10 @@ export function systemDisk(semaphore: Semaphore): Disk {
         const handle = await open(path, READ_ONLY);
         return openFile(handle, { size: (await handle.stat()).size, path, through });
       }),
-    size: (path) => ifThere(`looking for ${path}`, async () => (await stat(path)).size),
-    rename: (from, to) => through(`placing ${to}`, () => rename(from, to)),
+    size: (path) => ifThere(`checking ${path}`, async () => (await stat(path)).size),
+    rename: (from, to) => through(`creating ${to}`, () => rename(from, to)),
     link: (from, to) =>
-      through(`placing ${to}`, async () => {
+      through(`creating ${to}`, async () => {
         try {
           if ((await lstat(from)).nlink > 1) return false;
           await link(from, to);
@@ -115,19 +115,19 @@ export function systemDisk(semaphore: Semaphore): Disk {
       }),
     remove: (path) => through(`removing ${path}`, () => rm(path, { force: true })),
     makeFolder: (path) =>
-      through(`making ${path}`, async () => {
+      through(`creating ${path}`, async () => {
         await mkdir(path, { recursive: true, mode: FOLDER_MODE });
       }),
     removeFolder: (path) => through(`removing ${path}`, () => rmdir(path)),
     syncFolder: (path) => through(`syncing ${path}`, () => syncFolder(path)),
     list: async (path) =>
       (await ifThere(`listing ${path}`, async () => await readdir(path, { withFileTypes: true }))) ?? [],
-    room: (path) => through(`looking at the disk of ${path}`, async () => roomOf(await statfs(path))),
+    room: (path) => through(`checking the disk space of ${path}`, async () => roomOf(await statfs(path))),
     roomNow(path) {
       try {
         return roomNow(path);
       } catch (error) {
-        throw storageError(error, `looking at the disk of ${path}`);
+        throw storageError(error, `checking the disk space of ${path}`);
       }
     },
   };

@@ -109,7 +109,7 @@ export class Space {
     if (this.#missing(bytes) <= 0) return;
     throw new Fault(
       'diskFull',
-      `the blobs of this node may take ${capacityBytes} bytes (--blob-space), and there is no room for ${bytes} more: the stored blobs are needed or have no other copy`,
+      `the blobs of this node are limited to ${capacityBytes} bytes (--blob-space), and there is no room for ${bytes} more: the stored blobs are needed or have no other copy`,
     );
   }
 
@@ -131,7 +131,7 @@ export class Space {
     if (after.missing <= 0) return;
     throw new Fault(
       'diskFull',
-      `the disk is full: it has ${after.free} bytes left, some of which are kept for the log`,
+      `the disk is full: it has ${after.free} bytes left, some of which are reserved for the log`,
       { causedBy: 'machine' },
     );
   }

@@ -148,7 +148,7 @@ export class RemoteBlobs {
     }
     // A member that could not be asked may have the blob.
     if (trouble !== null)
-      throw new Fault('peerUnreachable', `not all members could be asked for the blob: ${trouble.message}`);
+      throw new Fault('peerUnreachable', `not all members could be queried for the blob: ${trouble.message}`);
     this.#misses.add(name, clock());
     return null;
   }

@@ -110,7 +110,7 @@ export class Repair {
         pause = this.#pauseAfter(isAllWell);
       } catch (error) {
         if (!this.#isStopped())
-          logger.warn({ err: error }, 'a review of the copies of blobs failed; it will be repeated');
+          logger.warn({ err: error }, 'a review of the copies of blobs failed; it will be retried');
         pause = limits.retryMs;
       }
     }
@@ -265,10 +265,7 @@ export class Repair {
         this.#repaired += 1;
         return true;
       } catch (error) {
-        logger.info(
-          { blob: formatName(name), at, err: error },
-          'a copy of a blob could not be made; it will be tried again',
-        );
+        logger.info({ blob: formatName(name), at, err: error }, 'a blob could not be replicated; it will be retried');
         return false;
       }
     });
@@ -337,7 +334,7 @@ export class Repair {
         else logger.error({ blob: key }, 'a blob is lost: no member has a copy');
         this.#lost.delete(key);
       } catch (error) {
-        logger.warn({ blob: key, err: error }, 'a lost blob could not be restored; it will be tried again');
+        logger.warn({ blob: key, err: error }, 'a lost blob could not be restored; it will be retried');
       }
     }
     return this.#lost.size === 0;

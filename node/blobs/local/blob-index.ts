@@ -240,7 +240,7 @@ export class BlobIndex {
       if (this.#broken) await this.#reopen();
       return await read();
     } catch (error) {
-      throw storageError(error, 'reading the index of the blobs');
+      throw storageError(error, 'reading the blob index');
     }
   }
 
@@ -261,7 +261,7 @@ export class BlobIndex {
       this.#totals = totals;
     } catch (error) {
       this.#broken = true;
-      throw storageError(error, 'writing the index of the blobs');
+      throw storageError(error, 'writing the blob index');
     }
   }
 
@@ -336,7 +336,7 @@ function decodeRow(value: Uint8Array): BlobRow {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   const inline = bytes[0] === ROW_VERSIONS.inline;
   if (bytes.length !== ROW_BYTES || (!inline && bytes[0] !== ROW_VERSIONS.file)) {
-    throw new Fault('corrupt', 'a row of the index of the blobs cannot be read');
+    throw new Fault('corrupt', 'a row of the blob index cannot be read');
   }
   return { size: Number(bytes.readBigUInt64BE(1)), lastUse: Number(bytes.readBigUInt64BE(9)), inline };
 }

@@ -76,7 +76,7 @@ export class Mirror implements RegistryMirror {
         }
         if (!isBusy(error)) this.#unable.set(`${registry} ${id}`, clock() + this.#limits.mirrorAvoidMs);
         const blob = formatName(content.name);
-        logger.info({ blob, at: id, err: error }, 'a member could not fetch from a registry; the next one is asked');
+        logger.info({ blob, at: id, err: error }, 'a member could not fetch from a registry; trying the next one');
       }
     }
     if (ownFailure !== null) throw ownFailure;
@@ -113,7 +113,7 @@ export class Mirror implements RegistryMirror {
       await this.#parts.cluster.put(name, body, { size: null, keepUntil: null });
     } catch (error) {
       if (!(error instanceof Rejection) || error.code !== 'hashMismatch') throw error;
-      throw new Fault('peerUnreachable', `${repository.registry} sent other bytes than those of ${digest}`);
+      throw new Fault('peerUnreachable', `${repository.registry} sent content that does not match ${digest}`);
     } finally {
       ended.abort();
     }
@@ -152,6 +152,6 @@ function isBusy(error: unknown): boolean {
 }
 
 function tooMany(limit: number): Rejection {
-  const detail = `this node fetches ${limit} manifests and layers from other registries already (mirrorFetches)`;
+  const detail = `this node is already fetching ${limit} manifests and layers from other registries (mirrorFetches)`;
   return new Rejection('tooManyRequests', detail, { limit: { name: 'mirrorFetches', value: limit } });
 }

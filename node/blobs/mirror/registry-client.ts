@@ -68,7 +68,7 @@ export class RegistryClient {
     const { registry } = repository;
     const { origin } = this.expectMirrored(registry);
     const full = `${repository.path}/${path}`;
-    if (!PATH.test(full)) throw new Rejection('notFound', `${registry} cannot have ${JSON.stringify(full)}`);
+    if (!PATH.test(full)) throw new Rejection('notFound', `${JSON.stringify(full)} is not a valid path at ${registry}`);
     const url = new URL(`/v2/${full}`, origin);
     const key = `${registry}/${repository.path}`;
     let { answer, from } = await this.#follow(url, request, this.#tokens.get(key));
@@ -105,7 +105,7 @@ export class RegistryClient {
     const { realm, ...query } = Object.fromEntries(
       fields.matchAll(/([a-z_]+)="([^"]*)"/gi).map(([, name = '', value = '']) => [name.toLowerCase(), value]),
     );
-    if (realm === undefined) throw new Rejection('forbidden', `${from.host} gives nothing without credentials`);
+    if (realm === undefined) throw new Rejection('forbidden', `${from.host} requires credentials`);
     const url = parseUrl(realm, from);
     for (const name of ['service', 'scope']) if (query[name] !== undefined) url.searchParams.set(name, query[name]);
     const answer = await this.#send(url, { method: 'GET', signal, headers: { accept: 'application/json' } });
@@ -134,7 +134,7 @@ interface Followed {
 function parseUrl(text: string, base: URL): URL {
   const url = URL.parse(text, base.href);
   if (url !== null && /^https?:$/.test(url.protocol)) return url;
-  throw new Fault('peerUnreachable', `${base.host} names an address that is neither HTTP nor HTTPS`);
+  throw new Fault('peerUnreachable', `${base.host} returned a URL that is neither HTTP nor HTTPS`);
 }
 
 function tokenIn(text: string): string | null {

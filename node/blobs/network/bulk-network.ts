@@ -74,7 +74,7 @@ export class BulkNetwork {
     const gate = new Gate({ logger, registry: undefined }, limits);
     const host = await listen(dependencies, options.listen, { gate, limits }).catch(async (error: unknown) => {
       if (!(error instanceof Rejection) || error.code !== 'conflict') throw error;
-      logger.warn({ port: options.listen.port }, 'the port for blobs is in use; a free one is chosen');
+      logger.warn({ port: options.listen.port }, 'the port for blobs is in use; using a free one');
       return await listen(dependencies, { ...options.listen, port: 0 }, { gate, limits });
     });
     const network = new BulkNetwork(
@@ -175,7 +175,7 @@ export class BulkNetwork {
 
   async close(): Promise<void> {
     this.#gate.close();
-    for (const connection of this.#host.getConnections()) connection.abort(new Error('this node stops'));
+    for (const connection of this.#host.getConnections()) connection.abort(new Error('this node is stopping'));
     await this.#host.stop();
   }
 

@@ -13,7 +13,7 @@ export const blobNameText = text.transform((written, context): BlobName => {
   try {
     return parseName(written);
   } catch (error) {
-    context.addIssue(error instanceof Rejection ? error.message : 'no name of a blob');
+    context.addIssue(error instanceof Rejection ? error.message : 'not a blob name');
     return z.NEVER;
   }
 });

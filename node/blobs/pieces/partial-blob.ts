@@ -112,7 +112,7 @@ export class PartialBlob {
       }
       const until = Math.min(end, this.rangeOf(piece).end);
       const bytes = await file.read(Math.min(this.#limits.chunkBytes, until - at), at);
-      if (bytes.length === 0) throw new Fault('corrupt', 'a blob that is being fetched is shorter than it was written');
+      if (bytes.length === 0) throw new Fault('corrupt', 'the file of a partially fetched blob was truncated');
       at += bytes.length;
       yield bytes;
     }

@@ -92,7 +92,7 @@ export class PieceFetches {
   /** Ends all fetches. */
   async close(): Promise<void> {
     const running = [...this.#running.values()];
-    for (const { abort } of running) abort.abort(new Fault('stopping', 'this node stops'));
+    for (const { abort } of running) abort.abort(new Fault('stopping', 'this node is stopping'));
     await Promise.allSettled(running.map(({ stored }) => stored));
   }
 

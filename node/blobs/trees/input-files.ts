@@ -215,7 +215,7 @@ export class InputFiles {
     if (this.#hasRoom(bytes - removable)) return;
     throw new Fault(
       'diskFull',
-      `the disk is full: it has ${this.#room().free} bytes left, some of which are kept for the log, and no room for ${bytes} bytes of input files`,
+      `the disk is full: it has ${this.#room().free} bytes left, some of which are reserved for the log, and no room for ${bytes} bytes of input files`,
       { causedBy: 'machine' },
     );
   }

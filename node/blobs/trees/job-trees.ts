@@ -108,7 +108,7 @@ export class DiskJobTrees implements JobTrees {
     if (bytes <= this.#outputBytes) return;
     throw new Rejection(
       'tooLarge',
-      `they have ${bytes} bytes, and the blobs of a node may take ${this.#outputBytes} (--blob-space)`,
+      `they have ${bytes} bytes, and the blobs of a node are limited to ${this.#outputBytes} (--blob-space)`,
       { limit: { name: 'blobSpaceBytes', value: this.#outputBytes } },
     );
   }
@@ -124,7 +124,7 @@ function otherOwnerOf(places: Pick<OutputPlaces, 'work' | 'outputs'>): number | 
 async function writeBlob(blobs: TreeBlobs, digest: Digest, path: string): Promise<void> {
   const { size, stream } = await blobs.open(digest).catch(rethrowMissing(digest));
   if (size !== digest.size)
-    throw invalid(`${formatName(digest)} has ${size} bytes, not ${digest.size} as its folder says`);
+    throw invalid(`${formatName(digest)} has ${size} bytes, but its folder declares ${digest.size}`);
   const options = { flag: 'wx', mode: 0o600 };
   if (size <= SMALL_BYTES) writeFileSync(path, await concat(stream), options);
   else await writeFile(path, stream, options);

@@ -92,7 +92,7 @@ async function takeAll(scanned: AsyncIterable<ScannedEntry>): Promise<readonly K
   const all: KeptEntry[] = [];
   for await (const entry of scanned) {
     if (entry.kind === 'other') {
-      throw invalid(`${entry.path} is ${entry.what}: a tree holds files, folders and symbolic links`);
+      throw invalid(`${entry.path} is ${entry.what}: a tree can contain only files, folders and symbolic links`);
     }
     if (all.length === LIMITS.treeEntries) throw tooMany();
     all.push(entry);
@@ -114,7 +114,7 @@ export const READ_ONLY = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O
 function expectReadable(file: number, path: string, user: number): void {
   const { nlink, uid, mode } = fstatSync(file);
   if (nlink === 1 || uid === user || (mode & constants.S_IROTH) !== 0) return;
-  throw invalid(`${path} is a hard link to a file of another user that not everyone may read`);
+  throw invalid(`${path} is a hard link to a file of another user that is not world-readable`);
 }
 
 /** @param check throws if the open file must not be read @returns more or fewer bytes than `size` when it has changed */
@@ -149,7 +149,7 @@ async function digestOfFile(path: string, by: DigestFunction, check: (file: numb
 
 function tooMany(): Rejection {
   const { treeEntries: value } = LIMITS;
-  return new Rejection('tooLarge', `the folder holds more than ${value} files, folders and links`, {
+  return new Rejection('tooLarge', `the folder contains more than ${value} files, folders and links`, {
     limit: { name: 'treeEntries', value },
   });
 }

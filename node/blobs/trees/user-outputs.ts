@@ -43,7 +43,7 @@ export class UserOutputs {
   /** @throws Rejection `invalidTree` unless the open file or folder is at this path, without symbolic links */
   expectAt(file: number, path: string): void {
     const root = this.#roots.find((folder) => path === folder.path || path.startsWith(`${folder.path}/`));
-    assert(root !== undefined, 'only the outputs of the job are looked at');
+    assert(root !== undefined, 'only the outputs of the job are inspected');
     const inside = path.slice(root.path.length);
     if (readlinkSync(pathOf(file)) === root.real + inside) return;
     throw invalid(`${inside.slice(1)} was replaced while it was read`);

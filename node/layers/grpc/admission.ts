@@ -60,7 +60,7 @@ export class Admission {
 
   callOf(call: CancellableCall): AdmittedCall {
     const identity = this.#callers.get(call.metadata);
-    assert(identity !== undefined, 'a call came by the admission');
+    assert(identity !== undefined, 'every call has passed admission');
     return new AdmittedCall(identity, call);
   }
 }

@@ -131,6 +131,6 @@ async function checkRequest(
 function expectProject(identity: Identity, scope: Scope, instance: string): string {
   const project = instance === '' ? (defaultProject(identity) ?? DEFAULT_NAME) : instance;
   if (allowsIn(identity, scope, project)) return project;
-  const next = instance === '' ? ': name another one as the instance (--remote_instance_name)' : '';
+  const next = instance === '' ? ': specify another one as the instance name (--remote_instance_name)' : '';
   throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${project}${next}`);
 }

@@ -28,16 +28,16 @@ export async function serveMirrored(
     const found = await orUnknown('MANIFEST_UNKNOWN', () => context.mirror.manifest(repository, path.reference));
     const answer = await contentAnswer(context, formatName(found.name), { 'content-type': found.mediaType }, request);
     if (answer !== null) return answer;
-    throw new RegistryError('MANIFEST_UNKNOWN', 'the manifest was removed a moment ago');
+    throw new RegistryError('MANIFEST_UNKNOWN', 'the manifest has just been removed');
   }
   if (path.kind === 'blob') {
     const { digest } = path;
     await orUnknown('BLOB_UNKNOWN', () => context.mirror.provide(repository, 'blob', parseName(digest)));
     const answer = await contentAnswer(context, digest, {}, request);
     if (answer !== null) return answer;
-    throw new RegistryError('BLOB_UNKNOWN', 'the blob was removed a moment ago');
+    throw new RegistryError('BLOB_UNKNOWN', 'the blob has just been removed');
   }
-  throw new RegistryError('UNSUPPORTED', `of ${registry}, only manifests and blobs are served`, { status: 404 });
+  throw new RegistryError('UNSUPPORTED', `only manifests and blobs of ${registry} are served`, { status: 404 });
 }
 
 /** Clients of registries decide by their codes. */

@@ -53,17 +53,20 @@ export function parseRepository(name: string): Repository {
     const form = 'parts of lower-case letters and digits, joined by one of . _ __ - and separated by slashes';
     throw new RegistryError(
       'NAME_INVALID',
-      `the name of a repository has ${form}, at most ${NAME_MAX_LENGTH} characters`,
+      `a repository name must consist of ${form}, with at most ${NAME_MAX_LENGTH} characters`,
     );
   }
   const repository = repositoryOf(name);
   if (repository.project.length <= PROJECT_MAX_LENGTH) return repository;
-  throw new RegistryError('NAME_INVALID', `the first part of a name has at most ${PROJECT_MAX_LENGTH} characters`);
+  throw new RegistryError('NAME_INVALID', `the first part of a name may have at most ${PROJECT_MAX_LENGTH} characters`);
 }
 
 export function parseTag(tag: string): string {
   if (TAG.test(tag)) return tag;
-  throw new RegistryError('MANIFEST_INVALID', 'a tag has up to 128 letters, digits and _.- and begins with none of .-');
+  throw new RegistryError(
+    'MANIFEST_INVALID',
+    'a tag must consist of up to 128 letters, digits and _.- and must not begin with . or -',
+  );
 }
 
 /** A digest by any function. */
@@ -72,7 +75,7 @@ export function parseDigest(digest: string): string {
   const known = FUNCTIONS.find((one) => one === name);
   const isSound = digest.length <= DIGEST_MAX_LENGTH && DIGEST.test(digest);
   if (isSound && (known === undefined || isHash(known, hash))) return digest;
-  throw new RegistryError('DIGEST_INVALID', 'a digest is ALGORITHM:HASH, as sha256:… in lower-case hex');
+  throw new RegistryError('DIGEST_INVALID', 'a digest must be ALGORITHM:HASH, such as sha256:… in lower-case hex');
 }
 
 /** A digest of content that this registry can have. */
@@ -85,7 +88,7 @@ export function parseOwnDigest(digest: string): string {
 export function parseFunction(name: string): DigestFunction {
   const found = FUNCTIONS.find((one) => one === name);
   if (found !== undefined) return found;
-  throw new RegistryError('UNSUPPORTED', `this registry supports digests by ${FUNCTIONS.join(' and ')}`);
+  throw new RegistryError('UNSUPPORTED', `this registry supports the digest algorithms ${FUNCTIONS.join(' and ')}`);
 }
 
 /** A malformed tag names nothing, so it is not found; it is refused only where it would be set. */

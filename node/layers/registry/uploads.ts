@@ -82,7 +82,7 @@ async function append(
   if (range === null) return await ofUpload(() => uploads.append(id, null, readChunks(raw)));
   const size = await ofUpload(() => uploads.size(id));
   if (range.start !== size) {
-    const message = `the upload has ${size} bytes, so the next chunk begins there`;
+    const message = `the upload has ${size} bytes, so the next chunk must begin at that offset`;
     throw new RegistryError('BLOB_UPLOAD_INVALID', message, { status: 416, headers: progress(repository, id, size) });
   }
   return await ofUpload(() => uploads.append(id, size, readChunks(raw)));
@@ -93,7 +93,7 @@ function chunkOf(range: string | undefined, length: string | undefined): { reado
   if (range === undefined) return null;
   const [, first, last] = /^(?:bytes[ =])?(\d{1,15})-(\d{1,15})(?:\/.*)?$/.exec(range) ?? [];
   if (first === undefined) {
-    throw new RegistryError('BLOB_UPLOAD_INVALID', 'the Content-Range is malformed: it is FIRST-LAST, in bytes');
+    throw new RegistryError('BLOB_UPLOAD_INVALID', 'the Content-Range is malformed: it must be FIRST-LAST, in bytes');
   }
   if (length !== undefined && Number(last) - Number(first) + 1 !== Number(length)) {
     throw new RegistryError('SIZE_INVALID', 'the Content-Range and the Content-Length do not match');

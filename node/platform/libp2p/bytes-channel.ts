@@ -96,7 +96,7 @@ export class BytesResponder {
     let asked = false;
     const decoder = new FrameDecoder(
       (frame) => {
-        if (asked || frame[0] !== CHUNK_TYPES.request) throw new BadFrame('not the one request of the stream');
+        if (asked || frame[0] !== CHUNK_TYPES.request) throw new BadFrame('expected exactly one request on the stream');
         asked = true;
         void this.#answer(frame.subarray(1));
       },

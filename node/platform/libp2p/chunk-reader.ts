@@ -93,14 +93,14 @@ export class ChunkReader {
         this.fail(decodeError(payload));
         return;
       default:
-        throw new BadFrame('an unknown type of frame');
+        throw new BadFrame('unknown frame type');
     }
   }
 
   /** A stream that ends without an end frame was interrupted. */
   #cut(cause: Error | null): void {
     if (this.#end !== null) return;
-    this.fail(new Fault('peerUnreachable', 'the stream broke before its end', { cause: cause ?? undefined }));
+    this.fail(new Fault('peerUnreachable', 'the stream was interrupted', { cause: cause ?? undefined }));
   }
 
   #pause(): void {

@@ -97,7 +97,7 @@ export class RecordReader {
 
   texts(): string[] {
     const count = this.#bytes.readUInt16LE(this.#take(2));
-    if (count * 2 > this.#bytes.length - this.#at) throw new MalformedRecord('cut short');
+    if (count * 2 > this.#bytes.length - this.#at) throw new MalformedRecord('truncated');
     return Array.from({ length: count }, () => this.text());
   }
 
@@ -114,7 +114,7 @@ export class RecordReader {
 
   #take(bytes: number): number {
     const start = this.#at;
-    if (start + bytes > this.#bytes.length) throw new MalformedRecord('cut short');
+    if (start + bytes > this.#bytes.length) throw new MalformedRecord('truncated');
     this.#at = start + bytes;
     return start;
   }

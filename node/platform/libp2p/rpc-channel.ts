@@ -109,7 +109,7 @@ export class RpcCaller {
     this.#pending.clear();
     for (const { timer, reject } of pending) {
       clearTimeout(timer);
-      reject(new Fault('peerUnreachable', 'the stream to the peer broke before its answer', { cause }));
+      reject(new Fault('peerUnreachable', 'the stream to the peer closed before the response arrived', { cause }));
     }
   }
 

@@ -16,7 +16,7 @@ export function encodeVersioned(message: unknown): Uint8Array {
 export function decodeVersioned(bytes: Uint8Array): unknown {
   const message = unpackMessage(bytes);
   if (!Array.isArray(message) || message.length !== 2 || message[0] !== VERSION) {
-    throw new Rejection('wrongVersion', 'this member uses another version of the protocol between members');
+    throw new Rejection('wrongVersion', 'this member uses a different version of the peer protocol');
   }
   return message[1];
 }

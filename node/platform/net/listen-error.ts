@@ -16,7 +16,7 @@ export function listenError(what: keyof typeof FLAGS, address: string, cause: un
     return new Rejection('invalidRequest', `this machine has no ${what} address ${address}`);
   }
   if (/ENOTFOUND|EAI_/.test(text)) {
-    return new Rejection('invalidRequest', `the name in the ${what} address ${address} is not known`);
+    return new Rejection('invalidRequest', `the name in the ${what} address ${address} cannot be resolved`);
   }
   if (text.includes('EACCES')) {
     return new Rejection('forbidden', `this user may not listen on the ${what} address ${address}`);

@@ -116,10 +116,10 @@ class Sending {
   #isRead = false;
   #wake: () => void = () => {};
 
-  async sent(bytes: number): Promise<'going on' | 'left'> {
+  async sent(bytes: number): Promise<'open' | 'left'> {
     this.#inTransit += bytes;
     while (!this.left && this.#inTransit >= WINDOW_BYTES) await this.#room();
-    return this.left ? 'left' : 'going on';
+    return this.left ? 'left' : 'open';
   }
 
   taken(bytes: number): void {

@@ -356,10 +356,7 @@ export class Attempts {
       writeOutcome(layout, ending);
       return true;
     } catch (err) {
-      this.#dependencies.logger.error(
-        { err, path: layout.outcome },
-        'an outcome cannot be stored; it will be tried again',
-      );
+      this.#dependencies.logger.error({ err, path: layout.outcome }, 'an outcome cannot be stored; it will be retried');
       return false;
     }
   }

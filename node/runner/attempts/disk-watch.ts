@@ -51,7 +51,7 @@ export class DiskWatch {
     try {
       return isFreeBelow(this.#dependencies.room(), this.#options.low);
     } catch (err) {
-      this.#dependencies.logger.debug({ err }, 'the free space of the disk is unknown');
+      this.#dependencies.logger.debug({ err }, 'the free disk space could not be determined');
       return false;
     }
   }
@@ -67,7 +67,7 @@ export class DiskWatch {
       const { key, used, requested } = worst;
       this.#dependencies.logger.warn(
         { ...key, used, requested },
-        'the disk is nearly full; ending the job that fills it',
+        'the disk is nearly full; killing the job that is filling it',
       );
       this.#dependencies.end(
         key,

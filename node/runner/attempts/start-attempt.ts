@@ -76,7 +76,7 @@ export function startAttempt(
       return call?.();
     } catch (err) {
       const { job, attempt } = assignment;
-      dependencies.logger.error({ err, job, attempt }, 'what was prepared for an attempt could not be cleaned up');
+      dependencies.logger.error({ err, job, attempt }, 'the resources of an attempt could not be cleaned up');
       return undefined;
     }
   }

@@ -68,7 +68,7 @@ export class JobGroups implements JobProcessesFactory {
         group.kill();
         group.leave();
       } catch (err) {
-        this.#logger.error({ err }, 'the control group of an ended job could not be emptied; it will be tried again');
+        this.#logger.error({ err }, 'the control group of an ended job could not be emptied; it will be retried');
       }
       if (group.remove()) this.#ending.delete(group);
     }
@@ -79,7 +79,8 @@ export class JobGroups implements JobProcessesFactory {
     const deadline = performance.now() + CLOSE_MAX_MS;
     for (this.check(); this.#ending.size > 0 && performance.now() < deadline; this.check()) await sleep(CLOSE_CHECK_MS);
     const { size } = this.#ending;
-    if (size > 0) this.#logger.warn({ groups: size }, 'control groups are left, because processes in them do not end');
+    if (size > 0)
+      this.#logger.warn({ groups: size }, 'control groups could not be removed, because their processes do not exit');
   }
 
   #createGroup(processes: number | null, memory: 'atOnce' | 'later'): ControlGroup {

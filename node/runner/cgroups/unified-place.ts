@@ -40,7 +40,7 @@ function findDelegated(
   const isInside = basename(own) === NODE_GROUP || SERVICE_GROUP.test(own);
   if (isInside && pidsOf(files, above).length === 0) return { parent: above, leaf: own };
   if (isInside)
-    throw unavailable(`processes of an earlier version run in ${above}; restart the node once they have ended`);
+    throw unavailable(`processes of an earlier version run in ${above}; restart the node once they have exited`);
   // The next start of a service fails if its group has controllers and systemd puts the node directly into it.
   if (own.endsWith('.service')) throw unavailable('its service needs Delegate=yes and DelegateSubgroup=node');
   const pids = pidsOf(files, own);

@@ -112,7 +112,7 @@ export class ExecProcesses {
     const value = LIMITS.execProcesses;
     if (this.#count >= value) {
       const limit = { name: 'execProcesses', value };
-      throw new Rejection('tooManyRequests', `the machine of the job already serves ${value} commands`, { limit });
+      throw new Rejection('tooManyRequests', `the machine of the job is already running ${value} commands`, { limit });
     }
     const entrance = this.#parts.entranceOf(key);
     const entry = entrance.enter({ command, env: terminal === null ? {} : { TERM: terminal.type }, role });
@@ -154,7 +154,10 @@ export class ExecProcesses {
     const { openTerminal } = this.#parts;
     if (terminal === null) return pipeStreams(this.#parts, name);
     if (openTerminal === null)
-      throw new Rejection('notSupported', 'the machine of the job offers no terminal: try it without one');
+      throw new Rejection(
+        'notSupported',
+        'the machine of the job cannot allocate a terminal: run the command without one',
+      );
     return terminalStreams(openTerminal, terminal);
   }
 

@@ -57,7 +57,7 @@ function removeEntry(folder: string, entry: Dirent): void {
 }
 
 const port = parentPort;
-assert(port !== null, 'this is the program of a thread');
+assert(port !== null, 'this module runs in a worker thread');
 port.on('message', (folder: string) => {
   port.postMessage({ folder, errors: tryRemove(folder) } satisfies Removed);
 });

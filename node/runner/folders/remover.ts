@@ -88,7 +88,7 @@ export function createRemover(
     try {
       thread ??= startThread();
     } catch (err) {
-      logger.error({ err }, 'the thread that removes folders could not be started; the next removal tries it again');
+      logger.error({ err }, 'the thread that removes folders could not be started; the next removal will retry');
       return;
     }
     for (const { path, entries } of waiting.splice(0)) {

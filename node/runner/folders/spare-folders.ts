@@ -109,7 +109,7 @@ export function createSpareFolders(
     },
     add(layout) {
       const state = emptied.get(layout);
-      assert(state !== undefined, 'a folder is restored before it is given back');
+      assert(state !== undefined, 'a folder is restored before it is released');
       made += 1;
       const path = join(folder, `${prefix}-${made}`);
       renameSync(layout.root, path);

@@ -41,7 +41,7 @@ export function detectEnclosures(
     const found = await detect().catch((error: unknown) => String(error));
     if (typeof found === 'string') {
       missing.set(isolation, found);
-      logger.info({ isolation, missing: found }, 'jobs cannot be isolated in this way here');
+      logger.info({ isolation, missing: found }, 'this isolation is not available on this machine');
     } else enclosures.set(isolation, found);
   }
 

@@ -27,7 +27,8 @@ export async function chooseMakePipe(): Promise<MakePipe> {
     const libc = await loadLibc();
     const ends = (await createAllocator())(8);
     return () => {
-      if (libc.pipe(ends.address, O_CLOEXEC | O_NONBLOCK) !== 0) throw new Fault('diskFailed', 'a pipe cannot be made');
+      if (libc.pipe(ends.address, O_CLOEXEC | O_NONBLOCK) !== 0)
+        throw new Fault('diskFailed', 'a pipe cannot be created');
       const to = ends.bytes.readInt32LE(4);
       // A process that opens this path gets an end of its own, which blocks as programs expect it.
       return { from: ends.bytes.readInt32LE(0), path: `/proc/self/fd/${to}`, opened: () => closeSync(to) };
@@ -54,7 +55,8 @@ export async function chooseMakeInputPipe(): Promise<MakeInputPipe> {
     const libc = await loadLibc();
     const ends = (await createAllocator())(8);
     return () => {
-      if (libc.pipe(ends.address, O_CLOEXEC | O_NONBLOCK) !== 0) throw new Fault('diskFailed', 'a pipe cannot be made');
+      if (libc.pipe(ends.address, O_CLOEXEC | O_NONBLOCK) !== 0)
+        throw new Fault('diskFailed', 'a pipe cannot be created');
       const from = ends.bytes.readInt32LE(0);
       return { to: ends.bytes.readInt32LE(4), path: `/proc/self/fd/${from}`, opened: () => closeSync(from) };
     };

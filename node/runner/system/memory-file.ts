@@ -26,7 +26,7 @@ export async function createMakeMemoryFile(): Promise<MakeMemoryFile> {
   return (content) => {
     arena.reset(1, 0);
     const fd = create(arena.string(''), MFD_CLOEXEC);
-    if (fd < 0) throw new Fault('diskFailed', 'a file in memory cannot be made');
+    if (fd < 0) throw new Fault('diskFailed', 'an in-memory file cannot be created');
     let isOpen = true;
     function close(): void {
       if (isOpen) closeSync(fd);

@@ -64,7 +64,7 @@ function isToMerge({ bytes }: EventPack, size: number): boolean {
 function expectRoom(packs: readonly EventPack[], more: number): void {
   const value = LIMITS.invocationBytes;
   if (packs.reduce((sum, { bytes }) => sum + bytes, more) <= value) return;
-  throw new Rejection('tooLarge', `the events of one build have at most ${value} bytes`, {
+  throw new Rejection('tooLarge', `the events of one build may have at most ${value} bytes`, {
     limit: { name: 'invocationBytes', value },
   });
 }

@@ -20,7 +20,10 @@ export function functionOf(value: Value): DigestFunction {
   if (value === Value.UNKNOWN) return 'sha256';
   const found = FILE_FUNCTIONS.find((name) => VALUE_OF[name] === value);
   if (found !== undefined) return found;
-  throw new Rejection('notSupported', `blobs are named by ${FILE_FUNCTIONS.join(' or ')}, not by ${Value[value]}`);
+  throw new Rejection(
+    'notSupported',
+    `the digest function must be ${FILE_FUNCTIONS.join(' or ')}, not ${Value[value]}`,
+  );
 }
 
 export function valueOf(digestFunction: DigestFunction): Value {

@@ -77,5 +77,8 @@ function readCompression(text: string | undefined): Compression {
 }
 
 function unreadable(name: string): Rejection {
-  return new Rejection('invalidRequest', `${JSON.stringify(name.slice(0, 300))} does not name a blob`);
+  return new Rejection(
+    'invalidRequest',
+    `${JSON.stringify(name.slice(0, 300))} is not a valid resource name for a blob`,
+  );
 }

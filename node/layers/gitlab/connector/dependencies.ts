@@ -133,5 +133,5 @@ async function entriesOf(zip: ZipReader, budget: DownloadBudget): Promise<readon
 
 function refuseArchive(cause: unknown): never {
   if (cause instanceof Rejection) throw cause;
-  throw new Rejection('invalidRequest', `the artifacts are no zip archive: ${(cause as Error).message}`);
+  throw new Rejection('invalidRequest', `the artifacts are not a zip archive: ${(cause as Error).message}`);
 }

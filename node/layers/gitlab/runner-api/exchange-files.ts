@@ -120,7 +120,7 @@ function openForm({ headers }: IncomingMessage, maxBytes: number): BusboyInstanc
   try {
     return new Busboy({ headers: headers as BusboyHeaders, limits: { fileSize: maxBytes, files: 1, fields: 16 } });
   } catch (error) {
-    throw new Rejection('invalidRequest', `the body is no form with a file: ${String(error)}`);
+    throw new Rejection('invalidRequest', `the body is not a multipart form: ${String(error)}`);
   }
 }
 

@@ -98,7 +98,7 @@ export async function receiveLog(
     const length = Number(last) - Number(first) + 1;
     // Some runners name the byte after the last one.
     if (bytes.length !== length && bytes.length !== length - 1) {
-      throw new Rejection('invalidRequest', 'the body is not as long as Content-Range says', {
+      throw new Rejection('invalidRequest', 'the length of the body does not match Content-Range', {
         field: 'Content-Range',
       });
     }

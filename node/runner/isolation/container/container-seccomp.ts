@@ -86,7 +86,7 @@ export async function prepareSeccomp(
     const filter = await compileSeccomp(profile, await createMakeMemoryFile());
     return { profile, filter: Buffer.from(filter).toString('base64') };
   } catch (err) {
-    logger.info({ err }, 'containers start more slowly, because their filter for system calls cannot be prepared');
+    logger.info({ err }, 'containers start more slowly, because their seccomp filter cannot be precompiled');
     return { profile, filter: null };
   }
 }

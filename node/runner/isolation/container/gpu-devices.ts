@@ -50,7 +50,7 @@ export async function findGpus(
         found.set(nodes, { name: `${kind}=${device.name}`, edits: [containerEdits, device.containerEdits] });
       }
     } catch (err) {
-      logger.warn({ err, path }, 'the description of devices for containers cannot be read');
+      logger.warn({ err, path }, 'a CDI specification cannot be read');
     }
   }
   return [...found.values()];

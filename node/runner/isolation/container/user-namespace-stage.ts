@@ -137,7 +137,8 @@ function takeBack(
   if (folders.length === 0) return done();
   void runHelper([...within, 'find', ...folders, ...OF_OTHERS, '-exec', 'chown', '-h', '0:0', '{}', '+'])
     .then(({ problem }) => {
-      if (problem !== null) logger.warn({ problem, folders }, 'files of a job belong to its user, and cannot be read');
+      if (problem !== null)
+        logger.warn({ problem, folders }, 'files of a job are owned by its user and cannot be read');
     })
     .finally(done);
 }

@@ -34,7 +34,7 @@ function listen({ logger }: { readonly logger: Logger }, host: string, port: num
       [api, client],
     ] as const) {
       from.on('error', (err) => {
-        logger.debug({ err }, 'a connection of a job to the API broke');
+        logger.debug({ err }, 'a connection from a job to the API failed');
         to.destroy();
       });
       from.pipe(to);

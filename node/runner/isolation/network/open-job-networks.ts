@@ -22,7 +22,7 @@ export async function openJobNetworks({
   if (process.platform !== 'linux' || launcher.name !== 'posixSpawn') return 'it needs Linux on x86-64 or arm64';
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
   const pasta = findCommand('pasta', { path, cwd: '/' });
-  if (pasta.kind !== 'found') return 'install passt, which has the program pasta';
+  if (pasta.kind !== 'found') return 'install passt, which provides pasta';
   const isRoot = process.getuid?.() === 0;
   return new JobNetworks(
     {

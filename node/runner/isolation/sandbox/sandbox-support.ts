@@ -82,6 +82,6 @@ async function tryOne(dependencies: SandboxDependencies, launcher: Launcher): Pr
 function explain(message: string): string {
   const text = message.split('\n').at(-1) ?? '';
   if (text.includes('Unknown option')) return `install bubblewrap 0.8 or newer (${text})`;
-  if (text.includes('network')) return 'pasta could not make a network, as the line before this one says';
+  if (text.includes('network')) return 'pasta could not create a network; see the previous log line';
   return `this machine does not let the node create namespaces, see docs/guides/isolation.md (${text})`;
 }

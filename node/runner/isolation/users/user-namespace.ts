@@ -20,7 +20,7 @@ const SCRIPT = `unshare --user /bin/sh -c 'echo $$; exec cat' | {
 export type Hold = (command: readonly string[]) => Promise<{ readonly pid: number; readonly end: () => void }>;
 
 export interface UserNamespace {
-  /** The beginning of a command that runs the rest there, as long as this process lives. */
+  /** The beginning of a command that runs the rest there, as long as this process is running. */
   readonly within: readonly string[];
   /** How many users and groups it has. */
   readonly ids: number;
@@ -35,7 +35,7 @@ export interface UserNamespace {
 export async function openUserNamespace(hold: Hold): Promise<UserNamespace | string> {
   for (const name of ['newuidmap', 'newgidmap']) {
     const found = findCommand(name, { path: DEFAULT_PATH, cwd: '/' });
-    if (found.kind !== 'found') return `install uidmap or shadow-utils, which have the program ${name}`;
+    if (found.kind !== 'found') return `install uidmap or shadow-utils, which provide ${name}`;
   }
   const ids = findSubordinateIds();
   if (typeof ids === 'string') return ids;

@@ -132,7 +132,7 @@ describe('images of another registry', () => {
     const { tag, blob } = await mirrorOf(registry);
     const layer = layerOf(await tag(registry));
     const wrong = await blob(registry, layer);
-    expect([wrong.status, wrong.text]).toEqual([503, expect.stringContaining('sent other bytes')]);
+    expect([wrong.status, wrong.text]).toEqual([503, expect.stringContaining('sent content that does not match')]);
     const { length } = registry.requests;
     const malformed = [await tag(registry, '%2e%2e'), await tag(registry, '1%3Fa')];
     expect(registry.requests).toHaveLength(length);

@@ -62,7 +62,7 @@ export class ResultCache {
     const { resultBytes } = GRPC_LIMITS;
     if (bytes.length > resultBytes) {
       const limit = { name: 'resultBytes', value: resultBytes };
-      throw new Rejection('tooLarge', `the result of an action has at most ${resultBytes} bytes`, { limit });
+      throw new Rejection('tooLarge', `the result of an action may have at most ${resultBytes} bytes`, { limit });
     }
     await (await this.#parts.results()).put(keyOf(instance, action), bytes);
   }

@@ -89,9 +89,13 @@ function expectBatch(bytes: number): void {
   const { batchBytes } = GRPC_LIMITS;
   if (bytes <= batchBytes) return;
   const limit = { name: 'batchBytes', value: batchBytes };
-  throw new Rejection('tooLarge', `a batch has at most ${batchBytes} bytes; send larger blobs through ByteStream`, {
-    limit,
-  });
+  throw new Rejection(
+    'tooLarge',
+    `a batch may have at most ${batchBytes} bytes; send larger blobs through ByteStream`,
+    {
+      limit,
+    },
+  );
 }
 
 async function update(

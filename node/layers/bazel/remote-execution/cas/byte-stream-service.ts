@@ -116,7 +116,7 @@ async function receive(
 function offsetToRead(value: bigint): number {
   const offset = Number(value);
   if (Number.isSafeInteger(offset) && offset >= 0) return offset;
-  throw outOfRange('read_offset is not within any blob');
+  throw outOfRange('read_offset is out of range');
 }
 
 function outOfRange(detail: string): CallStatus {

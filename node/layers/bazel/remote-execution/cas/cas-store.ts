@@ -14,7 +14,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'read' | 'call' | 'folders
     const { size, stream } = await host.read(nameOf(digest), range).catch(rethrowUnavailable);
     if (size === digest.size) return stream;
     await leave(stream);
-    throw new Rejection('notFound', `there is no blob ${formatDigest(digest)}: it has another size`);
+    throw new Rejection('notFound', `there is no blob ${formatDigest(digest)}: its size differs`);
   }
 
   return {
@@ -64,7 +64,7 @@ function sizeToReserve({ size }: Digest): number | null {
   const { blobBytes, reservedBytes } = GRPC_LIMITS;
   if (size <= blobBytes) return size <= reservedBytes ? size : null;
   const limit = { name: 'blobBytes', value: blobBytes };
-  throw new Rejection('tooLarge', `a blob has at most ${blobBytes} bytes`, { limit });
+  throw new Rejection('tooLarge', `a blob may have at most ${blobBytes} bytes`, { limit });
 }
 
 /** Closes a stream, which would otherwise stay open at the member that sends it. */

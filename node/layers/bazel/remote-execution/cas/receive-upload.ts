@@ -74,7 +74,7 @@ async function receiveCompressed(
 export function offsetOf(value: bigint, field: string): number {
   const offset = Number(value);
   if (Number.isSafeInteger(offset) && offset >= 0) return offset;
-  throw new Rejection('invalidRequest', `${field} is not within any blob`, { field });
+  throw new Rejection('invalidRequest', `${field} is out of range`, { field });
 }
 
 function gap(expected: number): Rejection {

@@ -29,7 +29,7 @@ export class Uploads {
 
   /** @throws Fault `overloaded` */
   begin(name: string, digest: Digest): Upload {
-    if (this.#uploads.size >= this.#options.max) throw new Fault('overloaded', 'too many uploads are under way');
+    if (this.#uploads.size >= this.#options.max) throw new Fault('overloaded', 'too many uploads are in progress');
     const upload = new Upload(this.#options.idleMs);
     const done = this.#store.put(digest, upload.pieces());
     upload.follow(done.finally(() => this.#uploads.delete(name)));
