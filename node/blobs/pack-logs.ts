@@ -68,7 +68,7 @@ export async function packLogs(folder: string, attempts: readonly AttemptKey[], 
   return { blob: formatName(digest), logs, left, large };
 }
 
-/** Null when the attempt has no output on this node, or none any more. */
+/** Null when this node has no output of the attempt. */
 function findLog(layout: AttemptLayout): FoundLog | null {
   const stdout = look(layout, 'stdout');
   const stderr = look(layout, 'stderr');

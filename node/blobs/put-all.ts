@@ -56,8 +56,8 @@ class HeldBytes {
 
 async function* blobsIn(source: AsyncIterable<Uint8Array>, held: HeldBytes): AsyncGenerator<Uint8Array, void> {
   let count = 0;
-  let come: Uint8Array[] = [];
-  const decoder = new FrameDecoder((blob) => come.push(blob), { maxFrameBytes: LIMITS.batchedBlobBytes });
+  let decoded: Uint8Array[] = [];
+  const decoder = new FrameDecoder((blob) => decoded.push(blob), { maxFrameBytes: LIMITS.batchedBlobBytes });
   for await (const chunk of source) {
     try {
       decoder.push(chunk);
@@ -66,16 +66,16 @@ async function* blobsIn(source: AsyncIterable<Uint8Array>, held: HeldBytes): Asy
         ? new Rejection('invalidRequest', `the batch of blobs is malformed: ${error.message}`)
         : error;
     }
-    count += come.length;
+    count += decoded.length;
     if (count > LIMITS.blobNames) {
       const limit = { name: 'blobNames', value: LIMITS.blobNames };
       throw new Rejection('tooLarge', `a request may contain at most ${limit.value} blobs`, { limit });
     }
-    for (const blob of come) {
+    for (const blob of decoded) {
       await held.add(blob.length);
       yield blob;
     }
-    come = [];
+    decoded = [];
   }
   if (decoder.partialBytes > 0)
     throw new Rejection('invalidRequest', 'the last blob is shorter than its declared length');

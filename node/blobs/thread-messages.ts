@@ -121,7 +121,7 @@ export interface BlobThreadData {
   readonly trees: Omit<JobTreesOptions, 'outputBytes'>;
   readonly logLevel: string;
   readonly network: BulkSettings;
-  /** Other registries whose content may be fetched; left out: none. */
+  /** Other registries whose content may be fetched; default: none. */
   readonly mirrors?: readonly MirroredRegistry[];
   /** Overrides for tests. */
   readonly limits?: Partial<BlobLimits>;

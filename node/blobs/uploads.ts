@@ -29,7 +29,7 @@ interface Upload {
 }
 
 /** Most clients that name no hash before they have sent everything use it. For others the bytes are read again. */
-const HASHED_BY = 'sha256';
+const HASH_FUNCTION = 'sha256';
 
 /**
  * Implements `BlobUploads`. The files of uploads are in the folder `incoming`, which every version empties when it starts,
@@ -50,7 +50,7 @@ export class Uploads {
   async begin(): Promise<string> {
     const { disk, layout, space } = this.#local;
     const { uploads, uploadIdleMs } = this.#limits;
-    const [hash, reservation] = await Promise.all([blobHash(HASHED_BY), space.reserve(0)]);
+    const [hash, reservation] = await Promise.all([blobHash(HASH_FUNCTION), space.reserve(0)]);
     if (this.#open.size >= uploads) {
       const limit = { name: 'blobUploads', value: uploads };
       throw new Rejection('tooManyRequests', `this node has ${uploads} unfinished uploads (blobUploads)`, { limit });
@@ -59,7 +59,7 @@ export class Uploads {
     const expiry = setTimeout(() => this.#expire(id), uploadIdleMs).unref();
     const upload = { path: layout.newIncoming(), hash, space: reservation, expiry, size: 0, inUse: null };
     this.#open.set(id, upload);
-    await this.#use(id, () => this.#orEnd(id, async () => await (await disk.create(upload.path)).close()));
+    await this.#use(id, () => this.#dropOnFailure(id, async () => await (await disk.create(upload.path)).close()));
     return id;
   }
 
@@ -68,13 +68,13 @@ export class Uploads {
       if (at !== null && at !== upload.size) {
         throw new Rejection('conflict', `the upload has ${upload.size} bytes, so it cannot continue at offset ${at}`);
       }
-      const file = await this.#orEnd(id, () => this.#local.disk.append(upload.path));
+      const file = await this.#dropOnFailure(id, () => this.#local.disk.append(upload.path));
       const synced = new SyncedFile(file, this.#limits.syncEveryBytes);
       try {
         for await (const bytes of source) await this.#write(id, upload, synced, bytes);
       } finally {
         // Also when the source failed, so that the client can continue here and `finish` has nothing to sync.
-        await this.#orEnd(id, () => syncAndClose(synced));
+        await this.#dropOnFailure(id, () => syncAndClose(synced));
         upload.space.shrinkTo(upload.size);
       }
       return upload.size;
@@ -91,7 +91,7 @@ export class Uploads {
   async finish(id: string, name: BlobName, options: Omit<PutOptions, 'size'>): Promise<PutResult> {
     const store = () =>
       this.#use(id, async (upload) => {
-        // Whatever happens now, nobody can continue the upload.
+        // From here on the upload cannot be resumed, whatever the outcome.
         this.#open.delete(id);
         await this.#check(upload, name);
         return await this.#local.addVerified(name, upload, options);
@@ -113,7 +113,7 @@ export class Uploads {
 
   /** @throws Rejection `hashMismatch` */
   async #check({ hash, path, size }: Upload, name: BlobName): Promise<void> {
-    if (name.function !== HASHED_BY) {
+    if (name.function !== HASH_FUNCTION) {
       const bytes = readFile({ disk: this.#local.disk, path }, { start: 0, end: size }, this.#limits);
       await consume(name, bytes, this.#limits, async () => {});
     } else if (hash.digest() !== name.hash) throw wrongHash(name);
@@ -124,14 +124,14 @@ export class Uploads {
     if (size > this.#limits.blobBytes) throw tooLarge(this.#limits);
     if (!this.#open.has(id)) throw unknown();
     await upload.space.growTo(size);
-    await this.#orEnd(id, () => file.write(bytes));
+    await this.#dropOnFailure(id, () => file.write(bytes));
     upload.space.wrote(bytes.length);
     upload.hash.update(bytes);
     upload.size = size;
   }
 
   /** After a failed write or sync it is unknown what the file contains, so the upload ends. */
-  async #orEnd<Result>(id: string, work: () => Promise<Result>): Promise<Result> {
+  async #dropOnFailure<Result>(id: string, work: () => Promise<Result>): Promise<Result> {
     try {
       return await work();
     } catch (error) {

@@ -95,7 +95,7 @@ async function startRunner(
   const openTerminal = await chooseOpenTerminal();
   const root = openContainerRoot(launcher).catch((error: unknown) => String(error));
   const remover = createRemover(
-    { logger, removeOfOthers: async (folder) => removeAsRoot(await root, folder) },
+    { logger, removeForeign: async (folder) => removeAsRoot(await root, folder) },
     { folder: layout.removed },
   );
   const retention = createRetention({ remover }, { folder: layout.attempts, limits: options.kept });

@@ -25,7 +25,7 @@ export interface RunnerOptions {
   readonly heldMax: number;
   readonly kept: RetentionLimits;
   readonly disk: DiskWatchOptions;
-  /** That of an idle process whose place it takes, so that the cluster does not notice the change; null: a new one. */
+  /** The incarnation of an idle process that this one replaces unnoticed by the cluster; null for a new one. */
   readonly incarnation: Incarnation | null;
 }
 

@@ -14,7 +14,7 @@ import type { OpenTerminal } from './exec/open-terminal.ts';
 import type { Enclosures } from './launch/enclosure.ts';
 import type { JobProcessesFactory } from './launch/job-processes.ts';
 import type { Launcher } from './launch/launcher.ts';
-import { ifOver, type Lease } from './connection/lease.ts';
+import { ifExpired, type Lease } from './connection/lease.ts';
 import type { MakeInputPipe, MakePipe } from './system/make-pipe.ts';
 import type { FromRunner, ToRunner } from './protocol/messages.ts';
 import type { Assignment } from './protocol/ports.ts';
@@ -132,7 +132,7 @@ export class Runner {
 
   /** Called several times per second. */
   tick(): void {
-    ifOver(this.#dependencies.lease, () => {
+    ifExpired(this.#dependencies.lease, () => {
       const reason = 'its runner had no contact with the cluster until its lease expired';
       this.#loseAll(reason, LEASE_GRACE_MS);
     });

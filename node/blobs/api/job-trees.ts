@@ -81,7 +81,7 @@ export interface JobTreesOptions {
   readonly filesFolder: string;
   /** Maximum total size of the cached files. */
   readonly filesBytes: number;
-  /** Maximum total size of the outputs of one job: what the blobs of this node may take. */
+  /** Maximum total size of the outputs of one job: the blob capacity of this node. */
   readonly outputBytes: number;
 }
 

@@ -103,9 +103,9 @@ export async function receive(
 }
 
 /** @throws Rejection `invalidRequest` when the range is malformed or starts at or after the end of the blob */
-export function cutRange({ start, end }: ByteRange, size: number): ByteRange {
-  const sound = Number.isSafeInteger(start) && Number.isSafeInteger(end) && start >= 0 && end >= start;
-  if (!sound || (start > 0 && start >= size)) {
+export function clampRange({ start, end }: ByteRange, size: number): ByteRange {
+  const isValid = Number.isSafeInteger(start) && Number.isSafeInteger(end) && start >= 0 && end >= start;
+  if (!isValid || (start > 0 && start >= size)) {
     throw new Rejection('invalidRequest', `the range is not within the ${size} bytes of the blob`);
   }
   return { start, end: Math.min(end, size) };

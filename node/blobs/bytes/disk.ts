@@ -62,15 +62,15 @@ const READ_ONLY = constants.O_RDONLY | constants.O_NONBLOCK;
 
 /** @param semaphore limits the number of concurrent operations */
 export function systemDisk(semaphore: Semaphore): Disk {
-  const through = async <Result>(doing: string, work: () => Promise<Result>): Promise<Result> => {
+  const guarded = async <Result>(action: string, work: () => Promise<Result>): Promise<Result> => {
     try {
       return await semaphore.run(work);
     } catch (error) {
-      throw storageError(error, doing);
+      throw storageError(error, action);
     }
   };
-  const ifThere = async <Result>(doing: string, work: () => Promise<Result>): Promise<Result | null> =>
-    await through(doing, async () => {
+  const ifExists = async <Result>(action: string, work: () => Promise<Result>): Promise<Result | null> =>
+    await guarded(action, async () => {
       try {
         return await work();
       } catch (error) {
@@ -80,11 +80,11 @@ export function systemDisk(semaphore: Semaphore): Disk {
     });
   return {
     create: (path) =>
-      through(`writing ${path}`, async () => openFile(await open(path, 'wx', FILE_MODE), { size: 0, path, through })),
+      guarded(`writing ${path}`, async () => openFile(await open(path, 'wx', FILE_MODE), { size: 0, path, guarded })),
     append: (path) =>
-      through(`writing ${path}`, async () => {
+      guarded(`writing ${path}`, async () => {
         const handle = await open(path, constants.O_WRONLY | constants.O_APPEND);
-        return openFile(handle, { size: (await handle.stat()).size, path, through });
+        return openFile(handle, { size: (await handle.stat()).size, path, guarded });
       }),
     writeSmall(path, bytes, by) {
       try {
@@ -96,14 +96,14 @@ export function systemDisk(semaphore: Semaphore): Disk {
       }
     },
     open: (path) =>
-      ifThere(`reading ${path}`, async () => {
+      ifExists(`reading ${path}`, async () => {
         const handle = await open(path, READ_ONLY);
-        return openFile(handle, { size: (await handle.stat()).size, path, through });
+        return openFile(handle, { size: (await handle.stat()).size, path, guarded });
       }),
-    size: (path) => ifThere(`checking ${path}`, async () => (await stat(path)).size),
-    rename: (from, to) => through(`creating ${to}`, () => rename(from, to)),
+    size: (path) => ifExists(`checking ${path}`, async () => (await stat(path)).size),
+    rename: (from, to) => guarded(`creating ${to}`, () => rename(from, to)),
     link: (from, to) =>
-      through(`creating ${to}`, async () => {
+      guarded(`creating ${to}`, async () => {
         try {
           if ((await lstat(from)).nlink > 1) return false;
           await link(from, to);
@@ -113,16 +113,16 @@ export function systemDisk(semaphore: Semaphore): Disk {
           throw error;
         }
       }),
-    remove: (path) => through(`removing ${path}`, () => rm(path, { force: true })),
+    remove: (path) => guarded(`removing ${path}`, () => rm(path, { force: true })),
     makeFolder: (path) =>
-      through(`creating ${path}`, async () => {
+      guarded(`creating ${path}`, async () => {
         await mkdir(path, { recursive: true, mode: FOLDER_MODE });
       }),
-    removeFolder: (path) => through(`removing ${path}`, () => rmdir(path)),
-    syncFolder: (path) => through(`syncing ${path}`, () => syncFolder(path)),
+    removeFolder: (path) => guarded(`removing ${path}`, () => rmdir(path)),
+    syncFolder: (path) => guarded(`syncing ${path}`, () => syncFolder(path)),
     list: async (path) =>
-      (await ifThere(`listing ${path}`, async () => await readdir(path, { withFileTypes: true }))) ?? [],
-    room: (path) => through(`checking the disk space of ${path}`, async () => roomOf(await statfs(path))),
+      (await ifExists(`listing ${path}`, async () => await readdir(path, { withFileTypes: true }))) ?? [],
+    room: (path) => guarded(`checking the disk space of ${path}`, async () => roomOf(await statfs(path))),
     roomNow(path) {
       try {
         return roomNow(path);
@@ -138,27 +138,27 @@ const CANNOT_LINK = new Set(['EXDEV', 'EPERM', 'EMLINK', 'ENOTSUP', 'EOPNOTSUPP'
 interface FileParts {
   readonly size: number;
   readonly path: string;
-  through<Result>(doing: string, work: () => Promise<Result>): Promise<Result>;
+  guarded<Result>(action: string, work: () => Promise<Result>): Promise<Result>;
 }
 
-function openFile(handle: FileHandle, { size, path, through }: FileParts): OpenFile {
+function openFile(handle: FileHandle, { size, path, guarded }: FileParts): OpenFile {
   return {
     size,
     write: (bytes, position) =>
-      through(`writing ${path}`, async () => {
+      guarded(`writing ${path}`, async () => {
         for (let at = 0; at < bytes.length;) {
           const place = position === undefined ? null : position + at;
           at += (await handle.write(bytes, at, bytes.length - at, place)).bytesWritten;
         }
       }),
     read: (length, at) =>
-      through(`reading ${path}`, async () => {
+      guarded(`reading ${path}`, async () => {
         // Not from Node's buffer pool, because the whole ArrayBuffer is transferred to another thread.
         const buffer = new Uint8Array(new ArrayBuffer(length));
         const { bytesRead } = await handle.read(buffer, 0, length, at);
         return bytesRead === length ? buffer : buffer.slice(0, bytesRead);
       }),
-    sync: () => through(`syncing ${path}`, () => handle.datasync()),
+    sync: () => guarded(`syncing ${path}`, () => handle.datasync()),
     close: () => handle.close(),
   };
 }

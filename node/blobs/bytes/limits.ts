@@ -46,7 +46,7 @@ export const BLOB_LIMITS = {
   /** Maximum number of folders in the trees of unfinished jobs; beyond it nothing is evicted. */
   neededFolders: 4_000_000,
   /** Folders that jobs need and that were missing are looked up again after this time. */
-  neededAgainMs: 10_000,
+  neededRetryMs: 10_000,
   /** A use of a blob is recorded only when the last recorded use is at least this old. */
   touchEveryMs: 60_000,
   /** Uses that are recorded in one write. */
@@ -170,7 +170,7 @@ export const BLOB_LIMITS = {
   repairsAtOnce: 2,
   repairBytesPerSecond: 32 * MIB,
   /** A repair copy waits at most this long for client puts and reads to finish. */
-  repairPatienceMs: 2000,
+  repairYieldMs: 2000,
   /** Blobs whose holders are queried together. */
   reviewBatch: 512,
   reviewEveryMs: 10 * 60_000,

@@ -33,7 +33,7 @@ export interface Reservation {
 export class Space {
   readonly #dependencies: SpaceDependencies;
   readonly #options: SpaceOptions;
-  readonly #one = new Semaphore(1);
+  readonly #lock = new Semaphore(1);
   #reserved = 0;
   /** Reserved bytes that the disk still counts as free. */
   #unwritten = 0;
@@ -62,7 +62,7 @@ export class Space {
       unwritten -= fewer;
     };
     const take = async (more: number, moreOnDisk = more): Promise<void> => {
-      await this.#one.run(async () => {
+      await this.#lock.run(async () => {
         await this.#expectDisk(() => (moreOnDisk > 0 ? moreOnDisk + this.#unwritten : 0));
         await this.#makeRoom(more);
         this.#reserved += more;
@@ -81,7 +81,7 @@ export class Space {
     return {
       growTo: async (wanted) => {
         if (wanted <= held) {
-          if (this.#missingOnDisk(0).missing > 0) await this.#one.run(() => this.#expectDisk(() => 0));
+          if (this.#missingOnDisk(0).missing > 0) await this.#lock.run(() => this.#expectDisk(() => 0));
           return;
         }
         const { spaceStepBytes } = this.#options.limits;
@@ -97,7 +97,7 @@ export class Space {
 
   /** Evicts blobs if the disk has no room for this many bytes. @throws Fault `diskFull` */
   async expectDisk(bytes: number): Promise<void> {
-    await this.#one.run(() => this.#expectDisk(() => bytes + this.#unwritten));
+    await this.#lock.run(() => this.#expectDisk(() => bytes + this.#unwritten));
   }
 
   async #makeRoom(bytes: number): Promise<void> {

@@ -3,7 +3,7 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { type ByteRange, cutRange, verified } from '../bytes/blob-bytes.ts';
+import { type ByteRange, clampRange, verified } from '../bytes/blob-bytes.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore, OpenBlob } from '../local/local-store.ts';
@@ -62,7 +62,7 @@ export class RemoteBlobs {
     const found = await this.#find(name, range, this.#candidates(name));
     if (found === null) this.throwMissing(name);
     const { size } = found.blob;
-    const part = cutRange(range, size);
+    const part = clampRange(range, size);
     const isWhole = part.start === 0 && part.end === size;
     if (!isWhole) return { size, stream: this.#follow(name, part, found) };
     const isLarge = this.#parts.pieces.isReadable(name, size);
@@ -199,7 +199,7 @@ export class RemoteBlobs {
         for await (const chunk of this.#follow(name, { start: 0, end: size }, found)) {
           at += chunk.length;
           yield chunk;
-          // Fetching starts from the beginning, which is not worth it any more in the second half.
+          // Fetching starts from the beginning, which no longer pays off in the second half.
           if (watch.hasOthers && at < size / 2) break;
         }
       }

@@ -43,7 +43,7 @@ export class Repair {
   readonly #parts: RepairDependencies;
   readonly #options: RepairOptions;
   readonly #rate: RateLimiter;
-  readonly #atOnce: Semaphore;
+  readonly #semaphore: Semaphore;
   readonly #noted = new Map<string, BlobName>();
   readonly #lost = new Map<string, BlobName>();
   #all: 'wanted' | 'done' = 'wanted';
@@ -60,7 +60,7 @@ export class Repair {
     this.#parts = dependencies;
     this.#options = options;
     this.#rate = new RateLimiter(options.limits.repairBytesPerSecond, dependencies.clock, sleep);
-    this.#atOnce = new Semaphore(options.limits.repairsAtOnce);
+    this.#semaphore = new Semaphore(options.limits.repairsAtOnce);
   }
 
   get figures() {
@@ -94,20 +94,20 @@ export class Repair {
   async run(): Promise<void> {
     const { limits } = this.#options;
     let pause = 0;
-    let lookedAt = Number.NEGATIVE_INFINITY;
+    let reviewedAt = Number.NEGATIVE_INFINITY;
     while (!this.#stopped) {
-      await this.#rest(pause);
+      await this.#waitForWork(pause);
       if (this.#isStopped()) return;
       await sleep(limits.reviewDelayMs);
       const { clock, holders, logger } = this.#parts;
       const members = holders.fingerprint(clock());
-      const isDue = members !== this.#seen || clock() - lookedAt >= limits.reviewEveryMs;
+      const isDue = members !== this.#seen || clock() - reviewedAt >= limits.reviewEveryMs;
       if (isDue) this.#all = 'wanted';
       this.#seen = members;
       try {
-        const isAllWell = await this.#look();
-        if (isDue) lookedAt = clock();
-        pause = this.#pauseAfter(isAllWell);
+        const isComplete = await this.#runRound();
+        if (isDue) reviewedAt = clock();
+        pause = this.#pauseAfter(isComplete);
       } catch (error) {
         if (!this.#isStopped())
           logger.warn({ err: error }, 'a review of the copies of blobs failed; it will be retried');
@@ -150,15 +150,15 @@ export class Repair {
     return this.#stopped;
   }
 
-  #pauseAfter(isAllWell: boolean): number {
+  #pauseAfter(isComplete: boolean): number {
     const { limits } = this.#options;
     const { clock, holders } = this.#parts;
     const gone = holders.nextGoneAt(clock());
-    const next = isAllWell ? limits.reviewEveryMs : limits.retryMs;
+    const next = isComplete ? limits.reviewEveryMs : limits.retryMs;
     return gone === null ? next : Math.min(next, gone - clock() + 1);
   }
 
-  async #rest(ms: number): Promise<void> {
+  async #waitForWork(ms: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
     if (!this.#isWoken) await withTimeout(promise, ms);
@@ -166,13 +166,13 @@ export class Repair {
   }
 
   /** @returns whether nothing is left to do */
-  async #look(): Promise<boolean> {
+  async #runRound(): Promise<boolean> {
     const { local } = this.#parts;
-    const lost = await this.#bringBack();
+    const lost = await this.#restoreLost();
     if (this.#all === 'wanted') {
       this.#all = 'done';
       this.#noted.clear();
-      return (await this.#lookAtAll()) && lost;
+      return (await this.#reviewAll()) && lost;
     }
     const names = [...this.#noted.values()];
     this.#noted.clear();
@@ -187,7 +187,7 @@ export class Repair {
     return incomplete.length === 0 && lost;
   }
 
-  async #lookAtAll(): Promise<boolean> {
+  async #reviewAll(): Promise<boolean> {
     const { local } = this.#parts;
     let missing = 0;
     let after: BlobName | null = null;
@@ -207,7 +207,7 @@ export class Repair {
     const { self, holders, clock } = this.#parts;
     const all = holders.all(clock());
     const wanted = blobs.map((blob) => ({ blob, at: wantedHolders(blob.name, all, this.#options.copies) }));
-    const answers = await this.#ask(wanted);
+    const answers = await this.#queryHoldings(wanted);
     const incomplete = new Set<BlobName>();
     const work = wanted.map(async ({ blob, at }) => {
       const others = at.filter((id) => id !== self);
@@ -215,7 +215,7 @@ export class Repair {
       if (holdings.includes('unknown')) incomplete.add(blob.name);
       for (const [position, id] of others.entries()) {
         if (holdings[position] !== 'none') continue;
-        if (!(await this.#give(id, blob))) incomplete.add(blob.name);
+        if (!(await this.#copyTo(id, blob))) incomplete.add(blob.name);
       }
       if (!at.includes(self) && others.length > 0 && !incomplete.has(blob.name))
         await this.#removeSurplus(blob, others);
@@ -228,7 +228,7 @@ export class Repair {
    * The answer of each member for the blobs that it should hold. Members that cannot be asked are missing from the
    * result.
    */
-  async #ask(
+  async #queryHoldings(
     wanted: readonly { readonly blob: IndexedBlob; readonly at: readonly NodeId[] }[],
   ): Promise<ReadonlyMap<NodeId, ReadonlyMap<BlobName, Holding>>> {
     const { self, peers, logger } = this.#parts;
@@ -254,11 +254,11 @@ export class Repair {
     return answers;
   }
 
-  async #give(at: NodeId, { name, size, lastUse }: IndexedBlob): Promise<boolean> {
+  async #copyTo(at: NodeId, { name, size, lastUse }: IndexedBlob): Promise<boolean> {
     const { peers, logger, now } = this.#parts;
-    return await this.#atOnce.run(async () => {
+    return await this.#semaphore.run(async () => {
       if (this.#isStopped()) return false;
-      await this.#inIdle();
+      await this.#waitForIdle();
       await this.#rate.take(size);
       try {
         await peers.take(at, name, size, lastUse > now() ? lastUse : null);
@@ -272,9 +272,9 @@ export class Repair {
   }
 
   /** Client requests have priority, up to a maximum delay. */
-  async #inIdle(): Promise<void> {
+  async #waitForIdle(): Promise<void> {
     const { clock, active } = this.#parts;
-    const until = clock() + this.#options.limits.repairPatienceMs;
+    const until = clock() + this.#options.limits.repairYieldMs;
     while (active() > 0 && clock() < until && !this.#isStopped()) await sleep(10);
   }
 
@@ -284,11 +284,11 @@ export class Repair {
     const idleMs = now() - lastUse;
     // A negative value means that the blob must be kept until later and was not used since; the other holders keep it.
     if (idleMs >= 0 && idleMs < this.#options.limits.surplusAfterMs) return;
-    const [isSure] = await this.#areSure([name], others);
-    if (isSure === true && (await local.remove(name))) this.#removed += 1;
+    const [isConfirmed] = await this.#confirmCopies([name], others);
+    if (isConfirmed === true && (await local.remove(name))) this.#removed += 1;
   }
 
-  async #areSure(names: readonly BlobName[], others: readonly NodeId[]): Promise<readonly boolean[]> {
+  async #confirmCopies(names: readonly BlobName[], others: readonly NodeId[]): Promise<readonly boolean[]> {
     const { peers } = this.#parts;
     const { keepMs } = this.#options.limits;
     const answers = await Promise.all(others.map((id) => peers.have(id, names, keepMs).catch(() => null)));
@@ -319,7 +319,7 @@ export class Repair {
   }
 
   /** @returns whether no lost blob is left that could be restored */
-  async #bringBack(): Promise<boolean> {
+  async #restoreLost(): Promise<boolean> {
     const { self, local, holders, clock, fetch, logger } = this.#parts;
     const all = holders.all(clock());
     for (const [key, name] of this.#lost) {

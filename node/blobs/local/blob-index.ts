@@ -50,7 +50,7 @@ const ROW_VERSIONS = { file: 1, inline: 2 } as const;
 const NOTHING = new Uint8Array(0);
 const NO_BLOBS: Totals = { blobs: 0, bytes: 0 };
 /** Up to this many rows are read synchronously, which takes some microseconds each; more are read on other threads. */
-const FEW = 64;
+const SYNC_READS_MAX = 64;
 
 /**
  * The blobs on this node by name and by last use, and the bytes of small blobs. Rows of files can be rebuilt from the
@@ -58,7 +58,7 @@ const FEW = 64;
  * Changes are written in the order in which they are requested.
  */
 export class BlobIndex {
-  /** A new id when the index was recreated, which tells other members that blobs stored here may be gone. */
+  /** A new id when the index was recreated, which signals to other members that blobs stored here may be gone. */
   readonly storeId: string;
   readonly #location: string;
   #database: Database<Uint8Array>;
@@ -112,7 +112,7 @@ export class BlobIndex {
   async rows(names: readonly BlobName[]): Promise<(BlobRow | null)[]> {
     const keys = names.map(blobKey);
     const values = await this.#reading(() =>
-      keys.length > FEW ? this.#database.getMany(keys) : keys.map((key) => this.#database.getSync(key)),
+      keys.length > SYNC_READS_MAX ? this.#database.getMany(keys) : keys.map((key) => this.#database.getSync(key)),
     );
     return values.map((value) => (value === undefined ? null : decodeRow(value)));
   }
@@ -269,10 +269,10 @@ export class BlobIndex {
   async #reopen(): Promise<void> {
     // A write that arrives after the end fails too, which must not open the database again.
     if (this.#isClosed) return;
-    await (this.#reopening ??= this.#openAgain().finally(() => (this.#reopening = null)));
+    await (this.#reopening ??= this.#closeAndOpen().finally(() => (this.#reopening = null)));
   }
 
-  async #openAgain(): Promise<void> {
+  async #closeAndOpen(): Promise<void> {
     await this.#database.close();
     this.#database = await openDatabase<Uint8Array>(this.#location, OPTIONS);
     // The failed write may have reached the disk.

@@ -51,10 +51,10 @@ export class Eviction {
           continue;
         }
       }
-      const looked = this.#lookAt(batch, bytes - freed);
-      if (looked.last === null) break;
-      after = looked.last;
-      freed += await this.#freeOf(looked.unneeded, bytes - freed);
+      const classified = this.#classify(batch, bytes - freed);
+      if (classified.last === null) break;
+      after = classified.last;
+      freed += await this.#evictFrom(classified.unneeded, bytes - freed);
     }
     if (freed === 0) this.#pausedUntil = now() + this.#limits.evictionPauseMs;
     return freed;
@@ -69,7 +69,7 @@ export class Eviction {
   }
 
   /** Selects up to twice the required bytes, because some of the blobs may turn out to be needed. */
-  #lookAt(batch: readonly IndexedBlob[], bytes: number) {
+  #classify(batch: readonly IndexedBlob[], bytes: number) {
     const unneeded: IndexedBlob[] = [];
     let last: IndexedBlob | null = null;
     let sum = 0;
@@ -83,7 +83,7 @@ export class Eviction {
     return { unneeded, last };
   }
 
-  async #freeOf(blobs: readonly IndexedBlob[], bytes: number): Promise<number> {
+  async #evictFrom(blobs: readonly IndexedBlob[], bytes: number): Promise<number> {
     const { needed, mayEvict, remove } = this.#dependencies;
     if (blobs.length === 0) return 0;
     const allowed = await mayEvict(blobs.map(({ name }) => name));

@@ -1,7 +1,7 @@
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { type ByteRange, cutRange, verified } from '../bytes/blob-bytes.ts';
+import { type ByteRange, clampRange, verified } from '../bytes/blob-bytes.ts';
 import { BlobFiles } from './blob-files.ts';
 import type { BlobIndex, BlobRow } from './blob-index.ts';
 import type { BlobLayout } from './blob-layout.ts';
@@ -64,7 +64,7 @@ export interface StoreHooks {
 }
 
 /** For a single node: no blob has to be on another one. */
-const ALONE: StoreHooks = {
+const STANDALONE_HOOKS: StoreHooks = {
   needed: { mark: async () => true, has: () => false, forgetStale: () => false },
   mayEvict: async (names) => names.map(() => true),
   onLost: () => {},
@@ -87,7 +87,7 @@ export class LocalStore {
   readonly #stored: StoredBlobs;
   readonly #puts: BlobPuts;
   readonly #pins: Pins;
-  #hooks = ALONE;
+  #hooks = STANDALONE_HOOKS;
 
   constructor({ layout, disk, index, now }: LocalStoreDependencies, { capacityBytes, limits }: LocalStoreOptions) {
     this.layout = layout;
@@ -121,7 +121,7 @@ export class LocalStore {
   }
 
   setHooks(hooks: Partial<StoreHooks>): void {
-    this.#hooks = { ...ALONE, ...hooks };
+    this.#hooks = { ...STANDALONE_HOOKS, ...hooks };
   }
 
   /** Blobs found to be damaged since the start. */
@@ -201,9 +201,9 @@ export class LocalStore {
   /** Like `open`, but returns null instead of throwing `notFound`. */
   async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
     const row = await this.#stored.find(name);
-    if (row === null || !(await this.#stored.isWhereItWas(name, row))) return null;
+    if (row === null || !(await this.#stored.isInPlace(name, row))) return null;
     const { size } = row;
-    const { start, end } = cutRange(range, size);
+    const { start, end } = clampRange(range, size);
     if (!this.#stored.isNoted(row, this.#now())) await this.use(name, null);
     if (size <= this.#limits.shortBytes) {
       const bytes = await this.#stored.readSmall(name, row);
@@ -217,7 +217,7 @@ export class LocalStore {
   /** The unverified bytes as they are on the disk; null when the blob is absent. This does not count as a use. */
   async readUnchecked(name: BlobName): Promise<AsyncIterable<Uint8Array> | null> {
     const row = await this.index.row(name);
-    if (row === null || !(await this.#stored.isWhereItWas(name, row))) return null;
+    if (row === null || !(await this.#stored.isInPlace(name, row))) return null;
     return this.#stored.bytesOf(name, row);
   }
 

@@ -148,7 +148,7 @@ export class NeededBlobs {
 
   #retryMissing(): void {
     const now = this.#dependencies.clock();
-    if (this.#missing.size === 0 || now - this.#retriedAt < this.#limits.neededAgainMs) return;
+    if (this.#missing.size === 0 || now - this.#retriedAt < this.#limits.neededRetryMs) return;
     this.#retriedAt = now;
     for (const [hash, folder] of this.#missing) this.#unread.set(hash, folder);
     this.#missing.clear();

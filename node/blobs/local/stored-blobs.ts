@@ -83,7 +83,7 @@ export class StoredBlobs {
       const row = await this.#index.row(name);
       if (row === null) return null;
       // The blob may have been removed while it was read, and stored again since.
-      if (row.size <= this.#limits.shortBytes && (await this.#readRight(name, row)) !== null) return null;
+      if (row.size <= this.#limits.shortBytes && (await this.#readVerified(name, row)) !== null) return null;
       await this.#index.remove(name, row);
       if (!row.inline) await this.#files.setAside(name);
       return row;
@@ -110,7 +110,7 @@ export class StoredBlobs {
   /** Verified before the first byte is returned: an unsynced blob that the disk lost counts as never stored. */
   async readSmall(name: BlobName, known: BlobRow): Promise<Uint8Array<ArrayBuffer> | null> {
     for (let row: BlobRow | null = known; row !== null; row = await this.#index.row(name)) {
-      const bytes = await this.#readRight(name, row);
+      const bytes = await this.#readVerified(name, row);
       if (bytes !== null) return bytes;
       await this.setAside(name);
     }
@@ -130,7 +130,7 @@ export class StoredBlobs {
   }
 
   /** Null when the bytes of a small blob do not match its hash. */
-  async #readRight(name: BlobName, row: BlobRow): Promise<Uint8Array<ArrayBuffer> | null> {
+  async #readVerified(name: BlobName, row: BlobRow): Promise<Uint8Array<ArrayBuffer> | null> {
     try {
       return await gather(name, this.bytesOf(name, row), row.size);
     } catch (error) {
@@ -145,7 +145,7 @@ export class StoredBlobs {
   }
 
   /** False when the file was removed by hand or has just been evicted. */
-  async isWhereItWas(name: BlobName, { inline }: BlobRow): Promise<boolean> {
+  async isInPlace(name: BlobName, { inline }: BlobRow): Promise<boolean> {
     if (inline || (await this.#files.size(name)) !== null) return true;
     await this.forgetIfGone(name);
     return false;

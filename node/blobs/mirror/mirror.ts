@@ -37,7 +37,7 @@ export class Mirror implements RegistryMirror {
   readonly #client: RegistryClient;
   readonly #fetches = new Map<string, Promise<void>>();
   /** Members that could not fetch from a registry, and until when others are asked instead. */
-  readonly #unable = new Map<string, number>();
+  readonly #avoided = new Map<string, number>();
 
   constructor(dependencies: MirrorDependencies, { registries, limits }: MirrorOptions) {
     this.#parts = dependencies;
@@ -69,12 +69,12 @@ export class Mirror implements RegistryMirror {
       try {
         return await (id === self ? this.fetch(content) : peers.mirror(id, content));
       } catch (error) {
-        if (isAnswerOfRegistry(error)) throw error;
+        if (isRegistryResponse(error)) throw error;
         if (id === self) {
           if (!isUnreachable(error)) throw error;
           ownFailure = error;
         }
-        if (!isBusy(error)) this.#unable.set(`${registry} ${id}`, clock() + this.#limits.mirrorAvoidMs);
+        if (!isBusy(error)) this.#avoided.set(`${registry} ${id}`, clock() + this.#limits.mirrorAvoidMs);
         const blob = formatName(content.name);
         logger.info({ blob, at: id, err: error }, 'a member could not fetch from a registry; trying the next one');
       }
@@ -132,14 +132,14 @@ export class Mirror implements RegistryMirror {
     const now = clock();
     const reachable = new Set([self, ...holders.reachable()]);
     const ranked = rankHolders(name, holders.all(now)).filter((id) => reachable.has(id));
-    const able = ranked.filter((id) => (this.#unable.get(`${repository.registry} ${id}`) ?? 0) <= now);
-    // If nobody was able, the registry has probably failed.
-    return able.length === 0 ? ranked.slice(0, 1) : able.slice(0, this.#limits.mirrorMembers);
+    const eligible = ranked.filter((id) => (this.#avoided.get(`${repository.registry} ${id}`) ?? 0) <= now);
+    // If no member could fetch it, the registry has probably failed.
+    return eligible.length === 0 ? ranked.slice(0, 1) : eligible.slice(0, this.#limits.mirrorMembers);
   }
 }
 
 /** Not that of the member, which may be of an earlier version or not mirror the registry. */
-function isAnswerOfRegistry(error: unknown): boolean {
+function isRegistryResponse(error: unknown): boolean {
   return error instanceof Rejection && (error.code === 'notFound' || error.code === 'forbidden');
 }
 

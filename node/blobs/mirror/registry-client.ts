@@ -99,7 +99,7 @@ export class RegistryClient {
     throw new Fault('peerUnreachable', `${url.host} redirected more than ${REDIRECTS_MAX} times`);
   }
 
-  /** Asks for a token as anybody gets it (https://distribution.github.io/distribution/spec/auth/token/). */
+  /** Requests an anonymous token (https://distribution.github.io/distribution/spec/auth/token/). */
   async #fetchToken(from: URL, challenge: string, signal: AbortSignal): Promise<string> {
     const [, fields = ''] = /(?:^|,\s*)Bearer\s+(.*)$/i.exec(challenge) ?? [];
     const { realm, ...query } = Object.fromEntries(

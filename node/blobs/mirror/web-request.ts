@@ -57,7 +57,7 @@ export async function sendRequest(url: URL, wanted: WebRequest): Promise<Incomin
     if (request.reusedSocket && isReset(cause)) return await sendRequest(url, wanted);
     throw cause instanceof Rejection ? cause : unreachableHost(url, cause);
   }
-  // An error while nobody reads is thrown to the next reader.
+  // An error between reads is thrown to the next reader.
   answer.on('error', () => {});
   return answer;
 }

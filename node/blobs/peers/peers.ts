@@ -68,7 +68,7 @@ export class Peers {
     const both = AbortSignal.any([leave.signal, signal]);
     const chunks = this.#network.open(from, request, both, this.#stallMs)[Symbol.asyncIterator]();
     const first = await chunks.next();
-    if (first.done === true) throw cutShort();
+    if (first.done === true) throw truncatedError();
     const close = (): void => leave.abort(new Fault('peerUnreachable', 'the reader closed the stream'));
     return { size: decodeHead(first.value).size, stream: rest(chunks, close), close };
   }
@@ -117,13 +117,13 @@ export class Peers {
   /** Asks a member to fetch the blob from this node. Resolves once it is durable there. */
   async take(at: NodeId, name: BlobName, size: number, keepUntil: number | null): Promise<void> {
     const request = encodeBulk({ kind: 'take', name, size, keepUntil });
-    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw cutShort();
+    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw truncatedError();
   }
 
   /** Asks a member to fetch content from another registry. Resolves once it is durable there. */
   async mirror(at: NodeId, { repository, kind, name }: MirroredContent): Promise<void> {
     const request = encodeBulk({ kind: 'mirror', repository, content: kind, name });
-    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw cutShort();
+    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw truncatedError();
   }
 
   /** Null when the member has no such result. */
@@ -138,7 +138,7 @@ export class Peers {
   async #last<Answer>(at: NodeId, request: Uint8Array, decode: (bytes: Uint8Array) => Answer): Promise<Answer> {
     let last: Answer | null = null;
     for await (const chunk of this.#network.open(at, request, NEVER, this.#stallMs)) last = decode(chunk);
-    if (last === null) throw cutShort();
+    if (last === null) throw truncatedError();
     return last;
   }
 }
@@ -157,7 +157,7 @@ async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array<ArrayBuffer>,
   if (bytes.length > 0) yield new Uint8Array(bytes);
 }
 
-function cutShort(): Fault {
+function truncatedError(): Fault {
   return new Fault('peerUnreachable', 'the answer of the member is incomplete');
 }
 

@@ -25,7 +25,7 @@ export class Assigners {
   readonly #parts: AssignersDependencies;
   readonly #limits: BlobLimits;
   /** Members that failed to answer, and until when they are not asked again. */
-  readonly #unable = new Map<NodeId, number>();
+  readonly #avoided = new Map<NodeId, number>();
 
   constructor(dependencies: AssignersDependencies, limits: BlobLimits) {
     this.#parts = dependencies;
@@ -37,13 +37,13 @@ export class Assigners {
     const ranked = rankHolders(request.name, [self, ...holders.reachable()]).slice(0, this.#limits.assigners);
     for (const id of ranked) {
       if (id === self) break;
-      if ((this.#unable.get(id) ?? 0) > clock()) continue;
+      if ((this.#avoided.get(id) ?? 0) > clock()) continue;
       try {
         return await peers.assignPieces(id, request, this.#limits.assignMs);
       } catch (error) {
         // Members of an earlier version cannot assign pieces, but they send them.
         logger.debug({ at: id, err: error }, 'a member did not assign pieces of a blob');
-        this.#unable.set(id, clock() + this.#limits.avoidMs);
+        this.#avoided.set(id, clock() + this.#limits.avoidMs);
       }
     }
     return await distributions.assign(self, request);

@@ -99,7 +99,7 @@ export class Distribution {
   }
 
   /** The number of other members that want the blob and do not have it yet. */
-  receiversBeside(id: NodeId): number {
+  otherReceivers(id: NodeId): number {
     return this.#members.entries().reduce((count, [other, { reportedAt }]) => {
       return other === id || reportedAt === null ? count : count + 1;
     }, 0);

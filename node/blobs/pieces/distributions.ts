@@ -54,7 +54,7 @@ export class Distributions {
     const reachable = new Set([self, ...holders.reachable()]);
     const { distribution } = entry;
     const assigned = distribution.assign(to, request, { wanted: request.wanted, reachable, now: clock() });
-    return { assigned, receivers: distribution.receiversBeside(to) };
+    return { assigned, receivers: distribution.otherReceivers(to) };
   }
 
   #entryFor({ name, pieceBytes, have }: PiecesRequest): Entry {

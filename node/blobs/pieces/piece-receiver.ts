@@ -60,7 +60,7 @@ export class PieceReceiver {
 
   /**
    * Resolves when the blob has all its pieces. Nothing is written to it afterwards, even after an error.
-   * @throws the reason of the signal; Fault `timedOut` when nothing arrives any more, `diskFull`, `diskFailed`
+   * @throws the reason of the signal; Fault `timedOut` when the transfer stalls, `diskFull`, `diskFailed`
    */
   async run(): Promise<void> {
     const { piecesReceived, pieceRetryMs, pieceReportMs } = this.#limits;

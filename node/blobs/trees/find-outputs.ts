@@ -11,14 +11,14 @@ const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP']);
 const OUTSIDE = '..';
 
 /** How folders and single entries are looked at. */
-export interface Look {
+export interface Inspector {
   /** As `scanFolder`. */
   scan(folder: string): AsyncIterable<ScannedEntry>;
   /** As `describeAt`. */
   describe(source: string, path: string): ScannedEntry;
 }
 
-const PLAIN_LOOK: Look = { scan: scanFolder, describe: describeAt };
+const PLAIN_INSPECTOR: Inspector = { scan: scanFolder, describe: describeAt };
 
 /**
  * The outputs to keep: each path once, folders before their contents. Symbolic links with absolute targets in the folders
@@ -27,10 +27,10 @@ const PLAIN_LOOK: Look = { scan: scanFolder, describe: describeAt };
  */
 export async function* findOutputs(
   places: Pick<OutputPlaces, 'work' | 'outputs' | 'patterns'>,
-  look: Look = PLAIN_LOOK,
+  inspector: Inspector = PLAIN_INSPECTOR,
 ): AsyncGenerator<ScannedEntry, void> {
   let roots: readonly string[] | null = null;
-  for await (const entry of entriesIn(places, look)) {
+  for await (const entry of entriesIn(places, inspector)) {
     if (entry.kind !== 'symlink' || !entry.target.startsWith('/')) yield entry;
     else yield { ...entry, target: relativeTarget(entry, (roots ??= rootsOf(places))) };
   }
@@ -42,7 +42,7 @@ export function foldersOf({ work, outputs }: Pick<OutputPlaces, 'work' | 'output
 
 /** Both folders have one tree. A process may know them by their path without symbolic links. */
 function rootsOf({ work, outputs }: Pick<OutputPlaces, 'work' | 'outputs'>): readonly string[] {
-  return foldersOf({ work, outputs }).flatMap((folder) => [folder, ifThere(() => realpathSync(folder)) ?? folder]);
+  return foldersOf({ work, outputs }).flatMap((folder) => [folder, ifExists(() => realpathSync(folder)) ?? folder]);
 }
 
 function relativeTarget(
@@ -63,15 +63,15 @@ function relativeTarget(
  */
 async function* entriesIn(
   { work, outputs, patterns }: Pick<OutputPlaces, 'work' | 'outputs' | 'patterns'>,
-  look: Look,
+  inspector: Inspector,
 ): AsyncGenerator<ScannedEntry, void> {
   const known = new Map<string, ScannedEntry['kind']>();
-  for await (const entry of isFolder(work) ? matching(work, patterns, look, known) : []) {
+  for await (const entry of isFolder(work) ? matching(work, patterns, inspector, known) : []) {
     known.set(entry.path, entry.kind);
     yield entry;
   }
   if (outputs === null || !isFolder(outputs)) return;
-  for await (const entry of look.scan(outputs)) {
+  for await (const entry of inspector.scan(outputs)) {
     const before = known.get(entry.path);
     if (before === 'directory' && entry.kind === 'directory') continue;
     if (before !== undefined) throw invalid(`${entry.path} is both in QUORATE_OUTPUTS and among the outputs`);
@@ -85,21 +85,21 @@ type Known = ReadonlyMap<string, ScannedEntry['kind']>;
 async function* matching(
   work: string,
   patterns: readonly string[],
-  look: Look,
+  inspector: Inspector,
   known: Known,
 ): AsyncGenerator<ScannedEntry, void> {
-  const { named, globs, roots, linked } = sortOut(work, patterns, look);
+  const { named, globs, roots, linked } = classifyPatterns(work, patterns, inspector);
   const isWanted = (path: string): boolean => named.has(path) || globs.some((matches) => matches(path));
   for (const root of outermost(roots)) {
     let within = named.has('') ? '' : null;
-    for await (const entry of from(work, root, look)) {
+    for await (const entry of from(work, root, inspector)) {
       const isInside = within !== null && entry.path.startsWith(within);
       if (!isInside && !isWanted(entry.path)) continue;
       if (!isInside) within = entry.kind === 'directory' ? `${entry.path}/` : null;
       yield entry;
     }
   }
-  for (const link of linked) yield* behindLink(work, link, look, known);
+  for (const link of linked) yield* entriesThroughLink(work, link, inspector, known);
 }
 
 /** Outputs that were named by a path through a symbolic link. */
@@ -111,14 +111,14 @@ interface Linked {
 }
 
 /** Keeps the entries at the path by which they were named, with a folder in place of the link. */
-async function* behindLink(
+async function* entriesThroughLink(
   work: string,
   { path, target, matches }: Linked,
-  look: Look,
+  inspector: Inspector,
   known: Known,
 ): AsyncGenerator<ScannedEntry, void> {
   let within: string | null = null;
-  for await (const entry of from(work, target, look)) {
+  for await (const entry of from(work, target, inspector)) {
     const named = posix.join(path, posix.relative(target, entry.path));
     const isInside = within !== null && named.startsWith(within);
     if (!isInside && !matches(named)) continue;
@@ -136,7 +136,7 @@ async function* behindLink(
  * `OUTSIDE`: out of the work folder.
  */
 function targetOf(work: string, path: string): string | null {
-  const real = ifThere(() => realpathSync(join(work, path)));
+  const real = ifExists(() => realpathSync(join(work, path)));
   if (real === null) return null;
   const target = posix.relative(realpathSync(work), real);
   return target.startsWith('../') ? OUTSIDE : target;
@@ -148,7 +148,7 @@ function foldersAbove(path: string): readonly string[] {
 }
 
 /** Separates paths that exist literally from glob patterns, and finds the folders to search. The work folder is ''. */
-function sortOut(work: string, patterns: readonly string[], look: Look) {
+function classifyPatterns(work: string, patterns: readonly string[], inspector: Inspector) {
   const named = new Set<string>();
   const globs: PathPattern[] = [];
   const roots = new Set<string>();
@@ -156,13 +156,13 @@ function sortOut(work: string, patterns: readonly string[], look: Look) {
   for (const written of patterns) {
     const pattern = posix.normalize(written).replace(/\/$/, '');
     const path = pattern === '.' ? '' : pattern;
-    if (path === '' || entryAt(work, path, look) !== null) {
+    if (path === '' || entryAt(work, path, inspector) !== null) {
       named.add(path);
       roots.add(path);
       continue;
     }
     const base = fixedPartOf(pattern);
-    const isPlain = base === '' || (base !== pattern && entryAt(work, base, look)?.kind === 'directory');
+    const isPlain = base === '' || (base !== pattern && entryAt(work, base, inspector)?.kind === 'directory');
     const target = isPlain ? base : targetOf(work, base);
     if (target === null) continue;
     if (target === OUTSIDE) {
@@ -193,26 +193,26 @@ function outermost(paths: ReadonlySet<string>): readonly string[] {
 }
 
 /** The entry at a path, followed by its contents. */
-async function* from(work: string, path: string, look: Look): AsyncGenerator<ScannedEntry, void> {
-  if (path === '') return yield* look.scan(work);
-  const entry = entryAt(work, path, look);
+async function* from(work: string, path: string, inspector: Inspector): AsyncGenerator<ScannedEntry, void> {
+  if (path === '') return yield* inspector.scan(work);
+  const entry = entryAt(work, path, inspector);
   if (entry === null) return;
   yield entry;
   if (entry.kind !== 'directory') return;
-  for await (const found of look.scan(join(work, path))) yield { ...found, path: posix.join(path, found.path) };
+  for await (const found of inspector.scan(join(work, path))) yield { ...found, path: posix.join(path, found.path) };
 }
 
 /** The job may have replaced or removed the folder. */
 function isFolder(path: string): boolean {
-  return ifThere(() => lstatSync(path).isDirectory()) ?? false;
+  return ifExists(() => lstatSync(path).isDirectory()) ?? false;
 }
 
 /** Null when there is no such entry or its path leads through a symbolic link. */
-function entryAt(work: string, path: string, look: Look): ScannedEntry | null {
+function entryAt(work: string, path: string, inspector: Inspector): ScannedEntry | null {
   for (let end = path.indexOf('/'); end !== -1; end = path.indexOf('/', end + 1)) {
     if (!isFolder(join(work, path.slice(0, end)))) return null;
   }
-  return ifThere(() => look.describe(join(work, path), path));
+  return ifExists(() => inspector.describe(join(work, path), path));
 }
 
 /** The folders of a pattern before its first part with a wildcard. */
@@ -222,7 +222,7 @@ function fixedPartOf(pattern: string): string {
   return first === -1 ? pattern : parts.slice(0, first).join('/');
 }
 
-function ifThere<Result>(find: () => Result): Result | null {
+function ifExists<Result>(find: () => Result): Result | null {
   try {
     return find();
   } catch (error) {

@@ -51,12 +51,12 @@ export interface InputFile {
  * All cached files have this modification time. A job that runs as root can change them despite their read-only mode,
  * and then the time differs. Copies have it, too, because programs such as `make` compare times.
  */
-const MADE_AT = new Date(Date.UTC(2000, 0, 1));
+const INPUT_MTIME = new Date(Date.UTC(2000, 0, 1));
 /**
  * The time of the files of a job's caches. It is older than that of the inputs, so that programs such as `make` do not
  * take a cached result for newer than its source.
  */
-const CACHED_AT = new Date(Date.UTC(1999, 0, 1));
+const CACHE_MTIME = new Date(Date.UTC(1999, 0, 1));
 const OWNER_MAY_WRITE = 0o200;
 const UNFINISHED = '.part';
 /** Fails if there is something at the path, also a link. Shares the bytes on file systems that can. */
@@ -230,7 +230,7 @@ export class InputFiles {
     try {
       await this.#write(digest, unfinished);
       chmodSync(unfinished, KINDS[kind].mode);
-      utimesSync(unfinished, MADE_AT, MADE_AT);
+      utimesSync(unfinished, INPUT_MTIME, INPUT_MTIME);
       renameSync(unfinished, path);
     } catch (error) {
       await rm(unfinished, { force: true });
@@ -280,7 +280,7 @@ type Copied = Exclude<InputSharing, 'shared'>;
 
 function finishCopy(path: string, kind: FileKind, sharing: Copied): void {
   if (sharing !== 'own') chmodSync(path, KINDS[kind].mode | OWNER_MAY_WRITE);
-  const time = sharing === 'cache' ? CACHED_AT : MADE_AT;
+  const time = sharing === 'cache' ? CACHE_MTIME : INPUT_MTIME;
   lutimesSync(path, time, time);
 }
 
@@ -291,5 +291,5 @@ function nameOf({ hash }: Digest, kind: FileKind): string {
 function isUnchanged({ path, size }: Known, mode: number): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });
   if (stats === undefined || (stats.mode & 0o7777) !== mode) return false;
-  return stats.size === size && stats.mtimeMs === MADE_AT.getTime();
+  return stats.size === size && stats.mtimeMs === INPUT_MTIME.getTime();
 }

@@ -16,7 +16,7 @@ import { rethrowMissing } from './read-directory.ts';
 import { type FolderTree, SMALL_BYTES, treeOf } from './tree-of-folder.ts';
 import { UserOutputs } from './user-outputs.ts';
 
-/** What was found in a folder by then is enough to say whether its files fill the disk. */
+/** A partial measurement of this length is enough to decide whether the files of a folder fill the disk. */
 const MEASURE_MS = 2_000;
 
 export class DiskJobTrees implements JobTrees {
@@ -124,7 +124,7 @@ function otherOwnerOf(places: Pick<OutputPlaces, 'work' | 'outputs'>): number | 
 async function writeBlob(blobs: TreeBlobs, digest: Digest, path: string): Promise<void> {
   const { size, stream } = await blobs.open(digest).catch(rethrowMissing(digest));
   if (size !== digest.size)
-    throw invalid(`${formatName(digest)} has ${size} bytes, but its folder declares ${digest.size}`);
+    throw invalid(`${formatName(digest)} has ${size} bytes, not ${digest.size} as its folder declares`);
   const options = { flag: 'wx', mode: 0o600 };
   if (size <= SMALL_BYTES) writeFileSync(path, await concat(stream), options);
   else await writeFile(path, stream, options);

@@ -29,7 +29,7 @@ export interface TreeSource {
 /** Files that are placed concurrently. */
 const PLACED_AT_ONCE = 16;
 /** Yield to the event loop after this many entries. */
-const ENTRIES_A_TURN = 128;
+const ENTRIES_PER_TURN = 128;
 
 /**
  * Creates trees in an empty folder. Symbolic links are created last, so that nothing is written through one.
@@ -61,7 +61,7 @@ export async function materialise(
       if (at !== '') makeFolder(folder, at);
       for await (const entry of walkTree(root, folders)) {
         const path = join(at, entry.path);
-        if ((made += 1) % ENTRIES_A_TURN === 0) await nextTurn();
+        if ((made += 1) % ENTRIES_PER_TURN === 0) await nextTurn();
         signal.throwIfAborted();
         if (hasFailed) return;
         if (entry.kind === 'directory') makeFolder(folder, path);

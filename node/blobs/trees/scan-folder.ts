@@ -35,7 +35,7 @@ interface IgnoreFile {
  * Yield to the event loop after this many entries: a synchronous stat takes some microseconds, and ten times that
  * through another thread.
  */
-const ENTRIES_A_TURN = 256;
+const ENTRIES_PER_TURN = 256;
 const PLAIN_MODES: readonly number[] = [0o644, 0o755];
 
 /**
@@ -47,7 +47,7 @@ export async function* scanFolder(root: string, options: ScanOptions = {}): Asyn
   let looked = 0;
   for (const entry of scan(root, '', options, [])) {
     yield entry;
-    if ((looked += 1) % ENTRIES_A_TURN === 0) await nextTurn();
+    if ((looked += 1) % ENTRIES_PER_TURN === 0) await nextTurn();
   }
 }
 

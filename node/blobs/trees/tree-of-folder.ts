@@ -40,7 +40,7 @@ type KeptEntry = Exclude<ScannedEntry, { readonly kind: 'other' }>;
 /** Files that are read concurrently. */
 const READS_AT_ONCE = 8;
 /** Yield to the event loop after this many files, since small files are read synchronously. */
-const FILES_A_TURN = 64;
+const FILES_PER_TURN = 64;
 const KIB = 1024;
 /** Files up to this size are read and written synchronously, which takes some microseconds. */
 export const SMALL_BYTES = 64 * KIB;
@@ -61,10 +61,10 @@ export async function treeOf(
   const digestOf = await digester(by);
   let bytes = 0;
   let kept = 0;
-  let begun = 0;
+  let started = 0;
   const read = async (found: KeptEntry): Promise<TreeEntry> => {
     if (found.kind !== 'file') return found;
-    if ((begun += 1) % FILES_A_TURN === 0) await nextTurn();
+    if ((started += 1) % FILES_PER_TURN === 0) await nextTurn();
     const { path, source, size, executable, mode } = found;
     const check = (file: number): void => {
       expectAt?.(file, source);
@@ -79,7 +79,7 @@ export async function treeOf(
     bytes += size;
     return { kind: 'file', path, digest, executable, mode };
   };
-  const hashed = Readable.from(await takeAll(scanned)).map(read, { concurrency: READS_AT_ONCE });
+  const hashed = Readable.from(await collectEntries(scanned)).map(read, { concurrency: READS_AT_ONCE });
   for await (const entry of hashed as AsyncIterable<TreeEntry>) entries.push(entry);
   return { ...buildTree(entries, digestOf), files, bytes, entries };
 }
@@ -88,7 +88,7 @@ export async function treeOf(
  * Collects all entries before the first file is read: reading half a million files takes minutes, counting them
  * seconds.
  */
-async function takeAll(scanned: AsyncIterable<ScannedEntry>): Promise<readonly KeptEntry[]> {
+async function collectEntries(scanned: AsyncIterable<ScannedEntry>): Promise<readonly KeptEntry[]> {
   const all: KeptEntry[] = [];
   for await (const entry of scanned) {
     if (entry.kind === 'other') {

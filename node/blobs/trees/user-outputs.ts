@@ -9,7 +9,7 @@ import { describeAt, type ScannedEntry } from './scan-folder.ts';
 
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 /** Yield to the event loop after this many entries. */
-const ENTRIES_A_TURN = 256;
+const ENTRIES_PER_TURN = 256;
 
 /**
  * Looks at the outputs of a job that ran as another user than this process. Processes of that user may still replace a
@@ -31,7 +31,7 @@ export class UserOutputs {
     let looked = 0;
     for (const entry of this.#scan(root, '')) {
       yield entry;
-      if ((looked += 1) % ENTRIES_A_TURN === 0) await nextTurn();
+      if ((looked += 1) % ENTRIES_PER_TURN === 0) await nextTurn();
     }
   }
 

@@ -98,8 +98,8 @@ function asBuffer(bytes: Uint8Array): Buffer {
 function implement(method: DescMethod, handler: AnyMethod, contextOf: ContextOf): AnyHandler {
   const answer = (message: object): Message => create(method.output, message as MessageInitShape<DescMessage>);
   if (method.methodKind === 'unary' || method.methodKind === 'client_streaming') {
-    type Asked = ServerUnaryCall<Message, Message> | ServerReadableStream<Message, Message>;
-    const run = callbackify(async (call: Asked): Promise<Message> => {
+    type SingleRequestCall = ServerUnaryCall<Message, Message> | ServerReadableStream<Message, Message>;
+    const run = callbackify(async (call: SingleRequestCall): Promise<Message> => {
       const served = contextOf(call);
       try {
         return answer(await (handler(requestOf(call), served) as Promise<object>));
@@ -107,7 +107,7 @@ function implement(method: DescMethod, handler: AnyMethod, contextOf: ContextOf)
         served.answered();
       }
     });
-    return (call: Asked, callback: sendUnaryData<Message>) =>
+    return (call: SingleRequestCall, callback: sendUnaryData<Message>) =>
       run(call, (error, message) => callback(error === null ? null : statusOf(error), message));
   }
   return (call: ServerWritableStream<Message, Message> | ServerDuplexStream<Message, Message>) => {

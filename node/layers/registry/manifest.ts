@@ -10,7 +10,7 @@ import {
 import { parseDigest, parseOwnDigest } from './registry-path.ts';
 import { RegistryError } from './registry-error.ts';
 
-/** What the registry has to know of a manifest. */
+/** The fields of a manifest that the registry uses. */
 export interface ManifestSummary {
   readonly mediaType: string;
   /** The config and the layers, which must be in the repository. */

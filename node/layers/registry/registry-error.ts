@@ -37,7 +37,7 @@ export class RegistryError extends Rejection {
 }
 
 /** For errors that other parts of the node throw. */
-export function answerTo({ status, code, detail }: Problem): ErrorAnswer {
+export function toErrorAnswer({ status, code, detail }: Problem): ErrorAnswer {
   switch (code) {
     case 'hashMismatch':
       return { status: 400, headers: {}, body: errorBody('DIGEST_INVALID', detail) };

@@ -73,8 +73,8 @@ export function parseTag(tag: string): string {
 export function parseDigest(digest: string): string {
   const [name, hash = ''] = digest.split(':');
   const known = FUNCTIONS.find((one) => one === name);
-  const isSound = digest.length <= DIGEST_MAX_LENGTH && DIGEST.test(digest);
-  if (isSound && (known === undefined || isHash(known, hash))) return digest;
+  const isValid = digest.length <= DIGEST_MAX_LENGTH && DIGEST.test(digest);
+  if (isValid && (known === undefined || isHash(known, hash))) return digest;
   throw new RegistryError('DIGEST_INVALID', 'a digest must be ALGORITHM:HASH, such as sha256:… in lower-case hex');
 }
 

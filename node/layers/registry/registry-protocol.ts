@@ -1,12 +1,12 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { bearerOf } from '../../server/http/requests/bearer.ts';
 import type { RouteProtocol } from '../../server/http/requests/route.ts';
-import { answerTo, RegistryError } from './registry-error.ts';
+import { toErrorAnswer, RegistryError } from './registry-error.ts';
 
 /** Older clients look for it before they log in. */
 export const VERSION_HEADER = { 'docker-distribution-api-version': 'registry/2.0' } as const;
 
-const LOG_IN = 'log in with any user name, and a token of the cluster as the password';
+const LOGIN_HINT = 'log in with any user name, and a token of the cluster as the password';
 const MAX_LENGTH = 4096;
 
 /** The errors of the OCI distribution specification, and the user names and passwords of its clients. */
@@ -17,12 +17,14 @@ export const registryProtocol: RouteProtocol = {
     const credentials = Buffer.from(basic, 'base64').toString('utf8');
     const password = credentials.slice(credentials.indexOf(':') + 1);
     if (authorization !== undefined && authorization.length <= MAX_LENGTH && password !== '') return password;
-    throw new Rejection('unauthenticated', LOG_IN);
+    throw new Rejection('unauthenticated', LOGIN_HINT);
   },
   errorAnswer(error, problem) {
     const isAnonymous = problem.code === 'unauthenticated';
     const answer =
-      error instanceof RegistryError ? error.answer : answerTo(isAnonymous ? { ...problem, detail: LOG_IN } : problem);
+      error instanceof RegistryError
+        ? error.answer
+        : toErrorAnswer(isAnonymous ? { ...problem, detail: LOGIN_HINT } : problem);
     const challenge = answer.status === 401 ? { 'www-authenticate': 'Basic realm="quorate"' } : {};
     const headers = { 'content-type': 'application/json; charset=utf-8', ...VERSION_HEADER, ...challenge };
     return { ...answer, headers: { ...headers, ...answer.headers } };

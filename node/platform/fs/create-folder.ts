@@ -8,7 +8,7 @@ import { dirname, resolve } from 'node:path';
  */
 export async function createFolder(path: string, mode: number): Promise<void> {
   const missing: string[] = [];
-  for (let at = resolve(path); !(await isThere(at)); at = dirname(at)) missing.push(at);
+  for (let at = resolve(path); !(await exists(at)); at = dirname(at)) missing.push(at);
   for (const folder of missing.reverse()) {
     await mkdir(folder, { mode }).catch((error: unknown) => {
       if (codeOf(error) !== 'EEXIST') throw error;
@@ -16,7 +16,7 @@ export async function createFolder(path: string, mode: number): Promise<void> {
   }
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function exists(path: string): Promise<boolean> {
   try {
     if ((await stat(path)).isDirectory()) return true;
     throw Object.assign(new Error(`ENOTDIR: ${path} is not a folder`), { code: 'ENOTDIR' });

@@ -10,26 +10,26 @@ const SHORTAGE_TEXT = /Read-only file system|(Input\/output|I\/O) error|Too many
 /**
  * Converts an error of the disk or LevelDB to a Fault or Rejection. Errors that already are one are returned unchanged.
  */
-export function storageError(error: unknown, doing: string): Fault | Rejection {
+export function storageError(error: unknown, action: string): Fault | Rejection {
   if (error instanceof Fault || error instanceof Rejection) return error;
   const causes = chainOf(error);
   const text = causes.map((cause) => cause.message).join(': ');
   const has = (code: string) => causes.some((cause) => cause.code === code);
   if (causes.some((cause) => FULL.has(cause.code ?? '')) || FULL_TEXT.test(text)) {
-    return new Fault('diskFull', `the disk is full: ${doing}`, { cause: error, causedBy: 'machine' });
+    return new Fault('diskFull', `the disk is full: ${action}`, { cause: error, causedBy: 'machine' });
   }
-  if (has('LEVEL_LOCKED')) return new Rejection('conflict', `another process uses the same data: ${doing}`);
-  if (has('LEVEL_CORRUPTION')) return new Fault('corrupt', `damaged data: ${doing}: ${text}`, { cause: error });
+  if (has('LEVEL_LOCKED')) return new Rejection('conflict', `another process uses the same data: ${action}`);
+  if (has('LEVEL_CORRUPTION')) return new Fault('corrupt', `damaged data: ${action}: ${text}`, { cause: error });
   const causedBy = isShortage(causes) || SHORTAGE_TEXT.test(text) ? 'machine' : null;
-  return new Fault('diskFailed', `${doing}: ${text}`, { cause: error, causedBy });
+  return new Fault('diskFailed', `${action}: ${text}`, { cause: error, causedBy });
 }
 
 /** Converts system errors that any program would get on this machine, and throws all other errors unchanged. */
-export async function withStorageErrors<Result>(doing: string, work: () => Promise<Result>): Promise<Result> {
+export async function withStorageErrors<Result>(action: string, work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    throw isShortage(chainOf(error)) ? storageError(error, doing) : error;
+    throw isShortage(chainOf(error)) ? storageError(error, action) : error;
   }
 }
 

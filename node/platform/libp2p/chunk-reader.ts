@@ -31,11 +31,11 @@ export class ChunkReader {
     });
     stream.addEventListener('message', ({ data }) => this.#decode(data));
     // Unlike `remoteCloseWrite`, `end` is emitted after all data that was held back by a pause.
-    stream.addEventListener('end', () => this.#cut(null));
+    stream.addEventListener('end', () => this.#interrupt(null));
     stream.addEventListener('close', ({ error }) => {
-      if (error !== undefined || stream.readBufferLength === 0) this.#cut(error ?? null);
+      if (error !== undefined || stream.readBufferLength === 0) this.#interrupt(error ?? null);
     });
-    if (stream.status !== 'open' && stream.readBufferLength === 0) this.#cut(null);
+    if (stream.status !== 'open' && stream.readBufferLength === 0) this.#interrupt(null);
   }
 
   /** Ends the reading with this error, after the chunks that have already arrived. */
@@ -98,7 +98,7 @@ export class ChunkReader {
   }
 
   /** A stream that ends without an end frame was interrupted. */
-  #cut(cause: Error | null): void {
+  #interrupt(cause: Error | null): void {
     if (this.#end !== null) return;
     this.fail(new Fault('peerUnreachable', 'the stream was interrupted', { cause: cause ?? undefined }));
   }

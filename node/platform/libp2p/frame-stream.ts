@@ -60,7 +60,7 @@ export class FrameStream {
     if (this.bufferedBytes + bytes > this.#options.maxBufferedBytes) return 'full';
     this.#waiting.push(frame);
     this.#waitingBytes += bytes;
-    if (this.#flush === 'none') this.#planFlush();
+    if (this.#flush === 'none') this.#scheduleFlush();
     return 'sent';
   }
 
@@ -86,7 +86,7 @@ export class FrameStream {
    * Runs after all promise callbacks of this turn and before the next event, so that the answers they produce are sent
    * together.
    */
-  #planFlush(): void {
+  #scheduleFlush(): void {
     this.#flush = 'planned';
     queueMicrotask(() => process.nextTick(() => this.#write()));
   }
@@ -109,7 +109,7 @@ export class FrameStream {
   }
 
   #unblock(): void {
-    if (this.#flush === 'blocked') this.#planFlush();
+    if (this.#flush === 'blocked') this.#scheduleFlush();
   }
 
   #receive(data: Uint8Array | Iterable<Uint8Array>): void {

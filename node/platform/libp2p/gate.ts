@@ -62,7 +62,7 @@ export class Gate {
   connectionGater(): ConnectionGater {
     return {
       denyDialPeer: (peer) => this.#joining === 0 && !this.isMember(peer.toString()),
-      denyInboundEncryptedConnection: (peer) => this.#isOneTooMany(peer.toString()),
+      denyInboundEncryptedConnection: (peer) => this.#exceedsStrangerLimit(peer.toString()),
     };
   }
 
@@ -134,7 +134,7 @@ export class Gate {
     this.#strangers.clear();
   }
 
-  #isOneTooMany(peer: string): boolean {
+  #exceedsStrangerLimit(peer: string): boolean {
     if (this.isMember(peer) || this.#strangers.size < this.#limits.maxStrangers) return false;
     this.#count('connection');
     return true;

@@ -20,7 +20,7 @@ export function muxer(limits: NetworkLimits): ReturnType<typeof yamux> {
 }
 
 /**
- * A receiver tells the sender in frames of their own how much more it may send. The library does this for each frame
+ * A receiver sends window updates in separate frames. The library does this for each frame
  * that it receives, which doubles the work for small messages such as heartbeats. This lets all streams of the process
  * wait until half of the window is used, as other implementations of yamux do.
  */

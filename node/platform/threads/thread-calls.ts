@@ -8,13 +8,13 @@ import { type StreamMessage, ThreadStreams } from './thread-streams.ts';
  * of bytes with flow control, in which every chunk must have an ArrayBuffer of its own.
  */
 export type ThreadMethods<Methods> = {
-  readonly [Name in keyof Methods]: Methods[Name] extends (...given: infer Given) => Promise<infer Result>
-    ? (...given: Given) => Promise<Result>
+  readonly [Name in keyof Methods]: Methods[Name] extends (...args: infer Args) => Promise<infer Result>
+    ? (...args: Args) => Promise<Result>
     : never;
 };
 
-type ToAnswerer =
-  | { readonly kind: 'call'; readonly id: number; readonly method: string; readonly given: readonly unknown[] }
+type ToCallee =
+  | { readonly kind: 'call'; readonly id: number; readonly method: string; readonly args: readonly unknown[] }
   | { readonly kind: 'abandon'; readonly id: number }
   | StreamMessage;
 
@@ -27,18 +27,18 @@ type ToCaller =
 
 type Bytes = AsyncIterable<Uint8Array<ArrayBuffer>>;
 
-type Method = (...given: readonly unknown[]) => Promise<unknown>;
+type Method = (...args: readonly unknown[]) => Promise<unknown>;
 
 export function answerThread<Methods extends object>(port: MessagePort, methods: ThreadMethods<Methods>): void {
   const running = new Map<number, AbortController>();
   const named = methods as Readonly<Record<string, Method>>;
   const post = (message: ToCaller): void => port.postMessage(message);
   const streams = new ThreadStreams((message, transfer) => port.postMessage(message, transfer));
-  const answer = async ({ id, method, given }: Extract<ToAnswerer, { kind: 'call' }>): Promise<void> => {
+  const answer = async ({ id, method, args }: Extract<ToCallee, { kind: 'call' }>): Promise<void> => {
     const abandoned = new AbortController();
     running.set(id, abandoned);
     try {
-      const result = await named[method]?.(...given, abandoned.signal);
+      const result = await named[method]?.(...args, abandoned.signal);
       if (isStream(result)) {
         post({ kind: 'opened', id });
         await streams.send(id, result);
@@ -49,7 +49,7 @@ export function answerThread<Methods extends object>(port: MessagePort, methods:
       running.delete(id);
     }
   };
-  port.on('message', (message: ToAnswerer) => {
+  port.on('message', (message: ToCallee) => {
     if (message.kind === 'call') void answer(message);
     else if (message.kind === 'abandon') running.get(message.id)?.abort();
     else {
@@ -102,9 +102,8 @@ export function threadCaller<Methods extends object>(port: MessagePort): ThreadM
     next += 1;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     waiting.set(id, { resolve, reject });
-    const given = signal === null ? args : args.slice(0, -1);
-    port.postMessage({ kind: 'call', id, method, given } satisfies ToAnswerer);
-    const abandon = (): void => port.postMessage({ kind: 'abandon', id } satisfies ToAnswerer);
+    port.postMessage({ kind: 'call', id, method, args: signal === null ? args : args.slice(0, -1) } satisfies ToCallee);
+    const abandon = (): void => port.postMessage({ kind: 'abandon', id } satisfies ToCallee);
     signal?.addEventListener('abort', abandon);
     const release = (): void => signal?.removeEventListener('abort', abandon);
     try {

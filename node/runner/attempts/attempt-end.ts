@@ -1,6 +1,6 @@
 import type { AttemptEnd, Usage } from '../../../src/jobs/job.ts';
 import type { EndCause } from './job-process.ts';
-import type { OutOfMemory, ProcessesReport, UsedTogether } from '../launch/job-processes.ts';
+import type { OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
 import type { ProcessExit } from '../launch/launcher.ts';
 
 /** The end of an attempt whose first process has exited. */
@@ -11,7 +11,7 @@ export function endOf(exit: ProcessExit, cause: EndCause | null, { used, outOfMe
   return { ...ended, outcome: 'failed', reason: reasonOf(exit, used, outOfMemory) };
 }
 
-function reasonOf(exit: ProcessExit, used: UsedTogether | null, outOfMemory: OutOfMemory | null): string | null {
+function reasonOf(exit: ProcessExit, used: CombinedUsage | null, outOfMemory: OutOfMemory | null): string | null {
   if (outOfMemory !== null) return describe(outOfMemory);
   if (exit.signal !== 'SIGKILL') return null;
   const what = 'killed by something other than this runner';
@@ -34,7 +34,7 @@ function inMiB(bytes: number): string {
 /**
  * The first process knows only the time of those for which it or its children have waited, so the larger value counts.
  */
-function usageOf(first: Usage | null, used: UsedTogether | null): Usage | null {
+function usageOf(first: Usage | null, used: CombinedUsage | null): Usage | null {
   if (used === null) return first;
   const { cpuUserMs, cpuSystemMs, memoryPeakBytes, readBytes, writtenBytes } = used;
   return {

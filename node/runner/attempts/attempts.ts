@@ -175,7 +175,7 @@ export class Attempts {
     }
   }
 
-  /** Ends an attempt at once whose files fill the disk. They are removed before its end is reported. */
+  /** Kills an attempt whose files fill the disk. They are removed before its end is reported. */
   endForDisk(key: AttemptKey, reason: string): void {
     const held = this.#held.get(attemptName(key));
     if (held?.state === 'running') held.process.end({ outcome: 'failed', reason }, 0);
@@ -264,7 +264,7 @@ export class Attempts {
     scheduleMeta(this.#dependencies, layout, { pid, incarnation: this.#options.incarnation }, isRunning);
   }
 
-  /** Removes files that nobody needs, on a nearly full disk: the node may need their space to record the end. */
+  /** Removes unneeded files on a nearly full disk: the node may need their space to record the end. */
   #freeDisk(layout: AttemptLayout, { spec }: Assignment, cause: EndCause | null): void {
     const isWanted = (spec.outputs ?? []).length > 0 || spec.caches !== undefined;
     const isKept = isWanted && cause?.outcome !== 'failed';

@@ -101,13 +101,13 @@ export function startProcess(
   try {
     pid = processes.start(() => launcher.launch(request, listener));
   } catch (error) {
-    // A process that could not leave a namespace must not go on.
+    // A process that could not leave a namespace must not continue.
     if (over || error instanceof AssertionError) throw error;
     finish({ kind: 'unable', code: systemCode(error) });
   }
 
   function signal(name: NodeJS.Signals): void {
-    if (pid !== null && (exit === null || processes.areLeft(pid))) processes.signal(pid, name);
+    if (pid !== null && (exit === null || processes.hasSurvivors(pid))) processes.signal(pid, name);
   }
 
   function finishExited(first: ProcessExit): void {
@@ -117,7 +117,7 @@ export function startProcess(
 
   function checkRest(): void {
     if (exit === null || pid === null) return;
-    const isWaiting = output.drain() === 'open' || (isEnding && processes.areLeft(pid));
+    const isWaiting = output.drain() === 'open' || (isEnding && processes.hasSurvivors(pid));
     if (!isWaiting || performance.now() >= killAt) return finishExited(exit);
     restCheck = setTimeout(checkRest, restMs);
     restMs = Math.min(restMs * 2, REST_CHECK_MS.most);

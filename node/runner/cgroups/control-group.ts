@@ -28,7 +28,7 @@ export interface GroupOptions {
 }
 
 /** Where every system has its control groups. */
-const MOUNTED_AT = '/sys/fs/cgroup';
+const MOUNT_POINT = '/sys/fs/cgroup';
 
 /** Processes may fork while they are killed, so the search is repeated. */
 const ROUNDS_MAX = 100;
@@ -135,9 +135,9 @@ export class ControlGroup {
   /** By the paths where programs look for their limits. In version 1 the one for processors is created later. */
   get folders(): ReadonlyMap<string, string> {
     const { unifiedFolder } = this;
-    if (unifiedFolder !== null) return new Map([[MOUNTED_AT, unifiedFolder]]);
+    if (unifiedFolder !== null) return new Map([[MOUNT_POINT, unifiedFolder]]);
     const created = [...this.#place.controllers].filter(([, hierarchy]) => this.#created.includes(hierarchy));
-    return new Map(created.map(([controller, hierarchy]) => [`${MOUNTED_AT}/${controller}`, this.#in(hierarchy)]));
+    return new Map(created.map(([controller, hierarchy]) => [`${MOUNT_POINT}/${controller}`, this.#in(hierarchy)]));
   }
 
   /** The folder of a group of version 2, in which the system can create a process; null for version 1. */
@@ -146,7 +146,7 @@ export class ControlGroup {
   }
 
   /** Whether it counts what its processes use also before `spread`, as groups of version 2 do. */
-  get countsAtOnce(): boolean {
+  get countsFromStart(): boolean {
     return this.#later.length === 0;
   }
 

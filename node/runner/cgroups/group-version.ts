@@ -55,7 +55,7 @@ const CPU_SHARE_MIN_MILLI = 100;
 /** The group of the node has the weight 100, so it gets as much as a job with ten processors, and can always answer. */
 const MILLI_PER_WEIGHT = 100;
 const PERIOD_US = 100_000;
-/** The kernel adds at most so much to the memory of a group at once. */
+/** The kernel charges memory to a group in batches of at most this size. */
 const CHARGED_BYTES = 2 * 1024 * 1024;
 /** The kernel accepts no lower quota. */
 const QUOTA_MIN_US = 1_000;

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { EnteringRequest } from '../launch/enclosure.ts';
-import type { JobProcesses, OutOfMemory, ProcessesReport, UsedTogether } from '../launch/job-processes.ts';
+import type { JobProcesses, OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
 import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import type { Launcher } from '../launch/launcher.ts';
@@ -95,7 +95,7 @@ export class GroupedProcesses implements JobProcesses {
     else for (const pid of this.#pids() ?? []) signalProcess(pid, name);
   }
 
-  areLeft(): boolean {
+  hasSurvivors(): boolean {
     // No process can enter an empty group.
     if (!this.#isEmpty) this.#isEmpty = this.#hasOnlyFirst() || this.#pids()?.length === 0;
     return !this.#isEmpty;
@@ -107,7 +107,7 @@ export class GroupedProcesses implements JobProcesses {
     if (this.#settleTimer !== null) clearTimeout(this.#settleTimer);
     const isOutside = this.#leave();
     const { before } = this.#options;
-    const hasCounted = this.#isSpread || group.countsAtOnce;
+    const hasCounted = this.#isSpread || group.countsFromStart;
     // Read after each attempt, since the next one in this group must not report it.
     const after = hasCounted ? group.counters() : before;
     release(isOutside && this.#isReusable() ? after : null);
@@ -116,7 +116,7 @@ export class GroupedProcesses implements JobProcesses {
   }
 
   #isReusable(): boolean {
-    if (!this.#wasEntered || this.#wasKilled || this.areLeft()) return false;
+    if (!this.#wasEntered || this.#wasKilled || this.hasSurvivors()) return false;
     try {
       return !this.#dependencies.group.hasInnerGroups;
     } catch {
@@ -211,7 +211,7 @@ export class GroupedProcesses implements JobProcesses {
   }
 }
 
-function usedBetween(before: Counters, after: Counters): UsedTogether {
+function usedBetween(before: Counters, after: Counters): CombinedUsage {
   const peak = after.memoryPeakBytes;
   return {
     cpuUserMs: difference(after.cpuUserMs, before.cpuUserMs),

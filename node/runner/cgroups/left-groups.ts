@@ -12,14 +12,14 @@ const ROUNDS_MAX = 50;
 const ROUND_MS = 2;
 
 /**
- * How the names of this process's groups start. They say whose they are; numbers of processes are valid in a namespace.
+ * The prefix of this process's groups. It identifies their owner by pid and pid namespace.
  */
 export function newGroupName(): string {
   return `quorate-${pidNamespace()}-${process.pid}-${randomBytes(4).toString('hex')}-`;
 }
 
 /**
- * Removes the empty groups of dead runner processes whose data folder is gone, too, so that nobody else will. Those with
+ * Removes the empty groups of dead runner processes whose data folder is gone too, since no other will. Those with
  * processes stay.
  */
 export function removeAbandonedGroups(parents: readonly string[]): void {

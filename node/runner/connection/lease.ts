@@ -16,7 +16,7 @@ export function renewal(ms: number | null): Extract<ToRunner, { kind: 'renew' }>
 export interface Lease {
   /** @param until when it ends at the latest, by the clock of the machine: the renewal may have waited */
   renew(ms: number | null, until?: number): void;
-  isOver(): boolean;
+  isExpired(): boolean;
 }
 
 export function createLease({ clockMs }: { readonly clockMs: () => number }): Lease {
@@ -25,7 +25,7 @@ export function createLease({ clockMs }: { readonly clockMs: () => number }): Le
     renew(ms, latest = Number.POSITIVE_INFINITY) {
       until = ms === null ? null : Math.min(clockMs() + ms, latest);
     },
-    isOver() {
+    isExpired() {
       return until !== null && clockMs() >= until;
     },
   };
@@ -35,9 +35,9 @@ export function createLease({ clockMs }: { readonly clockMs: () => number }): Le
  * Called from a timer. After this process stood still, renewals that arrived in time are still to be read, which happens
  * before `then` would be called.
  */
-export function ifOver(lease: Pick<Lease, 'isOver'>, then: () => void): void {
-  if (!lease.isOver()) return;
+export function ifExpired(lease: Pick<Lease, 'isExpired'>, then: () => void): void {
+  if (!lease.isExpired()) return;
   setImmediate(() => {
-    if (lease.isOver()) then();
+    if (lease.isExpired()) then();
   });
 }

@@ -65,7 +65,7 @@ export class ExecProcess {
   readonly #log: JoinedOutput | null;
   #openOutputs: number;
   #exit: ProcessExit | null = null;
-  #why: 'jobEnded' | 'clientGone' | null = null;
+  #endCause: 'jobEnded' | 'clientGone' | null = null;
   #isClientSlow = false;
   /** Whether output arrived since the last check. */
   #hasWritten = false;
@@ -113,8 +113,8 @@ export class ExecProcess {
 
   /** The client has closed its connection, or it broke. */
   clientGone(): void {
-    if (this.#isOver || this.#why !== null) return;
-    this.#why = 'clientGone';
+    if (this.#isOver || this.#endCause !== null) return;
+    this.#endCause = 'clientGone';
     this.#signal('SIGHUP');
     // A stopped process handles HUP only after it continues.
     this.#signal('SIGCONT');
@@ -125,14 +125,14 @@ export class ExecProcess {
   /** The attempt has ended, and its folder is removed soon. */
   jobEnded(): void {
     if (this.#isOver) return;
-    this.#why ??= 'jobEnded';
+    this.#endCause ??= 'jobEnded';
     this.#signal('SIGKILL');
   }
 
   exited(exit: ProcessExit): void {
     this.#exit = exit;
     this.#finishIfOver();
-    if (!this.#isOver && this.#why !== 'clientGone') this.#check(EXEC_LIMITS.openOutputMs);
+    if (!this.#isOver && this.#endCause !== 'clientGone') this.#check(EXEC_LIMITS.openOutputMs);
   }
 
   #forward(stream: 'stdout' | 'stderr', data: Buffer): void {
@@ -178,7 +178,7 @@ export class ExecProcess {
     this.#timer = setInterval(() => {
       const isBusy = this.#hasWritten || this.#isClientSlow;
       this.#hasWritten = false;
-      if (this.#why === null && isBusy) return;
+      if (this.#endCause === null && isBusy) return;
       if (isKilled) this.#parts.streams.close();
       this.#signal('SIGKILL');
       isKilled = true;
@@ -196,7 +196,7 @@ export class ExecProcess {
     streams.close();
     this.#log?.end();
     const { exitCode, signal } = this.#exit;
-    this.#send({ kind: 'exited', exitCode, signal, ...(this.#why === 'jobEnded' && { jobEnded: true }) });
+    this.#send({ kind: 'exited', exitCode, signal, ...(this.#endCause === 'jobEnded' && { jobEnded: true }) });
     client.end();
     done();
   }

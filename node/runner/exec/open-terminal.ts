@@ -33,7 +33,7 @@ export async function chooseOpenTerminal(): Promise<OpenTerminal | null> {
   }
 
   function resize(fd: number, { columns, rows }: TerminalSize): void {
-    // struct winsize: rows, columns, and two numbers that nobody uses.
+    // struct winsize: rows, columns, and two unused fields.
     argument.bytes.fill(0);
     argument.bytes.writeUInt16LE(rows, 0);
     argument.bytes.writeUInt16LE(columns, 2);

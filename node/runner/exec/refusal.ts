@@ -2,7 +2,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 import type { FromProcess } from '../protocol/exec-messages.ts';
 
-/** What a client gets in place of a process. */
+/** The message for a client whose process cannot be started. */
 export function refusal(error: unknown): FromProcess {
   if (error instanceof Rejection) {
     const { code, message, details } = error;

@@ -10,7 +10,7 @@ const FILES_TRIES = 100;
 const FILES_PAUSE_MS = 5;
 
 /** While a job starts, this process may open few files for a moment (`open-files-limit.ts`). */
-function whenFilesCanBeOpened<Result>(action: () => Result): Result {
+function retryOnEmfile<Result>(action: () => Result): Result {
   for (let tries = 1; ; tries += 1) {
     try {
       return action();
@@ -33,9 +33,9 @@ function tryRemove(folder: string): readonly Error[] {
 /** Removes the entries of a folder independently, so that one failure does not block the others. */
 function removeGathered(folder: string): readonly Error[] {
   const errors: Error[] = [];
-  for (const entry of whenFilesCanBeOpened(() => readdirSync(folder, { withFileTypes: true }))) {
+  for (const entry of retryOnEmfile(() => readdirSync(folder, { withFileTypes: true }))) {
     try {
-      whenFilesCanBeOpened(() => removeEntry(folder, entry));
+      retryOnEmfile(() => removeEntry(folder, entry));
     } catch {
       try {
         removeReadOnly(join(folder, entry.name));

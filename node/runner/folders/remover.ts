@@ -39,16 +39,16 @@ interface RemoverDependencies {
   readonly logger: Logger;
   /**
    * Removes a folder that belongs to another user, or in which others have files. Returns why it failed, or null.
-   * Left out: nothing can.
+   * By default such folders cannot be removed.
    */
-  readonly removeOfOthers?: (folder: string) => Promise<string | null>;
-  /** Left out: it runs `remover-thread.ts`. @throws Error when the system has no free thread */
+  readonly removeForeign?: (folder: string) => Promise<string | null>;
+  /** By default it runs `remover-thread.ts`. @throws Error when the system has no free thread */
   readonly createThread?: () => Worker;
 }
 
 /** @param folder an otherwise unused folder on the file system of the jobs' folders @throws a system error */
 export function createRemover(
-  { logger, removeOfOthers, createThread: create = createThread }: RemoverDependencies,
+  { logger, removeForeign, createThread: create = createThread }: RemoverDependencies,
   { folder }: { readonly folder: string },
 ): Remover {
   const prefix = randomBytes(4).toString('hex');
@@ -78,7 +78,7 @@ export function createRemover(
 
   async function finish(left: string, errors: readonly Error[]): Promise<void> {
     if (errors.length === 0) return;
-    const problem = removeOfOthers === undefined ? '' : await removeOfOthers(left);
+    const problem = removeForeign === undefined ? '' : await removeForeign(left);
     if (problem === null) return;
     for (const err of errors) logger.warn({ err, problem }, 'a folder of a job could not be removed');
   }
@@ -100,13 +100,13 @@ export function createRemover(
   function gather(): Gathered {
     const path = `${folder}/${prefix}-${(made += 1)}`;
     mkdirSync(path, OWN_FOLDER_MODE);
-    const begun = { path, entries: 0 };
+    const created = { path, entries: 0 };
     setTimeout(() => {
       gathered = null;
-      waiting.push(begun);
+      waiting.push(created);
       handOver();
     }, GATHER_MS).unref();
-    return begun;
+    return created;
   }
 
   mkdirSync(folder, { recursive: true, mode: OWN_FOLDER_MODE });

@@ -132,16 +132,16 @@ export function alreadyExists(error: unknown): boolean {
 
 const NAMES = new Set(['outcome', 'outputs', 'stderr', 'stdout', 'tmp', 'work']);
 /** Files that only some attempts have; the next attempt must not find them. */
-const PASSING_NAMES = new Set(['meta', 'stdin']);
+const TRANSIENT_NAMES = new Set(['meta', 'stdin']);
 
 /** Removes the optional files. @returns false when there are other files, or expected ones have changed */
 function hasUsualFiles({ root, stdout, stderr, outcome }: AttemptLayout): boolean {
   const names = readdirSync(root);
-  const passing = names.filter((name) => PASSING_NAMES.has(name));
-  if (names.length - passing.length !== NAMES.size) return false;
-  if (!names.every((name) => NAMES.has(name) || PASSING_NAMES.has(name))) return false;
+  const transient = names.filter((name) => TRANSIENT_NAMES.has(name));
+  if (names.length - transient.length !== NAMES.size) return false;
+  if (!names.every((name) => NAMES.has(name) || TRANSIENT_NAMES.has(name))) return false;
   if (!isFile(stdout, 0) || !isFile(stderr, 0) || !isFile(outcome, OUTCOME_BYTES)) return false;
-  for (const name of passing) unlinkSync(`${root}/${name}`);
+  for (const name of transient) unlinkSync(`${root}/${name}`);
   return true;
 }
 

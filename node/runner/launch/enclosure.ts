@@ -45,16 +45,16 @@ export type Preparation =
   | {
       readonly kind: 'ready';
       readonly request: Omit<LaunchRequest, 'stdout' | 'stderr'>;
-      /** The user of the job, who may open its standard streams again. Left out: that of this process. */
+      /** The user of the job, who may open its standard streams again. Default: that of this process. */
       readonly owner?: { readonly uid: number; readonly gid: number };
       /**
        * `monitor`: the first process only waits for the job's program. It ends with the exit code that shells give if a
-       * signal ended the program, and its usage is not that of the job. Left out: it is the program.
+       * signal ended the program, and its usage is not that of the job. By default it is the program.
        */
       readonly first?: 'monitor';
-      /** Selects those of the attempt's processes that run the job, if others serve it. Left out: all. */
+      /** Selects those of the attempt's processes that run the job, if others serve it. Default: all. */
       readonly select?: (all: JobProcesses) => JobProcesses;
-      /** Calls `launch` where the process has to start. Left out: anywhere. */
+      /** Calls `launch` where the process has to start. Default: anywhere. */
       readonly start?: <Result>(launch: () => Result) => Result;
       /**
        * Called once the first process has ended: why it could not start the job's program, or null if it did. An end is
@@ -62,13 +62,13 @@ export type Preparation =
        */
       readonly failure?: () => string | AttemptEnd | null;
       /**
-       * Prepares what the launcher starts for a further process that sees what the job sees. Left out: not supported.
+       * Prepares what the launcher starts for a further process that sees what the job sees. Default: not supported.
        * @param first the pid of the process that the launcher started for the attempt
        */
       readonly enter?: (wanted: EnteringProcess, first: number) => Entry;
       /** Frees what was prepared, such as mounts. Called once all processes have ended. */
       readonly release?: () => void;
-      /** Called after `release`. The end of the attempt is reported once this has called `done`. Left out: at once. */
+      /** Called after `release`. The end of the attempt is reported once this has called `done`. Default: at once. */
       readonly settle?: (done: () => void) => void;
     }
   /** The attempt cannot run; `end` has the reason. */

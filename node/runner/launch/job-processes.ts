@@ -13,20 +13,20 @@ export interface JobProcesses {
   /** @param first the pid of the first process, which may have ended */
   signal(first: number, name: NodeJS.Signals): void;
   /** Whether others are left after the first one has ended and was reaped. */
-  areLeft(first: number): boolean;
+  hasSurvivors(first: number): boolean;
   /** Called once the attempt has ended. Returns what is known of all its processes together. */
   close(): ProcessesReport;
 }
 
 export interface ProcessesReport {
   /** Null where the system does not measure it. */
-  readonly used: UsedTogether | null;
+  readonly used: CombinedUsage | null;
   /** Processes were killed for lack of memory. Null: none, or this is unknown. */
   readonly outOfMemory: OutOfMemory | null;
 }
 
 /** Null: the system does not measure it. */
-export interface UsedTogether {
+export interface CombinedUsage {
   readonly cpuUserMs: number | null;
   readonly cpuSystemMs: number | null;
   readonly memoryPeakBytes: number | null;

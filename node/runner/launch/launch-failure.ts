@@ -49,7 +49,7 @@ export function machineUnable(what: string, cause?: unknown): AttemptEnd {
   return { ...machineFailed(what, cause), causedBy: 'machine' };
 }
 
-/** What only this job needs could not be prepared for now. It is tried again, after pauses. */
+/** A resource that only this job needs could not be prepared. The job is retried with backoff. */
 export function preparationFailed(reason: string): AttemptEnd {
   return { ...machineFailed(reason), causedBy: 'preparation' };
 }

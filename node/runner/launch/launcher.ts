@@ -12,16 +12,16 @@ export interface LaunchRequest {
   /** Created if missing, and appended to. */
   readonly stdout: string;
   readonly stderr: string;
-  /** Whether the three are a terminal, which each of them reads and writes. Left out: no. */
+  /** Whether the three are a terminal, which each of them reads and writes. Default: false. */
   readonly isTerminal?: boolean;
-  /** Opened for reading as descriptors 3 and up. Left out: none. */
+  /** Opened for reading as descriptors 3 and up. Default: none. */
   readonly files?: readonly string[];
   /**
    * A file for the output of a process that only starts and awaits another. That one finds `stdout` and `stderr` as the
    * two descriptors after `files`, so that no other process keeps them open.
    */
   readonly ownOutput?: string;
-  /** `blocked`: only KILL and STOP reach the process until it unblocks the others. Left out: all do. */
+  /** `blocked`: only KILL and STOP reach the process until it unblocks the others. By default all do. */
   readonly signals?: 'blocked';
 }
 

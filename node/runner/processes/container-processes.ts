@@ -36,7 +36,7 @@ export function jobInContainer(all: JobProcesses, files: RuntimeFiles): JobProce
   }
 
   function signal(first: number, name: NodeJS.Signals): void {
-    const inside = processesBeside(files.pid);
+    const inside = processesInNamespaceOf(files.pid);
     if (inside.length === 0) all.signal(first, name);
     for (const pid of inside) signalProcess(pid, name);
   }
@@ -57,7 +57,7 @@ export function jobInContainer(all: JobProcesses, files: RuntimeFiles): JobProce
       } else signal(first, name);
     },
     // All end with the first process of the container, for which the first one of the attempt waits.
-    areLeft: () => false,
+    hasSurvivors: () => false,
     close() {
       stopWaiting();
       return all.close();
@@ -71,7 +71,7 @@ function isStarting({ log, pid }: RuntimeFiles): boolean {
 }
 
 /** The processes in the same pid namespace; none if the container has not started or its files cannot be read. */
-function processesBeside(pidFile: string): readonly number[] {
+function processesInNamespaceOf(pidFile: string): readonly number[] {
   const own = namespaceOf(readPid(pidFile));
   if (own === null || own === namespaceOf('self')) return [];
   return allPidsIfReadable().filter((pid) => namespaceOf(pid) === own);

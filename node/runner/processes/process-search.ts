@@ -59,7 +59,7 @@ class SearchedProcesses implements JobProcesses {
     }
   }
 
-  areLeft(first: number): boolean {
+  hasSurvivors(first: number): boolean {
     this.#hasFirstEnded = true;
     return isGroupLeft(first) || (this.#orphans.leftBehind() === 'maybe' && this.#othersOf(first).length > 0);
   }

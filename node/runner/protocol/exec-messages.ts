@@ -49,7 +49,7 @@ export type ExecError =
       readonly kind: 'rejection';
       readonly code: RejectionCode;
       readonly message: string;
-      /** Left out by earlier versions. */
+      /** Earlier versions omit it. */
       readonly details?: RejectionDetails;
     }
   | { readonly kind: 'fault'; readonly code: FaultCode; readonly message: string };

@@ -68,7 +68,7 @@ export async function chooseMakeInputPipe(): Promise<MakeInputPipe> {
 /** @throws a system error */
 export function makeNamedInputPipe(path: string): InputPipe {
   makeFifo(path);
-  // A pipe that nobody reads yet cannot be opened for writing alone without waiting.
+  // Opening a pipe write-only blocks while it has no reader.
   return { to: openSync(path, O_RDWR | O_NONBLOCK), path, opened: () => removeName(path) };
 }
 

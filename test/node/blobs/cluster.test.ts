@@ -23,7 +23,7 @@ const FAST: Partial<BlobLimits> = {
   goneAfterMs: 300,
   reviewDelayMs: 10,
   retryMs: 100,
-  repairPatienceMs: 10,
+  repairYieldMs: 10,
   missMs: 50,
 };
 

@@ -96,7 +96,7 @@ test('an upload of a blob that exists is removed, and replaces one that is short
   }
 });
 
-test('an upload can be named by another function than most', async () => {
+test('an upload can use a digest function other than the default', async () => {
   const { folder, store, uploads } = await open();
   const name = blobName('sha512', hash('sha512', BYTES));
   for (const bytes of [BYTES.subarray(1), BYTES]) {
@@ -110,7 +110,7 @@ test('an upload can be named by another function than most', async () => {
   expect(await filesIn(folder)).toEqual([name.hash]);
 });
 
-test('an upload with another hash is removed', async () => {
+test('an upload with a mismatching hash is removed', async () => {
   const { folder, uploads } = await open();
   const id = await uploads.begin();
   await uploads.append(id, 0, chunksOf(BYTES.subarray(1)));
@@ -161,7 +161,7 @@ test('a call that follows an append waits for its end', async () => {
   expect(await Promise.all([first, ...calls])).toEqual([1000, BYTES.length, 1000]);
 });
 
-test('a dropped upload takes no more bytes, and leaves no file', async () => {
+test('a dropped upload accepts no more bytes, and leaves no file', async () => {
   const { folder, uploads } = await open();
   const id = await uploads.begin();
   const { chunks, sent, goOn } = pausing(BYTES, BYTES);
@@ -199,13 +199,13 @@ test('the bytes of uploads count as space of blobs until they are dropped', asyn
   await put(store, BYTES);
 });
 
-test('a paused upload counts only with the bytes that it has', async () => {
+test('a paused upload counts only the bytes received so far', async () => {
   const { store, uploads } = await open({ capacityBytes: 100_000, limits: { spaceStepBytes: 80_000 } });
   await uploads.append(await uploads.begin(), 0, chunksOf(BYTES.subarray(0, 1000)));
   await put(store, sample(2, 99_000));
 });
 
-test('an upload is refused before the log lacks room, and keeps what it has', async () => {
+test('an upload is refused before it uses the space reserved for the log, and keeps its bytes', async () => {
   const disk = systemDisk(new Semaphore(2));
   const room = { free: 200_000, total: 1_000_000 };
   const { uploads } = await open({ disk: { ...disk, roomNow: () => room }, limits: { spaceStepBytes: 1000 } });
@@ -229,7 +229,7 @@ test.each(['write', 'sync'] as const)('an upload ends when a %s fails', async (s
   expect(await filesIn(folder)).toEqual([]);
 });
 
-test('an upload that nobody used for an hour is removed, but not during an append', async () => {
+test('an upload that was idle for an hour is removed, but not during an append', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const { folder, uploads } = await open();

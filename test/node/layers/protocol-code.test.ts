@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 const LAYERS = join(import.meta.dirname, '../../../node/layers');
 
 it.each(globSync('*/protocol', { cwd: LAYERS }))(
-  'the code in %s was made of the protos as they are: else run scripts/protos',
+  'the code in %s was generated from the current protos (run scripts/protos)',
   (folder) => {
     const hash = createHash('sha256');
     const protos = globSync('proto/**/*.proto', { cwd: join(LAYERS, folder) }).toSorted();

@@ -377,7 +377,7 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
     expect(left()).toEqual(['forgotten', 'stderr', 'stdout']);
   });
 
-  test('run by the hundred without a leak', async () => {
+  test('leak nothing when hundreds run', async () => {
     const node = await connect();
     await node.offered;
     const descriptors = () => readdirSync(`/proc/${node.pid}/fd`).length;

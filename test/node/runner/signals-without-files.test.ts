@@ -28,7 +28,7 @@ test('a container gets signals through its runtime while the runner process cann
     start: <Result>(launch: () => Result) => launch(),
     join: () => expect.fail('nothing joins it'),
     signal: (...signal: unknown[]) => void sent.push(signal),
-    areLeft: () => false,
+    hasSurvivors: () => false,
     close: () => ({ used: null, outOfMemory: null }),
   };
   withoutFiles(() => jobInContainer(all, files).signal(7, 'SIGTERM'));

@@ -354,7 +354,7 @@ describe('the runner process', () => {
     expect((await node.run({ command: ['true'] })).end.outcome).toBe('succeeded');
   });
 
-  test('belongs to the node that connected last; the previous one is disconnected and stays away', async () => {
+  test('belongs to the node that connected last; the previous one is disconnected and does not reconnect', async () => {
     const dataDir = tempDataDir();
     const first = await connectNode(dataDir);
     const second = await connectNode(dataDir);
@@ -562,7 +562,7 @@ describe('the lock file of a runner', () => {
     return { pid, startTime: identity?.startTime ?? '', incarnation: name as Incarnation, socket: '/s' };
   };
 
-  test('is not acquired from a living one', () => {
+  test('is not acquired from a live one', () => {
     const path = join(tempDataDir(), 'runner.json');
     expect(acquireRunnerFile(path, own(process.pid, 'a'))).toBeNull();
     expect(() => acquireRunnerFile(path, own(process.ppid, 'b'))).toThrow('already uses this folder');
@@ -585,7 +585,7 @@ describe('the lock file of a runner', () => {
     expect(readRunnerFile(path)?.incarnation).toBe('a');
   });
 
-  test('is not taken for that of a dead process while no more files can be opened', async () => {
+  test('is not mistaken for that of a dead process while no more files can be opened', async () => {
     const withoutFiles = await createWithoutFiles();
     const path = join(tempDataDir(), 'runner.json');
     acquireRunnerFile(path, own(process.pid, 'a'));
@@ -594,7 +594,7 @@ describe('the lock file of a runner', () => {
     expect(() => withoutFiles(() => readRunnerFile(path))).toThrow('EMFILE');
   });
 
-  test('is not taken for that of another process while it cannot be read', async () => {
+  test('is not mistaken for that of another process while it cannot be read', async () => {
     const path = join(tempDataDir(), 'runner.json');
     const [mine, other] = [own(process.pid, 'a'), own(process.ppid, 'b')];
     acquireRunnerFile(path, mine);

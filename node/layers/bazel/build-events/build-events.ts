@@ -86,8 +86,8 @@ export class BuildEvents {
     if (at === null || (kind !== 'invocationAttemptStarted' && kind !== 'invocationAttemptFinished')) return;
     const source = { id: checkId(streamId?.invocationId ?? ''), project: projectOf(projectId), identity };
     await this.#note(source, async (known) => {
-      const isNews = kind === 'invocationAttemptStarted' ? known === null : known?.finishedAt === null;
-      if (!isNews) return null;
+      const isNew = kind === 'invocationAttemptStarted' ? known === null : known?.finishedAt === null;
+      if (!isNew) return null;
       return {
         events: eventsOf(known),
         facts: kind === 'invocationAttemptStarted' ? { startedAt: at } : { finishedAt: at },
@@ -122,10 +122,10 @@ export class BuildEvents {
       if (known !== null && !allowsIn(identity, 'jobs:write', known.project)) {
         throw new Rejection('forbidden', 'another client reported this invocation');
       }
-      const news = await change(known);
-      if (news === null) return;
+      const update = await change(known);
+      if (update === null) return;
       try {
-        return await this.#parts.core.noteInvocation(identity, { id, project, after: eventsOf(known).last, ...news });
+        return await this.#parts.core.noteInvocation(identity, { id, project, after: eventsOf(known).last, ...update });
       } catch (error) {
         if (!(error instanceof Rejection) || error.code !== 'conflict' || tried === TRIES) throw error;
       }

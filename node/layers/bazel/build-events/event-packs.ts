@@ -36,7 +36,7 @@ export class EventPacks {
     const before = [...packs];
     const parts = [bytes];
     let size = bytes.length;
-    for (let last = before.at(-1); last !== undefined && isToMerge(last, size); last = before.at(-1)) {
+    for (let last = before.at(-1); last !== undefined && shouldMerge(last, size); last = before.at(-1)) {
       const known = await this.#read(last);
       if (known === null) break;
       before.pop();
@@ -57,7 +57,7 @@ export class EventPacks {
   }
 }
 
-function isToMerge({ bytes }: EventPack, size: number): boolean {
+function shouldMerge({ bytes }: EventPack, size: number): boolean {
   return bytes < 2 * size && bytes + size <= GRPC_LIMITS.eventPackBytes;
 }
 

@@ -8,7 +8,7 @@ import type {
   Command,
   RequestMetadata,
 } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { wantsOf } from './platform.ts';
+import { specOfPlatform } from './platform.ts';
 
 export interface ActionRequest {
   readonly action: Action;
@@ -54,14 +54,14 @@ export function specOfAction(request: ActionRequest, { cacheProperties }: Action
     ...(workdir === '.' ? {} : { workdir }),
     inputs: { rootDigest: formatName(inputRoot), folders: foldersOf(command) },
     outputs: outputPathsOf(command).map((path) => join(workdir, path)),
-    // Left out, it can be lowered to the highest one that the token allows.
+    // If omitted, it can be lowered to the highest one that the token allows.
     ...(request.priority !== 0 && {
       priority: Math.min(Math.max(DEFAULT_PRIORITY - request.priority, 0), LIMITS.priorityMax),
     }),
     ...(timeoutMs === null ? {} : { timeout: `${timeoutMs}ms` }),
     infeasible: 'refuse',
     retention: '1d',
-    ...wantsOf((platform?.properties ?? []).filter(({ name }) => !cacheProperties.includes(name))),
+    ...specOfPlatform((platform?.properties ?? []).filter(({ name }) => !cacheProperties.includes(name))),
   });
 }
 

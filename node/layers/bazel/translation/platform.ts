@@ -25,7 +25,7 @@ const KNOWN_VALUES: Readonly<Record<string, Readonly<Record<string, string>>>> =
 };
 
 /** Translates platform properties to resources, the queue, an isolation, or labels that the runner must have. */
-export function wantsOf(properties: readonly Property[]): Partial<JobSpec> {
+export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec> {
   const valueOf = (wanted: string): string => properties.find(({ name }) => name === wanted)?.value ?? '';
   const image = imageOf(valueOf(IMAGE));
   const isolation = isolationOf(valueOf(ISOLATION));

@@ -25,7 +25,7 @@ const KINDS = new Set(['blobs', 'compressed-blobs', 'uploads']);
  * @throws Rejection `invalidRequest`
  */
 export function parseBlobResource(name: string): BlobResource {
-  const { instance, parts } = divide(name);
+  const { instance, parts } = splitName(name);
   const { resource, rest } = readBlob(instance, parts, name);
   if (rest.length > 0) throw unreadable(name);
   return resource;
@@ -37,7 +37,7 @@ export function parseBlobResource(name: string): BlobResource {
  * @throws Rejection `invalidRequest`
  */
 export function parseUploadResource(name: string): UploadResource {
-  const { instance, parts } = divide(name);
+  const { instance, parts } = splitName(name);
   const [kind, upload = '', ...blob] = parts;
   if (kind !== 'uploads' || upload === '') throw unreadable(name);
   return { ...readBlob(instance, blob, name).resource, upload };
@@ -45,10 +45,10 @@ export function parseUploadResource(name: string): UploadResource {
 
 /** The instance in a name of either form. @throws Rejection `invalidRequest` */
 export function instanceOf(name: string): string {
-  return divide(name).instance;
+  return splitName(name).instance;
 }
 
-function divide(name: string): { readonly instance: string; readonly parts: readonly string[] } {
+function splitName(name: string): { readonly instance: string; readonly parts: readonly string[] } {
   const segments = name.split('/');
   const at = segments.findIndex((segment) => KINDS.has(segment));
   if (at === -1) throw unreadable(name);

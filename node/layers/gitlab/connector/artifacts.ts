@@ -11,7 +11,7 @@ import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import { writeZip, type ZipEntry } from '../zip.ts';
 import { FOLDERS } from './translation/script.ts';
 
-/** What a job wants to leave at GitLab. Its paths have no variables any more. */
+/** An artifact that a job uploads to GitLab. The variables in its paths are already expanded. */
 export interface ArtifactPlan {
   readonly name: string;
   readonly type: string;
@@ -25,7 +25,7 @@ export interface ArtifactPlan {
 
 type Blobs = Pick<BlobStore, 'open'>;
 
-/** Equal files must give equal archives: GitLab recognizes by its hash what another node has uploaded already. */
+/** Equal files must produce equal archives: GitLab recognises a repeated upload by its hash. */
 const ZIP_TIME = { mtime: new Date(Date.UTC(1980, 0, 1)), forceDosTimestamp: true };
 const PROJECT = `${FOLDERS.project}/`;
 const UNTRACKED = `${FOLDERS.untracked}/`;

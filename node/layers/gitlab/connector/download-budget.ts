@@ -4,7 +4,7 @@ import { reserveOf } from '../../../blobs/bytes/space.ts';
 import { roomNow } from '../../../platform/fs/disk-room.ts';
 import { GitlabTrouble } from './gitlab-client.ts';
 
-/** How much may arrive between two looks at the disk, which others fill at the same time. */
+/** Bytes between two checks of the free disk space, which other writers use too. */
 const STEP_BYTES = 16 * 1024 * 1024;
 
 /** Whether a file can be written there without taking the space that is reserved for the consensus log. */

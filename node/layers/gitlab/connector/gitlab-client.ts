@@ -28,9 +28,9 @@ const ANSWER_MAX_BYTES = 512 * 1024;
 /** The longest pause that a server can ask for. */
 const RETRY_AFTER_MAX_MS = 5 * 60_000;
 
-/** A server did not do what it was asked for, which may be different later. */
+/** A request to a server failed, and may succeed later. */
 export class GitlabTrouble extends Error {
-  /** How long it wants to be left alone. */
+  /** The delay that the server requested before a retry. */
   readonly pauseMs: number;
 
   constructor(message: string, pauseMs = 0, options?: ErrorOptions) {
@@ -48,7 +48,7 @@ export class GitlabClient {
   readonly #server: Pick<GitlabConnection, 'url' | 'ca'>;
   readonly #stallMs: number;
 
-  /** @param stallMs a request fails when the server sends and takes nothing for this long */
+  /** @param stallMs a request fails when the server neither sends nor receives anything for this long */
   constructor(server: Pick<GitlabConnection, 'url' | 'ca'>, stallMs: number) {
     this.#server = server;
     this.#stallMs = stallMs;

@@ -6,7 +6,7 @@ import { type GitlabAnswer, type GitlabClient, GitlabTrouble } from './gitlab-cl
 import { refused } from './job-result.ts';
 import type { PieceAnswer } from './trace.ts';
 
-/** GitLab wants to hear no more about the job: it was cancelled or deleted, or has ended there. */
+/** GitLab accepts no further updates of the job: it was cancelled or deleted, or has ended there. */
 export class JobGone extends Error {}
 
 export interface JobHandle {
@@ -23,14 +23,14 @@ export interface JobUpdate {
 }
 
 /**
- * Accepted; accepted once the log is complete (202) or was sent again (412); not wanted any more. After any other answer
+ * Accepted; accepted once the log is complete (202) or was sent again (412); no longer expected. After any other answer
  * GitLab does not know the end.
  */
 const END_ANSWERS: ReadonlySet<number> = new Set([200, 202, 412, 403, 404]);
 /** The longest interval that a server can ask for, in seconds. */
 const INTERVAL_MAX_S = 60;
 
-/** The requests about one job. They are repeated while the server has trouble. */
+/** The requests about one job. They are retried while the server is unavailable. */
 export class JobCalls {
   readonly #client: GitlabClient;
   readonly #job: JobHandle;
@@ -39,7 +39,7 @@ export class JobCalls {
   readonly #onCancel: () => Promise<void>;
   #intervalMs: number;
   #isCancelled = false;
-  #heardAt = performance.now();
+  #lastContactAt = performance.now();
 
   /** @param onCancel a user cancelled the job, and GitLab waits for its end */
   constructor(
@@ -55,7 +55,7 @@ export class JobCalls {
     this.#intervalMs = options.times.intervalMs;
   }
 
-  /** How often GitLab wants to hear of the job. */
+  /** How often GitLab expects an update of the job. */
   get intervalMs(): number {
     return this.#intervalMs;
   }
@@ -66,7 +66,7 @@ export class JobCalls {
   }
 
   async keepAlive(): Promise<void> {
-    if (performance.now() - this.#heardAt >= this.#times.keepAliveMs) await this.update({ state: 'running' });
+    if (performance.now() - this.#lastContactAt >= this.#times.keepAliveMs) await this.update({ state: 'running' });
   }
 
   /** @returns the status of the answer, which is one of `END_ANSWERS` for the end of the job @throws JobGone */
@@ -79,7 +79,7 @@ export class JobCalls {
       if (!isEnd || END_ANSWERS.has(given.status)) return given;
       throw new GitlabTrouble(`the server answered ${given.status} to the end of the job`);
     });
-    if (!isEnd) await this.#heed(answer);
+    if (!isEnd) await this.#applyStatus(answer);
     else if (answer.status === 403 || answer.status === 404) throw new JobGone('GitLab has ended the job');
     return answer.status;
   }
@@ -94,12 +94,12 @@ export class JobCalls {
     };
     const request = { method: 'PATCH', path: `jobs/${id}/trace`, headers, body: bytes, signal: this.#signal } as const;
     const answer = await this.repeat(() => this.#client.send(request));
-    await this.#heed(answer);
+    await this.#applyStatus(answer);
     if (answer.status === 416) {
       const size = Number(/^\d+-(\d+)$/.exec(String(answer.headers['range']))?.[1] ?? 0);
       return { kind: 'misplaced', size };
     }
-    // A server that does not want this log must not keep the job from ending.
+    // A server that rejects this log must not keep the job from ending.
     return { kind: 'accepted' };
   }
 
@@ -110,7 +110,7 @@ export class JobCalls {
     await this.update(update);
   }
 
-  /** @returns null, or why the server does not take it @throws GitlabTrouble after the last of the tries */
+  /** @returns null, or why the server rejected it @throws GitlabTrouble after the last of the tries */
   async upload(
     query: Readonly<Record<string, string>>,
     begin: () => { readonly contentType: string; readonly body: AsyncIterable<Uint8Array> },
@@ -128,7 +128,7 @@ export class JobCalls {
   }
 
   /**
-   * Repeats what failed because the server has trouble.
+   * Retries an action while the server is unavailable.
    * @throws GitlabTrouble after the last of the tries; JobGone when it lasts too long
    */
   async repeat<Value>(action: () => Promise<Value>, tries = Infinity): Promise<Value> {
@@ -140,7 +140,7 @@ export class JobCalls {
       return Math.max(error.pauseMs, backoffMs(retries, { minMs, maxMs }));
     };
     const value = await retry(action, { delayMs, signal: this.#signal });
-    this.#heardAt = performance.now();
+    this.#lastContactAt = performance.now();
     return value;
   }
 
@@ -148,7 +148,7 @@ export class JobCalls {
     await sleep(this.#times.intervalMs, { signal: this.#signal });
   }
 
-  async #heed({ status, headers }: GitlabAnswer): Promise<void> {
+  async #applyStatus({ status, headers }: GitlabAnswer): Promise<void> {
     const state = headers['job-status'];
     if (status === 403 || status === 404 || state === 'canceled') throw new JobGone('GitLab has ended the job');
     const seconds = Number(headers['x-gitlab-trace-update-interval']);

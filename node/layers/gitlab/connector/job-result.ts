@@ -18,7 +18,7 @@ export function refused(why: string): Result {
   return { state: 'failed', failure_reason: 'runner_system_failure', message: `Job failed: ${why}` };
 }
 
-/** @param reasons that the server knows; none: it does not say so */
+/** @param reasons the failure reasons that the server supports; empty if it does not list them */
 export function withKnownReason(result: Result, reasons: readonly string[]): Result {
   const { failure_reason: reason } = result;
   const isKnown = reason === undefined || reasons.length === 0 || reasons.includes(reason);

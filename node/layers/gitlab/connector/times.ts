@@ -2,7 +2,7 @@
 export interface GitlabTimes {
   /** How soon the leader notices a new server, and that there is room for another job. */
   readonly reviewMs: number;
-  /** Between two requests for a job, and between two pieces of a log if the server does not say so. */
+  /** Between two requests for a job, and between two pieces of a log unless the server sets an interval. */
   readonly intervalMs: number;
   /** GitLab hears of a job that writes nothing at least this often. */
   readonly keepAliveMs: number;
@@ -11,7 +11,7 @@ export interface GitlabTimes {
   readonly retryMaxMs: number;
   /** A request fails when the server does nothing for this long. */
   readonly stallMs: number;
-  /** The end of a job is not reported any more when the server has not answered for this long. */
+  /** Reporting the end of a job is abandoned when the server has not answered for this long. */
   readonly giveUpMs: number;
 }
 

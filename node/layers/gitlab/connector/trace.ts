@@ -4,10 +4,10 @@ import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 /** GitLab accepts at most a mebibyte in one request. */
 const PIECE_BYTES = 512 * 1024;
 
-/** How often a server may say of one piece that it belongs elsewhere. */
+/** How often a server may reject the offset of one piece. */
 const MISPLACED_MAX = 5;
 
-/** What a server said about a piece: it accepted it, or has `size` bytes by now. */
+/** The response to a piece: the server accepted it, or expects the next one at `size`. */
 export type PieceAnswer = { readonly kind: 'accepted' } | { readonly kind: 'misplaced'; readonly size: number };
 
 /** The server lost a part of the log that was sent before. It has to be read again. */
@@ -39,7 +39,7 @@ export class Trace {
     this.#known = Math.max(this.#known, start);
   }
 
-  /** GitLab has nothing any more. */
+  /** Records that GitLab has lost the whole log. */
   reset(): void {
     this.#known = 0;
   }
@@ -96,7 +96,7 @@ export async function* inBatches(
 ): AsyncGenerator<Uint8Array, void> {
   const iterator = source[Symbol.asyncIterator]();
   let next = iterator.next();
-  // It may fail while nobody waits for it.
+  // It may reject before it is awaited.
   next.catch(() => undefined);
   try {
     for (;;) {

@@ -18,7 +18,7 @@ const scope = 'public';
 const responses = {};
 const params = z.object({ id: z.coerce.number().int().nonnegative() });
 const query = z.record(z.string(), z.union([z.string(), z.array(z.string())]));
-const aboutRunner = jsonBody(runnerBody, { limit: 'publicBodyBytes' });
+const runnerJson = jsonBody(runnerBody, { limit: 'publicBodyBytes' });
 
 /** What `gitlab-runner` expects of a GitLab server: every node is one. */
 export function httpRoutes(
@@ -31,16 +31,16 @@ export function httpRoutes(
     path: '/api/v4/runners/verify',
     scope,
     summary,
-    body: aboutRunner,
+    body: runnerJson,
     responses,
   });
-  const register = endpoint({ method: 'POST', path: '/api/v4/runners', scope, summary, body: aboutRunner, responses });
+  const register = endpoint({ method: 'POST', path: '/api/v4/runners', scope, summary, body: runnerJson, responses });
   const unregister = endpoint({
     method: 'DELETE',
     path: '/api/v4/runners/managers',
     scope,
     summary,
-    body: aboutRunner,
+    body: runnerJson,
     responses,
   });
   const request = endpoint({
@@ -48,7 +48,7 @@ export function httpRoutes(
     path: '/api/v4/jobs/request',
     scope,
     summary,
-    body: aboutRunner,
+    body: runnerJson,
     responses,
   });
   const report = endpoint({

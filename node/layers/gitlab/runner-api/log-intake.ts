@@ -49,7 +49,7 @@ export class LogIntake {
   }
 }
 
-/** Whether this is the whole log. Runners before 13.6 say nothing about it. */
+/** Whether this is the whole log. Runners before 13.6 report neither size nor checksum. */
 export function isWhole(
   { size, crc }: Received,
   output: { readonly checksum?: string | undefined; readonly bytesize?: number | undefined } | undefined,

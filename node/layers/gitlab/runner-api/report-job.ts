@@ -49,7 +49,7 @@ export async function reportState(
     const isEnd = state === 'success' || state === 'failed';
     // The answer to the same report may have been lost.
     if (isEnd && (await hasEnded(core, attempt))) return { kind: 'json', status: 200, body: {} };
-    const job = await heardOf(context, attempt, number);
+    const job = await recordHeartbeat(context, attempt, number);
     const status = await statusOf(context, job);
     const key = keyOf(job);
     if (!isEnd) {
@@ -84,7 +84,7 @@ export async function receiveLog(
 ): Promise<Answer<never>> {
   const { core, intake } = context;
   return await intake.inTurn(attempt, async () => {
-    const job = await heardOf(context, attempt, number);
+    const job = await recordHeartbeat(context, attempt, number);
     expectLease(core, job);
     const status = await statusOf(context, job);
     const [, first = '', last = ''] = RANGE.exec(raw.headers['content-range'] ?? '') ?? [];
@@ -115,7 +115,7 @@ export async function receiveLog(
   });
 }
 
-async function heardOf({ core }: ReportContext, attempt: JobAttempt, number: number): Promise<LiveJob> {
+async function recordHeartbeat({ core }: ReportContext, attempt: JobAttempt, number: number): Promise<LiveJob> {
   const job = await currentJob(core, attempt, number);
   core.hosted.heard(job.current, [job.id]);
   return job;

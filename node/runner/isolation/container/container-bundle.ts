@@ -8,7 +8,7 @@ import { type GpuDevice, withGpus } from './gpu-devices.ts';
 import { MEMORY } from './mount-namespace.ts';
 import type { SystemFiles } from '../users/path-inside.ts';
 
-/** What is asked of a container, as the spec says it. */
+/** The settings of a container from the spec. */
 export interface WantedContainer {
   /** Unique in its attempt; `job` for that of the job. */
   readonly name: string;
@@ -24,9 +24,9 @@ export interface WantedContainer {
   /** Null for that of the image. */
   readonly cwd: string | null;
   readonly shared: readonly SharedPath[];
-  /** Where it sees `Assignment.commandLine`. Left out: nowhere. */
+  /** Where it sees `Assignment.commandLine`. Default: nowhere. */
   readonly commandLine?: string;
-  /** Left out: none. */
+  /** Default: none. */
   readonly gpus?: readonly GpuDevice[];
 }
 

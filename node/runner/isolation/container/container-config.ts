@@ -48,7 +48,7 @@ const SYSTEM_MOUNTS = [
 export interface SharedPath {
   readonly source: string;
   readonly destination: string;
-  /** Left out: the container may change it. */
+  /** By default the container may change it. */
   readonly access?: 'readOnly';
 }
 

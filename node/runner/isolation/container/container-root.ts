@@ -12,7 +12,7 @@ export interface ContainerRoot extends UserNamespace {
   readonly makeMemoryFile: MakeMemoryFile;
 }
 
-/** @returns null if this process is root itself; a text says what is missing */
+/** @returns null if this process is root itself; a string describes what is missing */
 export async function openContainerRoot(launcher: Launcher): Promise<ContainerRoot | string | null> {
   if (process.getuid?.() === 0) return null;
   if (process.platform !== 'linux' || launcher.name !== 'posixSpawn') return 'they need Linux on x86-64 or arm64';

@@ -25,10 +25,10 @@ const OVERLAY_FILE_SYSTEM = 0x794c7630;
 
 export interface ContainerSupportDependencies {
   readonly logger: Logger;
-  /** A text says what is missing. */
+  /** A string describes what is missing. */
   readonly networks: JobNetworks | string;
   readonly remover: Pick<Remover, 'remove'>;
-  /** Null if this process is root; a text says what is missing. */
+  /** Null if this process is root; a string describes what is missing. */
   readonly root: ContainerRoot | string | null;
 }
 

@@ -48,7 +48,7 @@ export interface ContainerDependencies {
 
 /**
  * Runs a job in a container of its image, with its services in others. The layers are on the disk already, so the start
- * only mounts them, with a layer for changes in the folder of the attempt. What has secrets in it stays in memory.
+ * only mounts them, with a layer for changes in the folder of the attempt. Files with secrets stay in memory.
  */
 export function createContainers(dependencies: ContainerDependencies): Enclose {
   return (assignment, layout, wanted) => {
@@ -65,7 +65,7 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
       if (error instanceof AssertionError) throw error;
       network?.opened();
       network?.release();
-      dependencies.gpus.giveBack(gpus);
+      dependencies.gpus.release(gpus);
       dependencies.remover.remove(layout.container);
       if (error instanceof Rejection) return { kind: 'refused', end: failed(null, error.message) };
       return { kind: 'refused', end: machineUnable('this machine could not prepare its container', error) };
@@ -136,7 +136,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Prep
       for (const name of names) killContainer(`${folder}/${name}.pid`, attemptName(assignment));
       network.opened();
       network.release();
-      dependencies.gpus.giveBack(all.gpus);
+      dependencies.gpus.release(all.gpus);
       remover.remove(folder);
     },
     ...(stage.settle === undefined ? {} : { settle: stage.settle }),

@@ -78,7 +78,7 @@ export class GpuPool {
     return count > this.#free.length ? null : this.#free.splice(0, count);
   }
 
-  giveBack(devices: readonly GpuDevice[]): void {
+  release(devices: readonly GpuDevice[]): void {
     this.#free.push(...devices);
   }
 }

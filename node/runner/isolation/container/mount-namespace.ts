@@ -70,8 +70,8 @@ export async function createMountPrivately(): Promise<MountPrivately> {
   const folder = openSync('.', constants.O_RDONLY | constants.O_DIRECTORY);
 
   function leave(): void {
-    const isBack = calls.setNamespace(original, CLONE_NEWNS) === 0 && calls.changeToOpenFolder(folder) === 0;
-    assert(isBack, 'a thread can return to the namespace that it came from');
+    const isRestored = calls.setNamespace(original, CLONE_NEWNS) === 0 && calls.changeToOpenFolder(folder) === 0;
+    assert(isRestored, 'a thread can return to the namespace that it came from');
   }
 
   return ({ overlays, readOnly, hidden }) => {

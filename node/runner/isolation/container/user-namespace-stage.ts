@@ -52,7 +52,7 @@ eval 'exec "$@" '"$bundles<&-"`;
 /** For a process that a client starts in the container. Its three streams are pipes. */
 const GIVE_STREAMS = 'chown "$0" /proc/self/fd/0 /proc/self/fd/1 /proc/self/fd/2; exec "$@"';
 
-const OF_OTHERS = ['(', '!', '-uid', '0', '-o', '!', '-gid', '0', ')'];
+const NOT_OWNED_BY_ROOT = ['(', '!', '-uid', '0', '-o', '!', '-gid', '0', ')'];
 
 export interface UserNamespaceStageDependencies {
   readonly logger: Logger;
@@ -105,7 +105,7 @@ export function createUserNamespaceStages(
       },
       namespaces: ['--user', '--mount', '--net'],
       giveStreams: owner === '' ? [] : [SHELL, '-c', GIVE_STREAMS, owner],
-      settle: (done) => takeBack(dependencies, { within, layout }, done),
+      settle: (done) => reclaimFiles(dependencies, { within, layout }, done),
       close: () => file.close(),
     } satisfies ContainerStage;
   };
@@ -127,15 +127,15 @@ function expectKnown({ uid, gid, additionalGids }: ContainerUser, ids: number): 
   throw new Rejection('invalidRequest', `its user or group ${unknown} needs more subordinate ids on this machine`);
 }
 
-/** Gives what processes with subordinate ids have left back to the user of the node, who could not even read it. */
-function takeBack(
+/** Returns the files of subordinate ids to the user of the node, who could not even read them otherwise. */
+function reclaimFiles(
   { logger, runHelper }: Pick<UserNamespaceStageDependencies, 'logger' | 'runHelper'>,
   { within, layout }: { readonly within: readonly string[]; readonly layout: AttemptLayout },
   done: () => void,
 ): void {
   const folders = [layout.work, layout.outputs].filter(mayHaveOthers);
   if (folders.length === 0) return done();
-  void runHelper([...within, 'find', ...folders, ...OF_OTHERS, '-exec', 'chown', '-h', '0:0', '{}', '+'])
+  void runHelper([...within, 'find', ...folders, ...NOT_OWNED_BY_ROOT, '-exec', 'chown', '-h', '0:0', '{}', '+'])
     .then(({ problem }) => {
       if (problem !== null)
         logger.warn({ problem, folders }, 'files of a job are owned by its user and cannot be read');

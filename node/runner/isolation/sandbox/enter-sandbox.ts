@@ -8,7 +8,7 @@ import { becomeUser, NSENTER, withVariables } from '../users/switch-user.ts';
 const INSIDE = ['--mount', '--pid', '--ipc', '--uts', '--cgroup'];
 const SHELL = '/bin/sh';
 /** The descriptors of the files that the launcher opens. */
-const [SECCOMP, OF_NETWORK, OF_SANDBOX, OF_JOB] = ['3', '4', '5', '6'];
+const [SECCOMP, NETWORK_FD, SANDBOX_FD, JOB_FD] = ['3', '4', '5', '6'];
 
 export interface EnteredSandbox {
   /** The path of bwrap. */
@@ -63,8 +63,8 @@ export function enterSandbox(
  */
 function enterAsOwner(inside: string): readonly string[] {
   const enter = [NSENTER, '--target', inside, '--preserve-credentials'];
-  const network = [...enter, `--user=/proc/self/fd/${OF_NETWORK}`, '--net', '--'];
-  return [...network, ...enter, `--user=/proc/self/fd/${OF_SANDBOX}`, ...INSIDE, '--'];
+  const network = [...enter, `--user=/proc/self/fd/${NETWORK_FD}`, '--net', '--'];
+  return [...network, ...enter, `--user=/proc/self/fd/${SANDBOX_FD}`, ...INSIDE, '--'];
 }
 
 /**
@@ -73,12 +73,12 @@ function enterAsOwner(inside: string): readonly string[] {
  */
 const BECOME_JOB = [
   NSENTER,
-  `--user=/proc/self/fd/${OF_JOB}`,
+  `--user=/proc/self/fd/${JOB_FD}`,
   '--preserve-credentials',
   '--',
   SHELL,
   '-c',
-  `exec "$@" ${OF_NETWORK}<&- ${OF_SANDBOX}<&- ${OF_JOB}<&-`,
+  `exec "$@" ${NETWORK_FD}<&- ${SANDBOX_FD}<&- ${JOB_FD}<&-`,
   SHELL,
 ];
 

@@ -166,8 +166,9 @@ function failureIn(output: string): string | AttemptEnd | null {
   const lines = output.split('\n');
   const text = lines.filter((line) => !line.startsWith('{ "')).join('\n');
   if (text.trim() === '') return null;
-  const isOfJob = lines.some((line) => line.startsWith('{ "exit-code"')) || text.includes('Argument list too long');
-  return isOfJob ? text.trim() : machineUnable(`this machine could not make its sandbox: ${text.trim()}`);
+  const isCausedByJob =
+    lines.some((line) => line.startsWith('{ "exit-code"')) || text.includes('Argument list too long');
+  return isCausedByJob ? text.trim() : machineUnable(`this machine could not make its sandbox: ${text.trim()}`);
 }
 
 /** Runtimes such as Java and Node.js read there how many threads and how large a heap they may have. */

@@ -76,7 +76,7 @@ function unreadable(path: string): Rejection {
   });
 }
 
-/** Null: it is no file, or too large. */
+/** Null if it is not a regular file, or is too large. */
 function readTableFile(path: string): string | null {
   const file = openSync(path, OPEN_FLAGS);
   try {

@@ -6,7 +6,7 @@ const LINKS_MAX = 40;
 export interface SystemFiles {
   /** Its root, or folders that an overlay would merge, the topmost first. */
   readonly layers: readonly string[];
-  /** Whether the same folder in lower layers is hidden. Left out: no. */
+  /** Whether the same folder in lower layers is hidden. Default: false. */
   readonly isOpaque?: (folder: string) => boolean;
 }
 

@@ -17,7 +17,7 @@ const IDS_MIN = 65_536;
 /** Below are the ids that systems give to users. */
 const FIRST_FREE = 100_000;
 
-/** Those of the user of this process; a text says what is missing. */
+/** Those of the user of this process; a string describes what is missing. */
 export function findSubordinateIds(): SubordinateIds | string {
   const uid = process.getuid?.() ?? 0;
   let name: string;

@@ -24,7 +24,7 @@ export function becomeUser(
  * LD_PRELOAD, would change the programs that run before it as root. Their values are not in the arguments, which other
  * users can read.
  * @param signals `reset`: unblocks them
- * @param cwd where it starts; left out: where `env` does
+ * @param cwd where it starts; default: where `env` does
  */
 export function withVariables(
   command: readonly string[],
@@ -35,7 +35,7 @@ export function withVariables(
   const names = Object.keys(env);
   const variables = Object.fromEntries(names.map((name, index) => [neutral(index), env[name] ?? '']));
   const assignments = names.map((name, index) => `${quote(name)}=\${${neutral(index)}}`).join(' ');
-  // `env` would take a program with this sign in its name for a variable.
+  // `env` would take a program with this character in its name for an assignment.
   const program = command[0]?.includes('=') === true ? [SHELL, '-c', 'exec "$@"', SHELL, ...command] : command;
   const reset = signals === 'reset' ? ['--default-signal'] : [];
   const folder = cwd === undefined ? [] : [`--chdir=${cwd}`];

@@ -43,7 +43,7 @@ test('bytes that were written count only once', async () => {
   await space.reserve(4 * GIB);
 });
 
-test('a blob that has its space is refused when others have filled the disk', async () => {
+test('a blob with reserved space is refused when others have filled the disk', async () => {
   const { room, space } = spaceOn(10 * GIB);
   const reservation = await space.reserve(8 * GIB);
   await reservation.growTo(1);

@@ -106,10 +106,10 @@ test('frees the required space if possible, oldest blobs first, and never evicts
 
 test('waits before the next attempt when nothing could be evicted', async () => {
   let now = NOW;
-  let looked = 0;
+  let classified = 0;
   const eviction = new Eviction(
     {
-      index: { leastUsed: async () => (looked++, []) },
+      index: { leastUsed: async () => (classified++, []) },
       needed: { mark: async () => true, has: () => false, forgetStale: () => false },
       now: () => now,
       mayEvict: async () => [],
@@ -118,10 +118,10 @@ test('waits before the next attempt when nothing could be evicted', async () => 
     BLOB_LIMITS,
   );
   expect([await eviction.free(1), await eviction.free(1)]).toEqual([0, 0]);
-  expect(looked).toBe(1);
+  expect(classified).toBe(1);
   now += BLOB_LIMITS.evictionPauseMs;
   await eviction.free(1);
-  expect(looked).toBe(2);
+  expect(classified).toBe(2);
 });
 
 test('evicts nothing while the needed blobs are unknown', async () => {

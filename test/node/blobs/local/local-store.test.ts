@@ -583,7 +583,7 @@ describe('space', () => {
     expect((await slow).size).toBe(60 * KIB);
   });
 
-  test('is not freed in vain: a blob larger than the capacity is refused immediately', async () => {
+  test('is not freed needlessly: a blob larger than the capacity is refused immediately', async () => {
     const store = await openStore(await tempFolder(), { capacityBytes: 10 * KIB });
     await put(store, sample(1, 6 * KIB));
     await expect(put(store, sample(2, 11 * KIB), { size: 11 * KIB })).rejects.toMatchObject({ code: 'diskFull' });

@@ -113,7 +113,7 @@ describe('what jobs need', () => {
   });
 
   it('may be uploaded later: a missing folder is looked up again after a while', async () => {
-    const { folders, clock, needed } = setUp({ neededAgainMs: 100 });
+    const { folders, clock, needed } = setUp({ neededRetryMs: 100 });
     const late = folders.add(['late'], [], 'nowhere');
     needed.change({ kind: 'all', needed: treesOf([formatName(folders.add([], [late]))]) });
     expect(await needed.mark()).toBe(true);

@@ -21,4 +21,4 @@ it.each([
   'a.example:port',
   'A.example',
   'a..b@c.d',
-])('%j is no registry', (text) => expect(parseMirroredRegistry(text)).toBeNull());
+])('%j is not a registry', (text) => expect(parseMirroredRegistry(text)).toBeNull());

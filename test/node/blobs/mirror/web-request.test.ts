@@ -19,7 +19,7 @@ async function listen(answer: RequestListener): Promise<{ readonly port: number;
   return { port: (server.address() as AddressInfo).port, connections: () => connections };
 }
 
-describe('a request to a host that another one names', () => {
+describe('a request to a host named by another host', () => {
   it.each(['https://127.0.0.1', 'https://localhost', 'https://2130706433', 'http://localhost'])(
     'does not reach this machine as %s',
     async (origin) => {

@@ -95,7 +95,7 @@ describe('the bulk network', () => {
     expect((await ask(b, a)).length).toBe(large.length);
   });
 
-  test('stops sending when the reader has left without reading on', async () => {
+  test('stops sending when the reader has left early', async () => {
     const MIB = 1024 * 1024;
     const ended = Promise.withResolvers<'everything' | 'a part'>();
     const a = await start({

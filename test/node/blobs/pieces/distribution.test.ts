@@ -27,7 +27,7 @@ describe('a simulated distribution of 64 pieces', () => {
     },
   );
 
-  test('does not leave the work to a holder that is faster than the others', () => {
+  test('does not assign all pieces to the fastest holder', () => {
     const { sent } = simulate({ holders: 1, receivers: 10, pieces: 64, speed: 0.25 });
     expect(sent[0]).toBeLessThan(2);
   });
@@ -42,7 +42,7 @@ describe('a simulated distribution of 64 pieces', () => {
 });
 
 describe('a distribution', () => {
-  test('gives members different pieces, and then those of each other', () => {
+  test('assigns different pieces to members, which then exchange them', () => {
     const distribution = new Distribution(3, { ...LIMITS, piecesSent: 3 });
     distribution.setCopy(holder, 'complete');
     const now = { reachable: ALL, now: 0 };
@@ -55,7 +55,7 @@ describe('a distribution', () => {
     expect(distribution.assign(second, report([0, 1, 1]), { ...now, wanted: 1 })).toEqual([{ piece: 0, from: first }]);
   });
 
-  test('lets no member send more pieces at a time than it may', () => {
+  test('limits the concurrent transfers of each member', () => {
     const distribution = new Distribution(8, LIMITS);
     distribution.setCopy(holder, 'complete');
     const order = { wanted: 8, reachable: ALL, now: 0 };

@@ -35,7 +35,7 @@ async function damage(member: Member, name: BlobName): Promise<void> {
 }
 
 describe('a large blob', () => {
-  test('that ten members read at once is mostly sent by these', async () => {
+  test('that ten members read at once is mostly sent by the readers themselves', async () => {
     const cluster = await PieceCluster.start(12);
     const bytes = randomBytes(1);
     const { name, others } = await cluster.put(bytes);
@@ -58,7 +58,7 @@ describe('a large blob', () => {
     expect(cluster.network.sentBy(holders[1]!.id)).toBeLessThan(100);
   });
 
-  test('that one reader began to read is fetched in pieces when another one comes', async () => {
+  test('that one reader began to read is fetched in pieces when a second reader arrives', async () => {
     const cluster = await PieceCluster.start(3);
     const bytes = randomBytes(1);
     const { name, others } = await cluster.put(bytes);

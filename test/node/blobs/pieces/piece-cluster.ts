@@ -28,7 +28,7 @@ const SMALL: Partial<BlobLimits> = {
   pieceOverdueMs: 600_000,
   reviewDelayMs: 1,
   retryMs: 1,
-  repairPatienceMs: 1,
+  repairYieldMs: 1,
 };
 
 export interface Member {

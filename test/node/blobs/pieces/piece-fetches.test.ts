@@ -83,7 +83,7 @@ test('a fetch ends when the disk is full, and leaves nothing', async () => {
   (await local.space.reserve(CAPACITY)).release();
 });
 
-test('a fetch stops writing before the log lacks room on a disk that others fill', async () => {
+test('a fetch leaves room for the log while others fill the disk', async () => {
   const room = { free: CAPACITY, total: CAPACITY };
   let writes = 0;
   const disk = diskWith(() => {
@@ -95,7 +95,7 @@ test('a fetch stops writing before the log lacks room on a disk that others fill
   expect(writes).toBeLessThan(10);
 });
 
-test('a fetch ends when no member sends anything any more', async () => {
+test('a fetch fails when all members have stopped sending', async () => {
   let now = 0;
   const clock = (): number => (now += limits.pieceStallMs / 10);
   const { fetches } = await fetchesWith(systemDisk(new Semaphore(2)), {

@@ -117,7 +117,7 @@ describe('the outputs of a job', () => {
     await expect(found('a')).rejects.toMatchObject({ code: 'invalidTree' });
   });
 
-  it('never come from behind a symbolic link out of the work folder, which is kept as a link', async () => {
+  it('never follow a symbolic link out of the work folder, but keep the link', async () => {
     await write('secret/key', 'secret/deep/key');
     await symlink('../secret', join(work(), 'out'));
     expect(await found('out')).toEqual(['out']);

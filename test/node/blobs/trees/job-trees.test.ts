@@ -95,7 +95,7 @@ describe('the files of jobs', () => {
     expect(await Promise.all(modes)).toEqual([0o400, 0o500, 0o400]);
   });
 
-  it.runIf(process.getuid?.() === 0)('are kept from hard links only if their user may read them', async () => {
+  it.runIf(process.getuid?.() === 0)('are stored from hard links only if their user may read them', async () => {
     await writeFile(path('cached'), 'module');
     await chmod(path('cached'), 0o644);
     await writeFile(path('secret'), 'key', { mode: 0o600 });

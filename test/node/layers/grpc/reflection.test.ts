@@ -58,7 +58,7 @@ async function ask(messageRequest: MessageInitShape<typeof ServerReflectionReque
 
 const notFound = (errorMessage: string) => ({ errorCode: status.NOT_FOUND, errorMessage });
 
-it('a file comes with all that it imports', async () => {
+it('a file is returned with all its imports', async () => {
   expect(await ask({ case: 'fileByFilename', value: 'base.proto' })).toEqual(['base.proto']);
   const all = ['service.proto', 'extended.proto', 'base.proto'];
   expect(await ask({ case: 'fileByFilename', value: 'service.proto' })).toEqual(all);
@@ -98,6 +98,6 @@ it('extensions are found by the type that they extend', async () => {
   );
 });
 
-it('a request for nothing is answered with an error', async () => {
+it('an empty request is answered with an error', async () => {
   expect(await ask({ case: undefined })).toMatchObject({ errorCode: status.UNIMPLEMENTED });
 });

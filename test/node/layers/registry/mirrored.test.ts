@@ -104,7 +104,7 @@ describe('images of another registry', () => {
     expect((await tag(registry, 'other')).status).toBe(503);
   });
 
-  it('are fetched with a token that everybody gets, which other hosts do not receive', async () => {
+  it('are fetched with an anonymous token, which other hosts do not receive', async () => {
     const layers = [await folderWith('a layer')];
     const store = await startImageRegistry(layers);
     const registry = await startImageRegistry(layers, { tokensAt: '/token', blobsAt: store });
@@ -115,7 +115,7 @@ describe('images of another registry', () => {
     expect([store.requests, store.authorizations]).toEqual([[`/v2/team/app/blobs/${layer}`], [undefined]]);
   });
 
-  it('are not fetched where a registry sends this node within its own network', async () => {
+  it('are not fetched when a registry redirects to the private network of this node', async () => {
     const layers = [await folderWith('a layer')];
     const inside = await startImageRegistry(layers);
     const redirects = await startImageRegistry(layers, { blobsAt: inside });
@@ -127,7 +127,7 @@ describe('images of another registry', () => {
     expect(inside.requests).toEqual([]);
   });
 
-  it('are refused if their bytes are not those of the digest, or if there are none', async () => {
+  it('are refused if they do not match the digest or do not exist', async () => {
     const registry = await startImageRegistry([await folderWith('a layer')], { layer: (bytes) => bytes.fill(1, 600) });
     const { tag, blob } = await mirrorOf(registry);
     const layer = layerOf(await tag(registry));
@@ -155,7 +155,7 @@ describe('images of another registry', () => {
     expect([pushed.status, codesOf(pushed)]).toEqual([405, ['UNSUPPORTED']]);
   });
 
-  it('are not fetched before all members know what may be stored', async () => {
+  it('are not fetched before all members support storing them', async () => {
     const registry = await startImageRegistry([]);
     const { tag, blob } = await mirrorAt(1, [registry]);
     const refused = [await tag(registry), await blob(registry, digestOf('{}'))];

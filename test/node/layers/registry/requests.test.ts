@@ -29,7 +29,7 @@ describe('clients of the registry', () => {
     expect((await ask('GET', '/v1/jobs', { headers: basic('ann', 'admin') })).status).toBe(401);
   });
 
-  it('need to be allowed to submit jobs to push and delete, because jobs run images', async () => {
+  it('need permission to submit jobs in order to push and delete, because jobs run images', async () => {
     const { ask, core, pushImage } = await serveRegistry();
     const digest = await pushImage('app', '1');
     core.addToken('cache', ['blobs:read', 'blobs:write']);
@@ -73,7 +73,7 @@ describe('clients of the registry', () => {
     expect(answer.headers['content-type']).toBe('application/json; charset=utf-8');
   });
 
-  it('get errors in their format also for what no route takes', async () => {
+  it('get errors in their format for unknown routes too', async () => {
     const { ask } = await serveRegistry();
     const malformed = await ask('PUT', '/v2/a/manifests/1', { headers: { 'content-type': 'nonsense' }, body: '{}' });
     expect([malformed.status, codesOf(malformed)]).toEqual([415, ['UNSUPPORTED']]);

@@ -18,10 +18,10 @@ afterEach(() => {
 function useCounter() {
   const channel = new MessageChannel();
   channels.push(channel);
-  const source = { given: 0, stopped: Promise.withResolvers<void>() };
+  const source = { args: 0, stopped: Promise.withResolvers<void>() };
   async function* numbers(until: number, signal: AbortSignal): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     signal.addEventListener('abort', () => source.stopped.resolve());
-    for (; source.given < until; source.given += 1) yield new Uint8Array(256 * 1024).fill(source.given);
+    for (; source.args < until; source.args += 1) yield new Uint8Array(256 * 1024).fill(source.args);
     if (until === 3) return;
     await source.stopped.promise;
   }
@@ -42,7 +42,7 @@ describe('a stream between threads', () => {
     await stream.next();
     // All chunks that were sent before this answer have arrived.
     await caller.count(0, AbortSignal.abort()).catch(() => undefined);
-    expect(source.given).toBeLessThan(10);
+    expect(source.args).toBeLessThan(10);
     await stream.return?.();
     await source.stopped.promise;
   });

@@ -12,7 +12,7 @@ const PROCESSES = {
   start: <Result>(launch: () => Result) => launch(),
   join: <Request>(request: Request) => request,
   signal: () => undefined,
-  areLeft: () => false,
+  hasSurvivors: () => false,
   close: () => ({ used: null, outOfMemory: null }),
 };
 

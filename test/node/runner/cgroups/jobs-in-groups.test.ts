@@ -48,7 +48,7 @@ describe.skipIf(!canCreateGroups && process.env['CI'] === undefined)('jobs with 
     expect((await node.run(sh(LIMITED), more)).end).toMatchObject({ outcome: 'succeeded' });
   });
 
-  test('succeed when they can do without the process that exceeded it', async () => {
+  test('succeed when they survive the loss of the process that exceeded it', async () => {
     const { end } = await shared().run(sh(`${LIMITED}; ${HUNGRY}; true`), limited({ memoryBytes: 16 * MIB }));
     expect(end).toMatchObject({ outcome: 'succeeded', reason: null });
   });
@@ -103,7 +103,7 @@ describe.skipIf(!canCreateGroups && process.env['CI'] === undefined)('jobs with 
     await node.ended(key);
   });
 
-  test('get no more than their quota of the processors', async () => {
+  test('get no more than their CPU quota', async () => {
     const node = shared();
     const key = node.start(sh('echo $$ > $QUORATE_OUTPUTS/pid; sleep 1000'), limited({ cpuQuotaMilli: 250 }));
     const pid = await pidIn(join(node.layout(key).outputs, 'pid'));

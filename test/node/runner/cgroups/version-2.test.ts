@@ -24,7 +24,7 @@ const OTHER = 1_000_002;
 const ALL = ['memory', 'cpu', 'pids', 'io'];
 
 describe('the place for groups in version 2', () => {
-  test('is beside the group that systemd has made for the node in its service', () => {
+  test('is next to the group that systemd has created for the node in its service', () => {
     const files = new UnifiedModel({ '/a.slice/quorate.service': [], '/a.slice/quorate.service/node': [NODE, SELF] });
     const place = prepareUnified(files, '/a.slice/quorate.service/node', NODE);
     expect(place).toEqual({
@@ -241,7 +241,7 @@ describe('while this process cannot leave the group of a job', () => {
     process.on('SIGCONT', count);
     onTestFinished(() => void process.off('SIGCONT', count));
     job.signal(OTHER, 'SIGCONT');
-    expect(job.areLeft(OTHER)).toBe(false);
+    expect(job.hasSurvivors(OTHER)).toBe(false);
     leave();
     await until(() => group?.written.get('memory.max') === '1024');
     expect(group?.pids).toEqual([]);
@@ -304,7 +304,7 @@ test('groups that could not be removed are recorded for the next runner process'
   expect(readFileSync(join(folder, 'groups'), 'utf8').split('\n')).toEqual([prefix('c'), prefix('a')]);
 });
 
-test('a damaged list of groups does no harm to others', () => {
+test('a damaged list of groups does not affect other groups', () => {
   const folder = tempDataDir();
   const groups = ['quorate-1-2-0123abcd-1', 'quorate-node', 'system.slice'].map((name) => join(folder, name));
   for (const group of groups) mkdirSync(group);
@@ -316,7 +316,7 @@ test('a damaged list of groups does no harm to others', () => {
   expect(groups.map((group) => existsSync(group))).toEqual([false, true, true]);
 });
 
-test('a job whose group cannot be entered was not failed by its command', () => {
+test('a failure to enter its group is not attributed to the command of a job', () => {
   const results: ProcessResult[] = [];
   const processes = {
     start: () => {
@@ -325,7 +325,7 @@ test('a job whose group cannot be entered was not failed by its command', () => 
     groups: new Map<string, string>(),
     join: (request: EnteringRequest) => request,
     signal() {},
-    areLeft: () => false,
+    hasSurvivors: () => false,
     close: () => ({ used: null, outOfMemory: null }),
   };
   const parts = { launcher: { launch: () => 1 }, output: { drain: () => 'closed' as const }, processes, onExit() {} };
@@ -368,26 +368,29 @@ function isWritable(folder: string | null): boolean {
   }
 }
 
-test.skipIf(!isWritable(unified))('a process is created in its group, and the next one beside it', async ({ skip }) => {
-  const launcher = await createPosixSpawnLauncher({ orphans: 'leave' });
-  onTestFinished(() => launcher.close());
-  const { inGroup } = launcher;
-  if (inGroup === undefined) return skip('the C library of this machine cannot do it: it needs glibc 2.39');
-  const folder = `${unified}/quorate-test-${SELF}-created`;
-  mkdirSync(folder);
-  onTestFinished(() => rmdirSync(folder));
-  const groupOf = async (start: (launch: () => void) => void): Promise<string> => {
-    const stdout = join(tempDataDir(), 'stdout');
-    const streams = { cwd: '/', stdin: '/dev/null', stdout, stderr: '/dev/null' };
-    const request = { executable: '/bin/cat', argv: ['cat', '/proc/self/cgroup'], env: {}, ...streams };
-    await new Promise<void>((resolve, reject) => {
-      start(() => launcher.launch(request, { failed: (code) => reject(new Error(code)), exited: () => resolve() }));
-    });
-    return readFileSync(stdout, 'utf8');
-  };
-  expect(await groupOf((launch) => inGroup(folder, launch))).toContain(folder.slice(folder.lastIndexOf('/')));
-  expect(await groupOf((launch) => launch())).not.toContain('-created');
-  const main = { prefix: `${unified}/quorate-test-${SELF}-`, own: unified ?? '' };
-  const place = { version: VERSION_2, main, controllers: new Map() };
-  expect(tryGroup({ files: GROUP_FILES, launcher }, place).inGroup).toBe(inGroup);
-});
+test.skipIf(!isWritable(unified))(
+  'a process is created in its group, and the next one outside of it',
+  async ({ skip }) => {
+    const launcher = await createPosixSpawnLauncher({ orphans: 'leave' });
+    onTestFinished(() => launcher.close());
+    const { inGroup } = launcher;
+    if (inGroup === undefined) return skip('the C library of this machine cannot do it: it needs glibc 2.39');
+    const folder = `${unified}/quorate-test-${SELF}-created`;
+    mkdirSync(folder);
+    onTestFinished(() => rmdirSync(folder));
+    const groupOf = async (start: (launch: () => void) => void): Promise<string> => {
+      const stdout = join(tempDataDir(), 'stdout');
+      const streams = { cwd: '/', stdin: '/dev/null', stdout, stderr: '/dev/null' };
+      const request = { executable: '/bin/cat', argv: ['cat', '/proc/self/cgroup'], env: {}, ...streams };
+      await new Promise<void>((resolve, reject) => {
+        start(() => launcher.launch(request, { failed: (code) => reject(new Error(code)), exited: () => resolve() }));
+      });
+      return readFileSync(stdout, 'utf8');
+    };
+    expect(await groupOf((launch) => inGroup(folder, launch))).toContain(folder.slice(folder.lastIndexOf('/')));
+    expect(await groupOf((launch) => launch())).not.toContain('-created');
+    const main = { prefix: `${unified}/quorate-test-${SELF}-`, own: unified ?? '' };
+    const place = { version: VERSION_2, main, controllers: new Map() };
+    expect(tryGroup({ files: GROUP_FILES, launcher }, place).inGroup).toBe(inGroup);
+  },
+);

@@ -4,23 +4,23 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
-import { bootClockMs, createLease, ifOver } from '../../../../node/runner/connection/lease.ts';
+import { bootClockMs, createLease, ifExpired } from '../../../../node/runner/connection/lease.ts';
 
 test('a lease expires when it is not renewed in time', () => {
   let now = 1000;
   const lease = createLease({ clockMs: () => now });
-  expect(lease.isOver()).toBe(false);
+  expect(lease.isExpired()).toBe(false);
   lease.renew(100);
   now += 99;
-  expect(lease.isOver()).toBe(false);
+  expect(lease.isExpired()).toBe(false);
   lease.renew(100);
   now += 99;
-  expect(lease.isOver()).toBe(false);
+  expect(lease.isExpired()).toBe(false);
   now += 1;
-  expect(lease.isOver()).toBe(true);
+  expect(lease.isExpired()).toBe(true);
   lease.renew(null);
   now += 1e9;
-  expect(lease.isOver()).toBe(false);
+  expect(lease.isExpired()).toBe(false);
 });
 
 test('the clock of leases never goes back', () => {
@@ -28,7 +28,7 @@ test('the clock of leases never goes back', () => {
   expect(bootClockMs()).toBeGreaterThanOrEqual(first);
 });
 
-test('a renewal that arrived while the process stood still counts, but only from when it was sent', async () => {
+test('a renewal that arrived while the process was suspended counts, but only from when it was sent', async () => {
   let now = 1000;
   const lease = createLease({ clockMs: () => now });
   const temp = await makeTempFolder('lease');
@@ -49,7 +49,7 @@ test('a renewal that arrived while the process stood still counts, but only from
     await sleep(1);
     client.write(String(sentUntil));
     now += 1000;
-    ifOver(lease, () => ended.push(`${sentUntil}`));
+    ifExpired(lease, () => ended.push(`${sentUntil}`));
     await nextTurn();
     await nextTurn();
   }

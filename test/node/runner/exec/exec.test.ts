@@ -70,7 +70,7 @@ describe.each(['posixSpawn', 'node'] as const)('a command in a job started by %s
     expect(await late.end()).toMatchObject({ kind: 'refused', error: { kind: 'rejection', code: 'wrongState' } });
   });
 
-  test('adds its output to the log of the job if it does the work of that', async () => {
+  test('adds its output to the log of the job if it runs on behalf of the job', async () => {
     const { node, key } = await runningJob(shared(), 'echo first');
     const command = ['sh', '-c', 'head -c 300000 /dev/zero | tr "\\0" x; echo error >&2; touch ../outputs/finish'];
     const client = new ExecClient(node.supervisor.openExec({ key, command, terminal: null, role: 'job' }));
@@ -126,7 +126,7 @@ describe('a shell in a job', () => {
     await until(() => !runs(pid));
   });
 
-  test('may read nothing of what is typed: others go on, and the end of the client is noticed', async () => {
+  test('may ignore its input: other commands continue, and a disconnect is detected', async () => {
     const { node, key, open } = await runningJob(shared());
     const client = open(['sh', '-c', 'stty raw; echo $$ > ../outputs/pid; exec sleep 1000'], TERMINAL);
     const pid = await pidIn(join(node.layout(key).outputs, 'pid'));

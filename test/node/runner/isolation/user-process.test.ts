@@ -74,7 +74,7 @@ describe.skipIf(!isRoot)(`a job as another user${isRoot ? '' : ' (skipped: only 
     expect(node.output(key, 'stderr').match(/no-such-library/g)).toHaveLength(1);
   });
 
-  test('ends as others do, and its machine says when there is no such user', async () => {
+  test('ends like other jobs, and its machine reports an unknown user', async () => {
     const node = shared();
     const key = node.start({ command: ['sh', '-c', 'echo $$ > $QUORATE_OUTPUTS/pid; exec sleep 1000'] }, { user });
     await pidIn(join(node.layout(key).outputs, 'pid'));

@@ -79,7 +79,7 @@ describe.each(['posixSpawn', 'node'] as const)('a job with secrets started by %s
   });
 });
 
-describe.each(['library', 'program'] as const)('the output of a job with pipes made by the %s', (kind) => {
+describe.each(['library', 'program'] as const)('the output of a job with pipes created by the %s', (kind) => {
   async function setUp() {
     const layout = attemptLayout(tempDataDir(), { job: randomJob(), attempt: 1 });
     mkdirSync(layout.tmp, { recursive: true });

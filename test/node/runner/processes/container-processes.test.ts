@@ -14,7 +14,7 @@ test('signals wait while the container starts, except for KILL, so that they do 
     start: (launch) => launch(),
     join: (request) => request,
     signal: (_first, name) => void signals.push(name),
-    areLeft: () => false,
+    hasSurvivors: () => false,
     close: () => ({ used: null, outOfMemory: null }),
   };
   const job = jobInContainer(all, files);

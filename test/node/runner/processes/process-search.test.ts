@@ -8,7 +8,7 @@ test('a process that has the pid of an ended one is not killed with the job of t
   const job = processes.create({}, { root: '/attempts/ended' });
   const other = spawn('cat', { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
   const pid = other.pid ?? 0;
-  expect(job.areLeft(pid)).toBe(false);
+  expect(job.hasSurvivors(pid)).toBe(false);
   job.signal(pid, 'SIGKILL');
   other.stdin.end('alive');
   expect(await text(other.stdout)).toBe('alive');

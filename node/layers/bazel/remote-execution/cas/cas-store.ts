@@ -29,7 +29,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'read' | 'call' | 'folders
       if (isEmptyBlob(digest)) for await (const _ of bytes);
       // Space is reserved for the bytes that arrive, not for the announced size.
       else {
-        // Clients keep their copies and are told when a blob is missing, so `written` is sufficient.
+        // Clients keep their copies and are notified when a blob is missing, so `written` is sufficient.
         await host.put(nameOf(digest), bytes, {
           size: sizeToReserve(digest),
           keepUntil: null,

@@ -104,7 +104,7 @@ function certificates(ca: string): Variable {
 }
 
 /**
- * Everybody who may read the job can read this. @param own the variables that only this service has: it would not work
+ * Anyone who may read the job can read this. @param own the variables that only this service has: it would not work
  * without them, so private ones are refused instead of being left out
  */
 function serviceEnv(image: string, own: readonly Variable[], variables: Variables): Readonly<Record<string, string>> {

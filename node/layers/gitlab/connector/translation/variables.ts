@@ -45,7 +45,7 @@ export class Variables {
     return own.raw ? [ownPart(own)] : this.expand(own.value, own);
   }
 
-  /** For what everybody may read. Null: the variable is a file, or its value has private parts. */
+  /** For public fields. Null: the variable is a file, or its value has private parts. */
   publicValueOf(variable: Variable): string | null {
     const parts = this.valueOf(variable);
     return variable.file || parts.some(({ kind }) => kind === 'private') ? null : textOf(parts);
@@ -67,7 +67,7 @@ export class Variables {
     return parts;
   }
 
-  /** For what is needed before the job runs, and is shown to nobody. Paths are relative to the project. */
+  /** For values that are needed before the job runs and are never shown. Paths are relative to the project. */
   plain(value: string): string {
     return textOf(this.expand(value));
   }
@@ -100,8 +100,8 @@ export class Variables {
 
 const PUBLIC = { public: true, masked: false };
 
-function isPublic({ public: mayBeRead, masked }: Pick<Variable, 'public' | 'masked'>): boolean {
-  return mayBeRead && !masked;
+function isPublic({ public: isReadable, masked }: Pick<Variable, 'public' | 'masked'>): boolean {
+  return isReadable && !masked;
 }
 
 function ownPart(variable: Pick<Variable, 'value' | 'public' | 'masked'>): Part {

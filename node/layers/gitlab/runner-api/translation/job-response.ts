@@ -25,7 +25,7 @@ const FAILURE_REASONS = [
   'job_canceled',
 ];
 
-/** Fields of the spec that a gitlab-runner cannot carry out, with what to say about them. */
+/** Fields of the spec that a gitlab-runner does not support, with their error messages. */
 const UNSUPPORTED: { readonly [Field in keyof JobSpec]?: (spec: JobSpec) => boolean } = {
   caches: ({ caches }) => caches !== undefined,
   limits: ({ limits }) => limits !== undefined,

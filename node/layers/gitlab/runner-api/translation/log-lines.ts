@@ -13,7 +13,7 @@ export interface OutputPiece {
 
 /** Where a log has been read up to. */
 export interface LogReading {
-  /** What has not been passed on yet of a line whose end has not come, as Latin-1. It is shorter than a part. */
+  /** The buffered rest of an unfinished line, as Latin-1. It is shorter than a part. */
   readonly rest: string;
   /** The line to which `rest` belongs; null: its beginning has not been passed on either. */
   readonly line: Line | null;

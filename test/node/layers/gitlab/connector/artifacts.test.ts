@@ -84,7 +84,7 @@ async function fileOf(upload: ReturnType<typeof uploadOf>): Promise<Buffer> {
   return body.subarray(body.indexOf('\r\n\r\n') + 4, body.lastIndexOf('\r\n--'));
 }
 
-it('an artifact has the files of its patterns, and those that git does not know if it wants them', async () => {
+it('an artifact contains the files that match its patterns, and untracked files on request', async () => {
   const { blobs, root } = await outputs(LEFT);
   const pathsOf = async (plan: ArtifactPlan) => (await entriesOf(blobs, root, plan)).map(({ path }) => path).toSorted();
   expect(await pathsOf(PLAN)).toEqual(['dist/a', 'dist/link', 'junit.xml']);
@@ -99,7 +99,7 @@ it('a report is sent compressed', async () => {
   expect(gunzipSync(file).toString()).toBe('<x/>');
 });
 
-it('another job gets what an archive has, and equal files give equal archives', async () => {
+it('a dependent job receives the contents of an archive, and equal files produce equal archives', async () => {
   const { blobs, root } = await outputs(LEFT);
   const make = async () => await fileOf(uploadOf(blobs, PLAN, await entriesOf(blobs, root, PLAN)));
   let archive = await make();

@@ -61,7 +61,7 @@ describe.each([undefined, 'sh'])('the script of a job in the shell %s', (shell) 
     expect(lines).toEqual(['a=1', 'after failed unset', 'after_script failed, which does not change the result', '']);
   });
 
-  it('returns the exit code, also after a syntax error, and leaves nothing of itself to the commands', async () => {
+  it('returns the exit code, also after a syntax error, and hides its internals from the commands', async () => {
     expect(await run({ steps: [step(['cat', 'exit 7'])] }, shell)).toMatchObject({ status: 7, lines: [''] });
     const broken = [step(['if']), step(['echo after'], { when: 'always' })];
     expect((await run({ steps: broken }, shell)).lines).toContain('after');
@@ -84,7 +84,7 @@ describe.each([undefined, 'sh'])('the script of a job in the shell %s', (shell) 
     expect(secrets.map(({ value }) => value)).toEqual([expect.stringContaining('\u0001line 1')]);
   });
 
-  it('fetches the commit, and adds what other jobs left', async () => {
+  it('fetches the commit, and adds the artifacts of other jobs', async () => {
     const origin = await newFolder();
     const git = (...args: string[]) =>
       execFileSync('git', ['-C', origin, '-c', 'user.name=x', '-c', 'user.email=x@x', ...args], { encoding: 'utf8' });
@@ -115,7 +115,7 @@ describe.each([undefined, 'sh'])('the script of a job in the shell %s', (shell) 
   });
 });
 
-it('lets git and the commands check the server with the certificates of the connection', async () => {
+it('lets git and the commands verify the server with the certificates of the connection', async () => {
   const folder = await newFolder();
   writeFileSync(join(folder, 'git'), '#!/bin/sh\necho "git $*"\n', { mode: 0o755 });
   const variables = [
@@ -161,7 +161,7 @@ describe('the spec of a job', () => {
     expect(imagesOf('team-b/app:1')).toEqual([{ name: 'docker.io/team-b/app:1' }, 'docker.io/team-b/app:1']);
   });
 
-  it('has no private value, also if GitLab has put it into a public one', async () => {
+  it('contains no private value, even if GitLab has expanded it into a public one', async () => {
     const variables = [
       variable('PASSWORD', 'pa$$word-1', { public: false, masked: true }),
       variable('DATABASE', 'postgres://app:pa$$word-1@db'),

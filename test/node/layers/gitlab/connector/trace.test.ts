@@ -12,7 +12,7 @@ function server(has = '') {
   return { kept, trace };
 }
 
-it('skips what the server has, and appends the log of another attempt to it', async () => {
+it('skips the bytes that the server has, and appends the log of another attempt to it', async () => {
   const whole = server('one tw');
   for (const text of ['one ', 'two ', 'three']) await whole.trace.write(Buffer.from(text));
   expect(whole.kept.log).toBe('one two three');
@@ -34,7 +34,7 @@ it('reads the log again if the server has lost a part that is gone here', async 
   expect(kept.log).toBe('one two');
 });
 
-it.each(['write', 'append'] as const)('stops asking a server that changes its mind: %s', async (method) => {
+it.each(['write', 'append'] as const)('gives up on a server that reports inconsistent offsets: %s', async (method) => {
   let asked = 0;
   const trace = new Trace(async () => {
     asked += 1;

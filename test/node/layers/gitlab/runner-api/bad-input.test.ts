@@ -11,7 +11,7 @@ async function running() {
 }
 
 describe('a runner', () => {
-  it('gets nothing without its token, also with one that has other rights', async () => {
+  it('is refused without its token, even with a token that has other scopes', async () => {
     const { ask } = await serveRunners();
     for (const token of ['admin', 'glrt-unknown', RUNNER_TOKEN.replace('glrt-', 'qt_'), '']) {
       const answer = await ask('POST', '/api/v4/jobs/request', { json: { token } });
@@ -19,13 +19,13 @@ describe('a runner', () => {
     }
   });
 
-  it('does not get a job that does not ask for it', async () => {
+  it('does not get a job that does not select it', async () => {
     const { submit, requestJob, core } = await serveRunners();
     const n = submit({ constraints: [] });
     expect([await requestJob(), core.replica.job(n).state]).toEqual([null, 'queued']);
   });
 
-  it('gets the next job when it cannot run one, and that one says why', async () => {
+  it('gets the next job when it cannot run one, and the skipped job reports why', async () => {
     const { submit, requestJob, core } = await serveRunners();
     core.replica.local({ kind: 'setSecret', project: 'default', name: 'GONE', sealed: 'of another cluster' });
     const [first, second] = [submit({ idleTimeout: '9s' }), submit({ secrets: ['GONE'] })];
@@ -41,7 +41,7 @@ describe('a runner', () => {
     });
   });
 
-  it('cannot report about a job that it does not hold, and is told to stop it', async () => {
+  it('cannot report on a job that it does not hold, and is instructed to stop it', async () => {
     const { core, n, job, report, send } = await running();
     expect((await report({ ...job, id: job.id + 1 }, { state: 'success' })).status).toBe(403);
     expect((await report({ ...job, token: `${job.token.slice(0, -1)}!` }, { state: 'success' })).status).toBe(403);
@@ -52,7 +52,7 @@ describe('a runner', () => {
     expect(core.replica.job(n).state).toBe('queued');
   });
 
-  it('sends each part of a log once: others are refused with the place to continue at', async () => {
+  it('sends each part of a log once: other parts are refused with the offset to resume from', async () => {
     const { n, job, send, log, logged } = await running();
     expect((await send(job, 0, 'one\ntwo\n')).status).toBe(202);
     for (const from of [0, 4, 20]) {
@@ -65,7 +65,7 @@ describe('a runner', () => {
     expect(logged()).not.toContain('request failed');
   });
 
-  it('sends the whole log again to a node at which it was before', async () => {
+  it('resends the whole log when it returns to an earlier node', async () => {
     const { core, n, job, send, log, report } = await running();
     await send(job, 0, 'one\n');
     // What a node does when another one has the log.
@@ -86,7 +86,7 @@ describe('a runner', () => {
     expect((await send(job, 0, 'x'.repeat(2 * 1024 * 1024 + 1))).status).toBe(413);
   });
 
-  it('is another one for each executor, and all of them leave with their system', async () => {
+  it('is registered once per executor, and all registrations are removed with their system', async () => {
     const { core, submit, ask, requestJob } = await serveRunners();
     const shell = { info: { executor: 'shell', features: {} } };
     const docker = { info: { executor: 'docker+machine', features: { image: true } } };
@@ -103,7 +103,7 @@ describe('a runner', () => {
     expect(core.replica.job(n).state).toBe('queued');
   });
 
-  it('has started a job that may run only once as soon as it gets it', async () => {
+  it('starts an at-most-once job on receipt', async () => {
     const { core, submit, requestJob } = await serveRunners();
     const [once, again] = [submit({ retry: 'never' }), submit()];
     await requestJob();
@@ -126,7 +126,7 @@ describe('a runner', () => {
     expect(await requestJob()).toMatchObject({ id: core.replica.job(third).sequence });
   });
 
-  it('is told to stop a job whose node is cut off, but may report its end', async () => {
+  it('is instructed to stop a job whose node is cut off, but may report its end', async () => {
     const { core, n, job, send, report } = await running();
     vi.spyOn(core.hosted, 'isEnding').mockReturnValue(true);
     expect([(await send(job, 0, 'one')).status, (await report(job, { state: 'running' })).status]).toEqual([403, 403]);
@@ -142,7 +142,7 @@ describe('a runner', () => {
     expect(core.replica.job(n)).toMatchObject({ state: 'queued', past: [{ causedBy: 'stoppedRunner' }] });
   });
 
-  it('is told to kill a cancelled job that does not end, whose attempt is over then', async () => {
+  it('is instructed to kill a cancelled job that keeps running, which ends the attempt', async () => {
     const { core, n, job, report } = await running();
     expect((await report(job, { state: 'running' })).headers['job-status']).toBe('running');
     core.replica.at = Date.now() - 61_000;

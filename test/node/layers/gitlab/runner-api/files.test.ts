@@ -79,13 +79,13 @@ describe('the outputs of a job at a gitlab-runner', () => {
     expect(await readdir(join(HOSTED_FOLDER, 'hosted', 'files'))).toEqual([]);
   });
 
-  it('are refused for now while the disk has only space for other things', async () => {
+  it('are refused temporarily while the free disk space is reserved', async () => {
     const { core, upload } = await withJob({ outputs: ['a'] });
     vi.spyOn(core.hosted.files, 'room').mockReturnValue(100);
     expect((await upload(Buffer.alloc(2000))).status).toBe(503);
   });
 
-  it('are refused before an upload without an end has ended', async () => {
+  it('are refused without waiting for an endless upload', async () => {
     const { job, open } = await withJob({ outputs: ['a'] }, { archiveBytes: 1000 });
     const { body, headers } = form(Buffer.alloc(500_000));
     const path = `/api/v4/jobs/${job.id}/artifacts`;
@@ -99,7 +99,7 @@ describe('the outputs of a job at a gitlab-runner', () => {
 });
 
 describe('the inputs of a job at a gitlab-runner', () => {
-  it('come as an archive of a job that it depends on', async () => {
+  it('are served as the artifact of a dependency', async () => {
     const spec = { inputs: { folders: ['a'] } };
     const { core, job, ask } = await withJob(spec);
     core.hostedTrees.materialise = async (_parts, folder) => {
@@ -120,7 +120,7 @@ describe('the inputs of a job at a gitlab-runner', () => {
 });
 
 describe('an archive', () => {
-  it('holds files, programs, empty folders and links', async () => {
+  it('preserves files, executables, empty folders and links', async () => {
     const folder = await tempFolder();
     const [from, to] = [join(folder, 'from'), join(folder, 'to')];
     await mkdir(join(from, 'empty'), { recursive: true });
@@ -134,7 +134,7 @@ describe('an archive', () => {
     expect([(await lstat(join(to, 'run'))).mode & 0o111, await readlink(join(to, 'link'))]).toEqual([0o111, 'run']);
   });
 
-  it('writes nothing through a link that it has', async () => {
+  it('is never extracted through one of its symbolic links', async () => {
     const folder = await tempFolder();
     const outside = join(folder, 'outside');
     await mkdir(outside);

@@ -58,14 +58,14 @@ describe.skipIf(missing !== null).each(['with', 'without'])(title, (root) => {
     expect(readdirSync(outputs)).toEqual(['mine']);
   });
 
-  test('passes its command to the entrypoint, or to its own one', async () => {
+  test('passes its command to the entrypoint, or to the one in its spec', async () => {
     const image = within({ entrypoint: ['env', 'X=1'], command: ['unused'] });
     expect((await run({ command: ['sh', '-c', 'echo $X'] }, image)).lines).toEqual(['1']);
     const own = { image: { name: 'test', entrypoint: [] }, command: ['sh', '-c', 'echo "<$X>"'] };
     expect((await run(own, image)).lines).toEqual(['<>']);
   });
 
-  test('gets only its own variables and those of the image, if it asks for no others', async () => {
+  test('gets only its own variables and those of the image, if it requests no others', async () => {
     const { lines } = await run({ command: ['env'], baseEnv: 'none', env: { FROM: 'job' } });
     expect(lines.toSorted()).toEqual(['FROM=job', 'HOME=/root', 'ONLY=image', 'PATH=/bin']);
   });
@@ -83,7 +83,7 @@ describe.skipIf(missing !== null).each(['with', 'without'])(title, (root) => {
     expect(below.lines).toEqual(['/quorate/work/a/b']);
   });
 
-  test('keeps its changes of the system to itself', async () => {
+  test('keeps its changes to the file system private', async () => {
     const { lines, container } = await run({ command: ['sh', '-c', 'touch /srv/mine /new; ls /srv'] });
     expect([lines, readdirSync(join(system, 'srv')), existsSync(container)]).toEqual([['mine'], [], false]);
     expect((await run({ command: ['ls', '/srv'] })).lines).toEqual(['']);
@@ -125,7 +125,7 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
   });
 
   // Without root, limits need version 2 of control groups.
-  test.runIf(root === 'with')('fails when it uses more memory than it may', async () => {
+  test.runIf(root === 'with')('fails when it exceeds its memory limit', async () => {
     const limits = { cpuShareMilli: 1000, cpuQuotaMilli: null, memoryBytes: 64 * 1024 * 1024, processes: 100 };
     const { end } = await run({ command: ['perl', '-e', '$x = "x" x 2e8; print length $x'] }, { ...within(), limits });
     expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringMatching(/^outOfMemory: /) });

@@ -20,7 +20,7 @@ devices:
   - { name: all, containerEdits: { deviceNodes: [{ path: /dev/gpu0 }, { path: /dev/gpu1 }] } }
 `;
 
-test('each GPU is given to one container at a time, with what its description adds', async () => {
+test('each GPU is given to one container at a time, with the edits of its CDI specification', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-cdi-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   writeFileSync(join(folder, 'gpus.yaml'), SPECIFICATION);
@@ -31,7 +31,7 @@ test('each GPU is given to one container at a time, with what its description ad
   const pool = new GpuPool(found);
   const first = pool.take(1) ?? [];
   expect([pool.take(2), pool.take(0)]).toEqual([null, []]);
-  pool.giveBack(first);
+  pool.release(first);
   const both = pool.take(2) ?? [];
   const config = withGpus({ process: { env: ['A=1'] }, mounts: [], linux: { namespaces: [] } }, both);
   const node = { type: 'c', major: 1, minor: 5, fileMode: 0o666, uid: 0, gid: 0 };

@@ -41,7 +41,7 @@ async function setUp(filesMax: number, script = 'exec cat') {
   return { networks, areClosed: () => until(() => descriptors() <= before) };
 }
 
-test.each([0, 1, 2, 3])('a network for which only %i files can be made leaves nothing open', async (filesMax) => {
+test.each([0, 1, 2, 3])('a network for which only %i files can be opened leaves nothing open', async (filesMax) => {
   const { networks, areClosed } = await setUp(filesMax);
   expect(() => networks.take({ reach: 'none', api: null })).toThrow('too many open files');
   await areClosed();
@@ -54,7 +54,7 @@ test('a network without a port for the job API leaves nothing open', async () =>
   await areClosed();
 });
 
-test('a network that cannot be made is the fault of the machine, unless the container of the job has started', async () => {
+test('a network that cannot be created is blamed on the machine, unless the container of the job has started', async () => {
   const { networks } = await setUp(Infinity, 'echo no tun device >&2; exit 1');
   const network = networks.take({ reach: 'none', api: null });
   network.opened();

@@ -31,7 +31,7 @@ function failureWith(output: string) {
   return prepareWith(() => fileWith(output)).failure?.();
 }
 
-it('blames the machine for a sandbox that could not be made, and the job for what its program did', () => {
+it('blames the machine for a sandbox that could not be created, and the job for what its program did', () => {
   const ofMachine = { outcome: 'lost', causedBy: 'machine' };
   expect(failureWith('its network could not be made\n')).toMatchObject(ofMachine);
   expect(failureWith('{ "child-pid": 7 }\nbwrap: Creating new namespace failed\n')).toMatchObject(ofMachine);
@@ -39,7 +39,7 @@ it('blames the machine for a sandbox that could not be made, and the job for wha
   expect(failureWith('{ "child-pid": 7 }\n{ "exit-code": 1 }\n')).toBe(null);
 });
 
-it('leaves no file open when not all can be made', () => {
+it('leaves no file open when some cannot be created', () => {
   const open = new Set<MemoryFile>();
   const makeOnlyOne = () => {
     if (open.size === 1) throw new Error('too many open files');

@@ -22,6 +22,9 @@ test.each([
   ['ioctl', 'x64', X64, 16, [0, 0x5413], ALLOW],
   ['ioctl that types into a terminal', 'x64', X64, 16, [0, 0x5412], EPERM],
   ['a socket to the host of a virtual machine', 'arm64', ARM64, 198, [40], EPERM],
-] as const)('a sandbox decides about %s on %s', (_call, architecture, audit, number, args, expected) => {
-  expect(runFilter(seccompProgram(architecture), { audit, number, args })).toBe(expected);
-});
+] as const)(
+  'the seccomp filter of a sandbox handles %s on %s',
+  (_call, architecture, audit, number, args, expected) => {
+    expect(runFilter(seccompProgram(architecture), { audit, number, args })).toBe(expected);
+  },
+);

@@ -127,7 +127,7 @@ describe.skipIf(isMissing)(`a job in a sandbox${isMissing ? ' (skipped: bubblewr
     await expectSameInside(node);
   });
 
-  test.skipIf(process.getuid?.() !== 0)('has another user than plain jobs', async () => {
+  test.skipIf(process.getuid?.() !== 0)('runs as a different user from plain jobs', async () => {
     const look = script('id -u; id -g; echo > x; cat');
     const users = ['daemon', 'nobody'].map(async (user) => (await run({ ...look, stdin: 'in' }, { user })).lines);
     expect(await Promise.all(users)).toEqual([

@@ -43,7 +43,7 @@ describe('a job for a gitlab-runner', () => {
     expect(run(responseFor({ command: ['cat'] }))).toBe('');
   });
 
-  it('has variables whose names shells do not know', () => {
+  it('has variables whose names are invalid in shells', () => {
     const spec = { command: ['printenv', 'discovery.type'], env: { 'discovery.type': 'a $b' } };
     expect(run(responseFor(spec))).toBe('a $b\n');
   });
@@ -76,7 +76,7 @@ describe('a job for a gitlab-runner', () => {
     ['an image of Docker Hub', { image: 'debian:12' }, null],
     ['an image of this cluster', { image: 'team/app' }, 'the image team/app'],
     ['caches and limits', { caches: [{ key: 'k', path: 'a' }], limits: { processes: 3 } }, 'caches, limits'],
-  ])('is refused if the runner cannot do all of it: %s', (_what, spec, reason) => {
+  ])('is refused if the runner does not support its spec: %s', (_what, spec, reason) => {
     const why = whyUnsupported({ command: ['true'], ...spec });
     if (reason === null) expect(why).toBeNull();
     else expect(why).toContain(reason);

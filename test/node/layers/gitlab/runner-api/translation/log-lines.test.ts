@@ -37,7 +37,7 @@ describe('the log of a gitlab-runner', () => {
     '',
   ].join('\n');
 
-  it('is divided into outputs, without what is for the pages of GitLab', () => {
+  it('is split into stdout and stderr, without section markers', () => {
     expect(read(LINES)).toEqual({
       stdout: '\x1b[0KExecuting\nhalf of a line\n\nend\n',
       stderr: 'Terminated\n',
@@ -54,7 +54,7 @@ describe('the log of a gitlab-runner', () => {
     );
   });
 
-  it('is taken as it is from versions that do not name the outputs', () => {
+  it('is passed through unchanged from versions that do not label the streams', () => {
     const log = 'section_end:1:a\r\x1b[0Ksection_start:2:b\r\x1b[0K\x1b[0KRunning\none\n\ntwo';
     expect(read(log)).toEqual({ stdout: '\x1b[0KRunning\none\n\ntwo\n', stderr: '' });
   });
