@@ -141,7 +141,7 @@ test.skipIf(!canCreateGroups)('groups are removed whose runner process and data 
 
 describe.each(['groups', 'search'] as const)('daemons of jobs, found by %s', (processes) => {
   const shared = useSharedNode({ graceMs: 60_000, processes });
-  /** It leaves its session and its parent, and ignores TERM if it is told to. */
+  /** It leaves its session and its parent, and optionally ignores TERM. */
   const daemon = (rest = '') =>
     `setsid -f sh -c '${rest} echo $$ > $QUORATE_OUTPUTS/pid; while :; do sleep 0.01; done' > /dev/null 2>&1`;
 
