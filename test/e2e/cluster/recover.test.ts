@@ -34,7 +34,7 @@ describe('a cluster of three that lost two nodes permanently', () => {
     expect(asked).toMatchObject({ code: 2, stderr: expect.stringContaining('--yes') });
     expect(asked.stdout).toMatch(/last entry +\d+ of term \d+/);
     expect(asked.stdout).toMatch(new RegExp(`${oldId} +voter +excluded`));
-    expect(asked.stdout).toMatch(new RegExp(`${leftId} +voter +stays`));
+    expect(asked.stdout).toMatch(new RegExp(`${leftId} +voter +kept`));
     const made = await runQuorate([...recover, '--yes', '--json']);
     expect(made.code, made.stderr).toBe(0);
     const { recoveredAs } = JSON.parse(made.stdout) as { recoveredAs: string };

@@ -1,20 +1,21 @@
 import type { CreatedToken } from '../../../../src/api/views/views.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { plainValue } from '../../../../src/base/plain-value.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { failureOf } from '../../../../src/client/http/network-failure.ts';
 import { unencryptedToken } from '../../../../src/client/http/unencrypted-token.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { addressesOf, connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { deleteLogins, type Login, loginsAt, storeLogin } from '../../flags/logins.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { requestGitHubToken } from './github-token.ts';
 import type { LOGIN, LOGOUT } from './identity-commands.ts';
 
+const GITHUB_TIMEOUT_MS = 30_000;
 const LOGOUT_MS = 5000;
 
 type LoginOptions = OptionsOf<typeof LOGIN>;
@@ -57,6 +58,23 @@ async function findIdentityToken(
   if (provider !== undefined) return null;
   const given = plainValue(env['QUORATE_IDENTITY_TOKEN'] ?? '');
   return given === '' ? await requestGitHubToken(env, audience) : given;
+}
+
+/** GitHub gives jobs with the permission `id-token: write` an address for identity tokens. Null outside such a job. */
+async function requestGitHubToken(env: CommandContext['env'], audience: string): Promise<string | null> {
+  const { ACTIONS_ID_TOKEN_REQUEST_URL: address = '', ACTIONS_ID_TOKEN_REQUEST_TOKEN: bearer = '' } = env;
+  if (address === '' || bearer === '') return null;
+  const url = new URL(address);
+  url.searchParams.set('audience', audience);
+  try {
+    const headers = { authorization: `Bearer ${bearer}` };
+    const response = await fetch(url, { headers, redirect: 'error', signal: AbortSignal.timeout(GITHUB_TIMEOUT_MS) });
+    const { value } = (await response.json()) as { readonly value?: unknown };
+    if (response.ok && typeof value === 'string') return value;
+    throw new Error(`it responded with status ${response.status}`);
+  } catch (cause) {
+    throw new Fault('providerUnreachable', `GitHub returned no identity token: ${failureOf(cause).reason}`, { cause });
+  }
 }
 
 async function logInInteractively(
