@@ -1,18 +1,36 @@
 import { isMainThread, parentPort, type MessagePort, workerData } from 'node:worker_threads';
-import { pino } from 'pino';
+import { type Logger, pino } from 'pino';
 import { assert } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { BlobHost } from './blob-host.ts';
 import { singleChunk } from '../platform/streams/single-chunk.ts';
-import type { GrpcServer } from '../layers/grpc/server.ts';
 import { toPlain } from '../platform/threads/plain-error.ts';
-import { putAll } from './port/put-all.ts';
-import type { BlobCall, BlobResults, BlobThreadData, FromThread, ToThread } from './port/port.ts';
-import { packLogs } from './logs/pack-logs.ts';
+import { putAll } from './put-all.ts';
+import { packLogs } from './pack-logs.ts';
+import type {
+  BlobCall,
+  BlobResults,
+  BlobThreadData,
+  FromThread,
+  GrpcEdgeOptions,
+  ToThread,
+} from './thread-messages.ts';
 import { DiskJobTrees } from './trees/job-trees.ts';
-import type { TreeBlobs } from './port/trees-port.ts';
+import type { TreeBlobs } from './api/job-trees.ts';
 import { TreeCalls } from './trees/tree-calls.ts';
 import { ThreadStreams } from '../platform/threads/thread-streams.ts';
+
+interface GrpcServer {
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+/** @param core leads to the node */
+export type StartGrpc = (
+  dependencies: { readonly host: BlobHost; readonly logger: Logger },
+  core: MessagePort,
+  options: GrpcEdgeOptions,
+) => Promise<GrpcServer>;
 
 const WHOLE = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
@@ -33,7 +51,7 @@ function blobsOfTrees(host: BlobHost): TreeBlobs {
 /**
  * The thread in which the bytes of blobs are read, hashed, written and sent, so that consensus never waits for them.
  */
-async function serve(port: MessagePort, data: BlobThreadData): Promise<void> {
+async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGrpc): Promise<void> {
   const post = (message: FromThread, transfer: ArrayBuffer[] = []): void => port.postMessage(message, transfer);
   const streams = new ThreadStreams(post);
   const logger = pino({ level: data.logLevel, base: null }, { write: (line: string) => post({ kind: 'log', line }) });
@@ -99,12 +117,9 @@ async function serve(port: MessagePort, data: BlobThreadData): Promise<void> {
       case 'keep':
       case 'checkDisk':
         return await trees.carryOut(id, call);
-      case 'serveGrpc': {
-        // Loaded only when gRPC is enabled.
-        const { startGrpcEdge } = await import('../layers/grpc/start-edge.ts');
-        grpc = await startGrpcEdge({ host, logger }, call.core, call.options);
+      case 'serveGrpc':
+        grpc = await startGrpc({ host, logger }, call.core, call.options);
         return { port: grpc.port };
-      }
       case 'packLogs':
         return await packLogs(call.folder, call.attempts, (digest, bytes) =>
           host.put(digest, bytes, { size: digest.size, keepUntil: Date.now() + LIMITS.retentionMs }),
@@ -125,9 +140,11 @@ async function serve(port: MessagePort, data: BlobThreadData): Promise<void> {
   post({ kind: 'opened', error: null });
 }
 
-assert(!isMainThread && parentPort !== null, 'the blob thread is started by blob-client.ts');
-const toMain = parentPort;
-serve(toMain, workerData as BlobThreadData).catch((error: unknown) => {
-  toMain.postMessage({ kind: 'opened', error: toPlain(error) } satisfies FromThread);
-  toMain.close();
-});
+export function runBlobThread(startGrpc: StartGrpc): void {
+  assert(!isMainThread && parentPort !== null, 'the blob thread is started by blob-client.ts');
+  const toMain = parentPort;
+  serve(toMain, workerData as BlobThreadData, startGrpc).catch((error: unknown) => {
+    toMain.postMessage({ kind: 'opened', error: toPlain(error) } satisfies FromThread);
+    toMain.close();
+  });
+}

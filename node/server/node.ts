@@ -6,11 +6,10 @@ import { answerDispatch } from './answer-dispatch.ts';
 import { formatAddress } from '../platform/net/address.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
+import type { LayerPort } from './layer-port.ts';
 import type { LevelRequest } from './p2p/member-messages.ts';
 import { createCluster, type CreatedTokens } from './cluster/founding.ts';
 import { handOver } from './cluster/hand-over.ts';
-import { openGrpcEdge } from '../layers/grpc/open-edge.ts';
-import { layerRoutes, startLayerWork } from '../layers/layers.ts';
 import { createHttpServer, type HttpServer } from './http/server.ts';
 import { answerStranger } from './cluster/joining.ts';
 import { answerOpen } from './open-streams.ts';
@@ -43,29 +42,35 @@ export interface RunningNode {
  * The one composition root: opens what the data folder holds, connects the parts, and takes them down in the reverse
  * order. @throws Rejection or Fault when the node cannot start; nothing is left running then
  */
-export async function startNode(config: NodeConfig, logger: Logger): Promise<RunningNode> {
+export async function startNode(config: NodeConfig, logger: Logger, layers: LayerPort): Promise<RunningNode> {
   const shutdown = new AsyncDisposableStack();
   try {
-    return await compose(config, logger, shutdown);
+    return await compose(config, logger, layers, shutdown);
   } catch (error) {
     await shutdown.disposeAsync();
     throw error;
   }
 }
 
-async function compose(config: NodeConfig, logger: Logger, shutdown: AsyncDisposableStack): Promise<RunningNode> {
+async function compose(
+  config: NodeConfig,
+  logger: Logger,
+  layers: LayerPort,
+  shutdown: AsyncDisposableStack,
+): Promise<RunningNode> {
   const ended = Promise.withResolvers<void>();
   const foundation = await openFoundation(config, logger, shutdown, (error) => ended.reject(error));
   const replica = await openReplica(foundation, shutdown);
   const readiness = { runner: null as RunnerHost | null };
   const services = await createServices(foundation, replica, shutdown, {
+    blobThread: layers.blobThread,
     readiness: () => readinessOf(foundation, replica, readiness.runner),
     supervisor: () => readiness.runner?.supervisor ?? null,
     runnerLevel: () => (config.runner === null ? LATEST_LEVEL : (readiness.runner?.level ?? 0)),
   });
   answerPeers(foundation, replica, services);
-  const http = await serveHttp(foundation, replica, services, shutdown);
-  const grpc = await openGrpcEdge(
+  const http = await serveHttp(foundation, replica, services, layers, shutdown);
+  const grpc = await layers.serveGrpc(
     { ...services, logger },
     { listen: config.grpc, tls: config.grpcTls, ...config.layers, auth: authOf(foundation, replica) },
   );
@@ -74,7 +79,7 @@ async function compose(config: NodeConfig, logger: Logger, shutdown: AsyncDispos
   const created = await foundIfNew(foundation, replica);
   readiness.runner = await startRunner(foundation, replica, services, http.localUrl, shutdown);
   shutdown.defer(
-    await startLayerWork({
+    await layers.startWork({
       self: foundation.network.self,
       replica,
       logger,
@@ -125,8 +130,8 @@ function answerPeers(foundation: Foundation, replica: Replica, services: Service
   network.handle('dispatch', (from, body) => answerDispatch(answering, from, body));
   network.handleOpen((_from, body, signal) => answerOpen({ replica, reader }, body, signal));
   network.handleConnect((_from, body, stream) => execHere.answer(body, stream));
-  const { noteRefusal } = services.core;
-  const joining = { replica, network, members: () => membership.members(), noteRefusal };
+  const { accessNotes } = services.core;
+  const joining = { replica, network, members: () => membership.members(), accessNotes };
   network.onJoin((from, body) => answerStranger(joining, from, body));
 }
 
@@ -134,13 +139,14 @@ async function serveHttp(
   foundation: Foundation,
   replica: Replica,
   services: Services,
+  layers: LayerPort,
   shutdown: AsyncDisposableStack,
 ): Promise<HttpServer> {
   const { config, registry, logger } = foundation;
   const { core, blobs, mirror } = services;
   const { http: address, httpTls: tls, allowedHosts, allowedOrigins } = config;
   const server = await createHttpServer(
-    { core, blobs, metrics: registry, logger, layerRoutes: await layerRoutes({ core, blobs, mirror, logger }) },
+    { core, blobs, metrics: registry, logger, layerRoutes: await layers.httpRoutes({ core, blobs, mirror, logger }) },
     { address, tls, allowedHosts, allowedOrigins, auth: authOf(foundation, replica), version: VERSION },
   );
   return shutdown.adopt(server, (opened) => opened.close());

@@ -1,3 +1,4 @@
+import type { Identity } from '../../src/access/auth.ts';
 import type { Readiness } from '../../src/api/views/views.ts';
 import type { JobId, NodeId } from '../../src/base/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
@@ -47,7 +48,6 @@ import { LogService } from './service/logs/log-service.ts';
 import { MemberInquiry } from './cluster/member-inquiry.ts';
 import { MEMBER_SERVICE_TIMES, MemberService } from './service/cluster/member-service.ts';
 import { JobMetrics } from './service/jobs/job-metrics.ts';
-import { createCore } from './node-core.ts';
 import { QuorumWatch } from './service/cluster/quorum-watch.ts';
 import { StateService } from './service/cluster/state-service.ts';
 import { UpgradeService } from './service/cluster/upgrade-service.ts';
@@ -89,6 +89,7 @@ export async function createServices(
   replica: Replica,
   shutdown: AsyncDisposableStack,
   running: {
+    readonly blobThread: URL;
     readonly readiness: () => Readiness;
     readonly runnerLevel: () => number;
     readonly supervisor: ExecHereDependencies['supervisor'];
@@ -128,7 +129,10 @@ export async function createServices(
   const isLeaving = (id: NodeId): boolean => replica.state.nodes.get(id)?.desiredRole === 'leave';
   const findJob = (id: JobId): Promise<Job | null> => jobs.find(id);
   const stores = { parts: folder.parts, membership, isLeaving, replica, findJob, onFatal: reactions.fatal };
-  const { blobs, ...blobFeeds } = await openBlobs({ ...foundation, ...founding, ...stores }, shutdown);
+  const { blobs, ...blobFeeds } = await openBlobs(
+    { ...foundation, ...founding, ...stores, blobThread: running.blobThread },
+    shutdown,
+  );
   const mirror = new MirroredImages({ blobs, replica, logger }, config.mirrors);
   const handOver = async (id: NodeId): Promise<number> =>
     id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
@@ -142,11 +146,16 @@ export async function createServices(
     files: new HostedFiles({ trees: blobs, findJob }, config),
   };
   const hosted = new HostedRunners({ self, replica, network, leases: duties.leases, ...ofJobs, logger, now: Date.now });
-  const core = createCore({
-    self,
-    replica,
-    own: new JobTokenAccess({ replica, jobs }),
-    projects: new ProjectAccess({ replica, jobs }),
+  const members = new MemberService(
+    { self, replica, inquiry, handOver, removed: removed.promise },
+    MEMBER_SERVICE_TIMES,
+  );
+  const backups = new BackupService({ self, replica, version: VERSION });
+  const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
+  const administration = { members, backups, upgrade, access };
+  const core: Core = {
+    jobTokenAccess: new JobTokenAccess({ replica, jobs }),
+    projectAccess: new ProjectAccess({ replica, jobs }),
     rates: new RequestRates(() => replica.state),
     state: new StateService({ replica, capacity }),
     jobs: new JobService({ replica, jobs, watch, loadOf, room, inquiry }),
@@ -155,20 +164,18 @@ export async function createServices(
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
     exec: new ExecService({ self, replica, jobs, network, here: execHere, access }),
     events: feed,
-    cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config) }),
-    members: new MemberService({ self, replica, inquiry, handOver, removed: removed.promise }, MEMBER_SERVICE_TIMES),
-    upgrade: (identity) => upgrades.upgrade(identity, duties.upgrader),
+    cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),
     audit,
-    access,
-    backups: new BackupService({ self, replica, version: VERSION }),
+    accessNotes: access,
     tokens,
-    recovery: new TokenRecovery({ self, replica, now: Date.now }),
+    tokenRecovery: new TokenRecovery({ self, replica, now: Date.now }),
     identities: new JobIdentities({ replica, now: Date.now, access }, founding),
-    exchanges: new TokenExchanges({ replica, catchUp: () => tokens.catchUp(), now: Date.now, logger }, founding),
+    tokenExchanges: new TokenExchanges({ replica, catchUp: () => tokens.catchUp(), now: Date.now, logger }, founding),
     hosted,
     sealer,
     readiness: running.readiness,
-  });
+    appliedIndex: () => replica.applier.applied,
+  };
   const { removal, quorum } = watchMembers(foundation, replica, { membership, duties }, removed.resolve);
   const hostedArchive = archiveHostedLogs(foundation, replica, { blobs, jobs }, hostedLogs);
   const reporting = { hosted, hostedLogs, feed, audit, watch, metrics, capacity, folder };
@@ -204,7 +211,7 @@ function trimCaches(
     return voters.length + learners.length;
   };
   const room = (): Room => roomNow(config.dataDir);
-  return new CacheTrimmer({ core, blobs, members, room, logger }, config.blobs);
+  return new CacheTrimmer({ state: core.state, blobs, members, room, logger }, config.blobs);
 }
 
 /** Whether this node is a member still, and whether enough others are alive. */

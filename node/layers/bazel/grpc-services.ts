@@ -1,5 +1,4 @@
-import type { ServiceRegistration } from '../grpc/service-registration.ts';
-import type { GrpcContext } from '../layers.ts';
+import type { ServiceRegistration, GrpcContext } from '../grpc/service-registration.ts';
 import { buildEventService } from './build-events/service.ts';
 import { fetchService } from './remote-asset/fetch-service.ts';
 import { remoteExecutionServices } from './remote-execution/services.ts';

@@ -6,40 +6,42 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
 import type { JobState } from '../../../src/jobs/job.ts';
-import type { Core, FollowedJob } from '../../server/service/core.ts';
+import type { Core } from '../../server/service/core.ts';
+import type { FollowedJob } from '../../server/service/jobs/job-service.ts';
 import type { CoreCalls, JobOutput } from './core-calls.ts';
 import { GRPC_LIMITS } from './limits.ts';
 
 /** The node's implementation of the calls from the gRPC server. */
 export function answerCoreCalls(core: Core): CoreCalls {
   const changed = (id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob> =>
-    core.changedJob(id, from, GRPC_LIMITS.stageMs, signal);
+    core.jobs.changed(id, from, GRPC_LIMITS.stageMs, signal);
   return {
-    authenticate: (bearer) => core.authenticate(bearer),
+    authenticate: (bearer) => core.tokens.authenticate(bearer),
     async checkJob(identity, scope, id) {
-      await core.checkOwn(identity, { kind: 'job', id });
-      if (!allows(identity.scopes, scope)) await core.checkProject(identity, scope, { kind: 'job', id });
+      await core.jobTokenAccess.check(identity, { kind: 'job', id });
+      if (!allows(identity.scopes, scope)) await core.projectAccess.check(identity, scope, { kind: 'job', id });
     },
-    noteRefusal: async (request) => core.noteRefusal(request),
+    noteRefusal: async (request) => core.accessNotes.refused(request),
     async share(identity, spec, shareKey, signal) {
-      const [result] = await core.submit(identity, [{ spec, idempotency: null, shareKey }]);
+      const [result] = await core.jobs.submit(identity, [{ spec, idempotency: null, shareKey }]);
       // Return the id even if following the job fails: the caller must be able to remove itself from the waiters.
       if (result?.ok === true) return { id: result.id, job: await changed(result.id, null, signal).catch(() => null) };
       if (result === undefined) throw new Rejection('conflict', 'the submission was not answered');
       throw toRejection(result);
     },
-    addWaiter: (identity, id) => core.addWaiter(identity, id),
-    removeWaiter: (identity, id) => core.removeWaiter(identity, id),
-    job: (id) => core.job(id, 'linearizable'),
+    addWaiter: (identity, id) => core.jobs.addWaiter(identity, id),
+    removeWaiter: (identity, id) => core.jobs.removeWaiter(identity, id),
+    job: (id) => core.jobs.get(id, 'linearizable'),
     changedJob: changed,
     async cancelJob(identity, id) {
-      await core.cancelJob(identity, id, 'any');
+      await core.jobs.cancel(identity, id, 'any');
     },
-    invocation: (id) => core.read('linearizable', (state) => toInvocationView(findInvocation(state, id))),
-    noteInvocation: (identity, note) => core.propose(identity, { kind: 'noteInvocation', ...note }, () => undefined),
+    invocation: (id) => core.state.read('linearizable', (state) => toInvocationView(findInvocation(state, id))),
+    noteInvocation: (identity, note) =>
+      core.state.propose(identity, { kind: 'noteInvocation', ...note }, () => undefined),
     async followOutput({ job, attempt, stream, from }, signal) {
       const position = { attempt, stdout: 0, stderr: 0, [stream]: from };
-      return copied(await core.logs(job, { stream, follow: true, tail: null, attempt, from: position }, signal));
+      return copied(await core.logs.read(job, { stream, follow: true, tail: null, attempt, from: position }, signal));
     },
     output: (id, attempt, maxBytes) => readOutput(core, id, attempt, maxBytes),
   };
@@ -58,7 +60,7 @@ async function readOutput(core: Core, id: JobId, attempt: number, maxBytes: numb
   const left = { stdout: maxBytes, stderr: maxBytes };
   const enough = new AbortController();
   const query = { stream: 'both', follow: false, tail: null, attempt } as const;
-  for await (const { stream, data } of await core.logs(id, query, enough.signal)) {
+  for await (const { stream, data } of await core.logs.read(id, query, enough.signal)) {
     if (left[stream] > 0) chunks[stream].push(data.subarray(0, left[stream]));
     left[stream] -= data.length;
     if (left.stdout <= 0 && left.stderr <= 0) break;

@@ -4,13 +4,18 @@ import type { Identity, Scope } from '../../../src/access/auth.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { JobState } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import type { FollowedJob, InvocationNote, RefusedRequest } from '../../server/service/core.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import type { RefusedRequest } from '../../server/identity/access-notes.ts';
+import type { FollowedJob } from '../../server/service/jobs/job-service.ts';
+
+/** What a build tool reported, up to the event `events.last`; `after` is the last event that was known before. */
+export type InvocationNote = Omit<Extract<Command, { readonly kind: 'noteInvocation' }>, 'kind'>;
 
 /** The calls from the gRPC server, which runs in the blob thread, to the node. Errors are those of `Core`. */
 export interface CoreCalls {
   /** @param bearer the token as sent, or null @throws Rejection `unauthenticated` */
   authenticate(bearer: string | null): Promise<Identity>;
-  /** Checks that the caller has the scope in the project of a job. @throws Rejection as `Core.checkProject`, `checkOwn` */
+  /** Checks that the caller has the scope in the project of a job. @throws Rejection as `ProjectAccess`, `JobTokenAccess` */
   checkJob(identity: Identity, scope: Scope, id: JobId): Promise<void>;
   noteRefusal(request: RefusedRequest): Promise<void>;
   /** Submits a job, or joins the unfinished one with the same key. The caller is then one of its waiters. */

@@ -3,7 +3,7 @@ import type { Metadata } from '@grpc/grpc-js';
 import { allows, type Identity, type Principal } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { allowsSomewhere } from '../../../src/access/grants.ts';
-import type { RefusedRequest } from '../../server/service/core.ts';
+import type { RefusedRequest } from '../../server/identity/access-notes.ts';
 import type { CallGuard } from './call.ts';
 import { refusedCall } from './refused-call.ts';
 import type { ServiceRegistration } from './service-registration.ts';

@@ -1,25 +1,12 @@
 import { MessageChannel } from 'node:worker_threads';
-import type { GrpcEdgeOptions } from '../../blobs/port/port.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import type { Logger } from 'pino';
-import type { BlobClient } from '../../server/blobs/blob-client.ts';
 import { formatAddress, type Address } from '../../platform/net/address.ts';
-import type { Core } from '../../server/service/core.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
 import { isOnLoopback } from '../../platform/net/loopback.ts';
 import { answerThread } from '../../platform/threads/thread-calls.ts';
+import type { GrpcEdgeDependencies, GrpcOptions } from '../../server/layer-port.ts';
 import { answerCoreCalls } from './answer-core-calls.ts';
 import type { CoreCalls } from './core-calls.ts';
-
-export interface GrpcOptions extends GrpcEdgeOptions {
-  readonly auth: 'required' | 'loopbackOpen';
-}
-
-export interface GrpcEdgeDependencies {
-  readonly core: Core;
-  readonly blobs: Pick<BlobClient, 'serveGrpc'>;
-  readonly logger: Pick<Logger, 'warn'>;
-}
 
 /**
  * Starts the gRPC server in the blob thread and answers its calls to the node.

@@ -1,9 +1,9 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import { isDenial } from '../../../src/access/audit/denial.ts';
 import type { Principal } from '../../../src/access/auth.ts';
-import type { RefusedRequest } from '../../server/service/core.ts';
+import type { RefusedRequest } from '../../server/identity/access-notes.ts';
 
-/** What the audit log says of a call that failed; null: it was not refused for lack of permission. */
+/** The audit entry for a failed call; null if it was not refused for lack of permission. */
 export function refusedCall(
   error: unknown,
   { parent, name }: DescMethod,

@@ -1,6 +1,10 @@
 import type { MessageShape } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
 import type { Scope } from '../../../src/access/auth.ts';
+import type { Logger } from 'pino';
+import type { BlobHost } from '../../blobs/blob-host.ts';
+import type { LayerSettings } from '../../blobs/thread-messages.ts';
+import type { CoreCalls } from './core-calls.ts';
 import type { ProjectRule } from './projects.ts';
 import type { Handlers } from './service.ts';
 
@@ -18,4 +22,12 @@ export function registration<Methods extends GenServiceMethods>(
   definition: ServiceRegistration<Methods>,
 ): ServiceRegistration {
   return definition as unknown as ServiceRegistration;
+}
+
+/** The context of a layer's gRPC services, which run in the blob thread, next to the bytes. */
+export interface GrpcContext {
+  readonly host: BlobHost;
+  readonly core: CoreCalls;
+  readonly logger: Logger;
+  readonly settings: LayerSettings;
 }

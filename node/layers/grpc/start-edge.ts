@@ -1,20 +1,22 @@
 import type { MessagePort } from 'node:worker_threads';
-import type { Logger } from 'pino';
-import type { BlobHost } from '../../blobs/blob-host.ts';
-import type { GrpcEdgeOptions } from '../../blobs/port/port.ts';
+import type { GrpcEdgeOptions } from '../../blobs/thread-messages.ts';
 import { threadCaller } from '../../platform/threads/thread-calls.ts';
-import type { RefusedRequest } from '../../server/service/core.ts';
+import type { RefusedRequest } from '../../server/identity/access-notes.ts';
 import type { CoreCalls } from './core-calls.ts';
 import { createCallGuard } from './guard.ts';
 import { rememberIdentities } from './identity-cache.ts';
-import { layerServices } from '../layers.ts';
 import { GRPC_LIMITS } from './limits.ts';
 import { limitToProjects } from './projects.ts';
 import { type GrpcServer, startGrpcServer } from './server.ts';
+import type { GrpcContext, ServiceRegistration } from './service-registration.ts';
+
+interface EdgeDependencies extends Pick<GrpcContext, 'host' | 'logger'> {
+  readonly layerServices: (context: GrpcContext) => Promise<readonly ServiceRegistration[]>;
+}
 
 /** Starts the gRPC server of a node in the blob thread. Its calls to the node go through the port. */
 export async function startGrpcEdge(
-  { host, logger }: { readonly host: BlobHost; readonly logger: Logger },
+  { host, logger, layerServices }: EdgeDependencies,
   port: MessagePort,
   options: GrpcEdgeOptions,
 ): Promise<GrpcServer> {

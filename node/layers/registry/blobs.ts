@@ -24,7 +24,7 @@ export async function getBlob(
     const answer = await contentAnswer(context, digest, {}, request);
     if (answer !== null) return answer;
   } catch (error) {
-    // Clients ask with HEAD before they push. If all members that have the blob are away, it is uploaded again.
+    // Clients ask with HEAD before they push. If all members that have the blob are unreachable, it is uploaded again.
     const isUnavailable = error instanceof Fault && error.code === 'blobUnavailable';
     if (!isUnavailable || request.raw.method !== 'HEAD') throw error;
   }
@@ -40,7 +40,7 @@ export async function nameBlob(
 ): Promise<Answer> {
   const content = { digest, content: 'blob', parts: [], bytes, attributes: {}, ttlMs: UPLOADED_TTL_MS } as const;
   const set = [{ ...uploadName(repository, digest), ...content }];
-  await core.propose(identity, { kind: 'changeNames', set, deleted: [], owner: null }, () => null);
+  await core.state.propose(identity, { kind: 'changeNames', set, deleted: [], owner: null }, () => null);
   const location = `/v2/${repository.name}/blobs/${digest}`;
   const headers = { location, 'docker-content-digest': digest };
   return { kind: 'empty', status: 201, headers };
@@ -53,15 +53,17 @@ export async function deleteBlob(
   digest: string,
   { identity }: RegistryRequest,
 ): Promise<Answer> {
-  const user = await core.read('linearizable', (state) => {
+  const user = await core.state.read('linearizable', (state) => {
     if (blobsNotIn(state, repository, [digest]).size > 0) throw unknownBlob();
     return manifestsOf(state, repository).find((one) => one.digest === digest || one.parts.includes(digest))?.digest;
   });
   if (user !== undefined) {
-    throw new RegistryError('UNSUPPORTED', `delete the manifest ${user} first, which needs this blob`, { status: 405 });
+    throw new RegistryError('UNSUPPORTED', `delete the manifest ${user} first, which references this blob`, {
+      status: 405,
+    });
   }
   const deleted = [uploadName(repository, digest)];
-  await core.propose(identity, { kind: 'changeNames', set: [], deleted, owner: null }, () => null);
+  await core.state.propose(identity, { kind: 'changeNames', set: [], deleted, owner: null }, () => null);
   return { kind: 'empty', status: 202 };
 }
 

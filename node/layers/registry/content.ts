@@ -43,5 +43,5 @@ export async function findByDigest<Found>(
   { core }: Pick<RegistryContext, 'core'>,
   find: (state: ClusterState) => Found | null,
 ): Promise<Found | null> {
-  return (await core.read('stale', find)) ?? (await core.read('linearizable', find));
+  return (await core.state.read('stale', find)) ?? (await core.state.read('linearizable', find));
 }

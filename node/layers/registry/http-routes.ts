@@ -65,8 +65,8 @@ function routeOf(method: Verb, context: RegistryContext): Route {
   });
   return handle(served, async (request) => {
     const path = parsePath(request.params['*']);
-    const isElsewhere = isRegistry(path.repository.project);
-    return await (isElsewhere ? serveMirrored : serve)(context, method, path, request);
+    const isMirrored = isRegistry(path.repository.project);
+    return await (isMirrored ? serveMirrored : serve)(context, method, path, request);
   });
 }
 
@@ -122,10 +122,10 @@ async function expectMayChange(
 ): Promise<void> {
   const refusal =
     permitNames(identity, [{ space: IMAGE_SPACE, project }]) ??
-    (await core.read('stale', (state) => refuseBelow(changeNames.level ?? 1, state)));
+    (await core.state.read('stale', (state) => refuseBelow(changeNames.level ?? 1, state)));
   if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
 }
 
 function wrongMethod(allow: string): RegistryError {
-  return new RegistryError('UNSUPPORTED', `this path takes ${allow}`, { status: 405, headers: { allow } });
+  return new RegistryError('UNSUPPORTED', `this path supports only ${allow}`, { status: 405, headers: { allow } });
 }

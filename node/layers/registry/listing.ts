@@ -12,7 +12,7 @@ export async function listTags(
   repository: Repository,
   { query }: RegistryRequest,
 ): Promise<Answer> {
-  const all = await core.read('linearizable', (state) => {
+  const all = await core.state.read('linearizable', (state) => {
     const tags = new Set(tagsOf(state, repository).map(({ tag }) => tag));
     if (tags.size === 0 && manifestsOf(state, repository).next().done === true) {
       throw new RegistryError('NAME_UNKNOWN', 'there is no such repository');
@@ -26,7 +26,7 @@ export async function listTags(
 /** Lists the names of all repositories. It is not in the specification, but many clients know it from Docker. */
 export async function listRepositories({ core }: RegistryContext, query: RegistryQuery): Promise<Answer> {
   const { items: repositories, headers } = pageOf(
-    await core.read('linearizable', repositoriesOf),
+    await core.state.read('linearizable', repositoriesOf),
     query,
     '/v2/_catalog',
   );

@@ -29,7 +29,9 @@ export async function getManifest(
   request: RegistryRequest,
 ): Promise<Answer> {
   const find = (state: ClusterState) => findManifest(state, repository, reference);
-  const found = isDigest(reference) ? await findByDigest(context, find) : await context.core.read('linearizable', find);
+  const found = isDigest(reference)
+    ? await findByDigest(context, find)
+    : await context.core.state.read('linearizable', find);
   if (found === null) throw unknownManifest();
   context.finder.remember(repository, found);
   const { mediaType: type = '' } = found.attributes;
@@ -55,10 +57,10 @@ export async function putManifest(
   const given = valuesOf(request.query, 'tag');
   const tags = (isDigest(reference) ? given : [reference, ...given]).map(parseTag);
   if (tags.length > TAGS_AT_ONCE) {
-    throw new RegistryError('UNSUPPORTED', `one request sets at most ${TAGS_AT_ONCE} tags`, { status: 414 });
+    throw new RegistryError('UNSUPPORTED', `one request may set at most ${TAGS_AT_ONCE} tags`, { status: 414 });
   }
   const manifest = summarizeManifest(bytes, mediaType(request.raw));
-  const content = await core.read('linearizable', (state) => contentOf(state, repository, manifest));
+  const content = await core.state.read('linearizable', (state) => contentOf(state, repository, manifest));
   await expectBlobs(context, content.parts);
   const size = bytes.length;
   await blobs.put(parseName(digest), singleChunk(bytes), { size });
@@ -68,7 +70,7 @@ export async function putManifest(
   // The manifest keeps its blobs from now on.
   const deleted = content.uploads;
   const needed = manifest.manifests.map((one) => nameOfImage(repository, one));
-  await core.propose(request.identity, { kind: 'changeNames', set, deleted, needed, owner: null }, () => null);
+  await core.state.propose(request.identity, { kind: 'changeNames', set, deleted, needed, owner: null }, () => null);
   const headers: Headers = {
     location: `/v2/${repository.name}/manifests/${digest}`,
     'docker-content-digest': digest,
@@ -131,16 +133,16 @@ export async function deleteManifest(
   { identity }: RegistryRequest,
 ): Promise<Answer> {
   if (!isDigest(reference)) {
-    await core.read('linearizable', (state) => {
+    await core.state.read('linearizable', (state) => {
       if (findManifest(state, repository, reference) === null) throw unknownManifest();
     });
     const deleted = [nameOfImage(repository, reference)];
-    await core.propose(identity, { kind: 'changeNames', set: [], deleted, owner: null }, () => null);
+    await core.state.propose(identity, { kind: 'changeNames', set: [], deleted, owner: null }, () => null);
     return { kind: 'empty', status: 202 };
   }
   const { project, path } = repository;
   try {
-    await core.propose(identity, { kind: 'deleteManifest', project, path, digest: reference }, () => null);
+    await core.state.propose(identity, { kind: 'deleteManifest', project, path, digest: reference }, () => null);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
     if (error.code === 'notFound') throw unknownManifest();

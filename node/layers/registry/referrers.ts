@@ -22,7 +22,7 @@ export async function listReferrers(
 ): Promise<Answer> {
   const type = valueOf(query, 'artifactType');
   const last = valueOf(query, 'last') ?? '';
-  const found = await context.core.read('linearizable', (state) =>
+  const found = await context.core.state.read('linearizable', (state) =>
     referrersOf(state, repository, digest).filter(
       (one) => one.digest > last && (type === null || one.attributes['artifactType'] === type),
     ),

@@ -1,4 +1,4 @@
-import type { BlobStore } from '../../blobs/port/port.ts';
+import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { MirroredImages } from '../../server/blobs/mirrored-images.ts';
 import type { Core } from '../../server/service/core.ts';
 import type { RouteInput } from '../../server/http/requests/route.ts';
@@ -6,7 +6,7 @@ import type { BlobFinder } from './blob-finder.ts';
 
 /** What the registry needs of the node. */
 export interface RegistryDependencies {
-  readonly core: Pick<Core, 'read' | 'propose'>;
+  readonly core: Pick<Core, 'state'>;
   readonly mirror: Pick<MirroredImages, 'has' | 'manifest' | 'provide'>;
   readonly blobs: Pick<BlobStore, 'put' | 'open' | 'stat' | 'missing' | 'uploads'>;
 }

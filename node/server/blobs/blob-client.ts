@@ -1,32 +1,34 @@
 import { type MessagePort, type Transferable, Worker } from 'node:worker_threads';
 import type { Logger } from 'pino';
+import type {
+  BlobCall,
+  BlobResults,
+  BlobThreadData,
+  FromThread,
+  GrpcEdgeOptions,
+  ToThread,
+} from '../../blobs/thread-messages.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import type { Outputs } from '../../../src/jobs/job.ts';
-import type { LogPack, LogPacks } from '../../blobs/port/logs-port.ts';
-import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/port/trees-port.ts';
+import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
+import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/api/job-trees.ts';
 import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
-import type { MirroredContent, RegistryMirror } from '../../blobs/peers/mirror-port.ts';
+import type { MirroredContent, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { BlobMember } from '../../blobs/peers/holders.ts';
 import { fromPlain } from '../../platform/threads/plain-error.ts';
 import type {
   Blob,
-  BlobCall,
   BlobFigures,
-  BlobResults,
   BlobStore,
-  BlobThreadData,
   BlobUploads,
-  FromThread,
   HandOver,
   PutRequest,
   PutResult,
-  ToThread,
   BulkAddresses,
-  GrpcEdgeOptions,
-} from '../../blobs/port/port.ts';
+} from '../../blobs/api/blob-store.ts';
 import type { NeededChange } from '../../blobs/local/needed-blobs.ts';
 import { gathered, ThreadStreams } from '../../platform/threads/thread-streams.ts';
 
@@ -56,17 +58,22 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   #gone: Error | null = null;
 
   /**
+   * @param entry a module that calls `runBlobThread`
    * @param onFatal called when the thread ended unexpectedly, which is a bug
    * @throws Fault `diskFull`, `diskFailed`, `corrupt` when the store cannot be opened
    */
   static async start(
-    { logger, onFatal }: { readonly logger: Logger; readonly onFatal: (error: Error) => void },
+    {
+      entry,
+      logger,
+      onFatal,
+    }: { readonly entry: URL; readonly logger: Logger; readonly onFatal: (error: Error) => void },
     data: Omit<BlobThreadData, 'logLevel'>,
   ): Promise<BlobClient> {
     const opened = Promise.withResolvers<void>();
     const child = logger.child({ part: 'blobs' });
     const workerData: BlobThreadData = { ...data, logLevel: child.level };
-    const worker = new Worker(new URL('../../blobs/blob-thread.ts', import.meta.url), { workerData, name: 'blobs' });
+    const worker = new Worker(entry, { workerData, name: 'blobs' });
     const client = new BlobClient(worker, child, opened);
     await opened.promise.catch(async (error: unknown) => {
       await worker.terminate();

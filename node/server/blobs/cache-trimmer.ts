@@ -3,12 +3,12 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { CACHE_SPACE, type ContentName } from '../../../src/content/names/content-name.ts';
 import type { DeletedName } from '../../../src/state/commands/change-names.ts';
-import type { BlobFigures } from '../../blobs/port/port.ts';
+import type { BlobFigures } from '../../blobs/api/blob-store.ts';
 import type { Room } from '../../platform/fs/disk-room.ts';
-import type { Core } from '../service/core.ts';
+import type { StateAccess } from '../replica/state-access.ts';
 
 export interface CacheTrimmerDependencies {
-  readonly core: Pick<Core, 'read' | 'propose'>;
+  readonly state: StateAccess;
   readonly blobs: { figures(): Promise<Pick<BlobFigures, 'bytes' | 'capacityBytes'>> };
   /** The number of members of the cluster. */
   readonly members: () => number;
@@ -46,10 +46,10 @@ export class CacheTrimmer {
     if (this.#timer !== null) clearInterval(this.#timer);
   }
 
-  /** @throws as `core.propose` */
+  /** @throws as `state.propose` */
   async look(): Promise<void> {
-    const { core, blobs, members, room, logger } = this.#dependencies;
-    const caches = await core.read('stale', ({ names }) => [...names.values()].filter(isCache));
+    const { state, blobs, members, room, logger } = this.#dependencies;
+    const caches = await state.read('stale', ({ names }) => [...names.values()].filter(isCache));
     if (caches.length === 0) return;
     const { bytes, capacityBytes } = await blobs.figures();
     const space = Math.min(capacityBytes, bytes + room().free);
@@ -59,7 +59,7 @@ export class CacheTrimmer {
     if (deleted.length === 0) return;
     logger.warn({ caches: deleted.length, space }, 'removing the least recently used caches: they fill the blobs');
     const identity = { principal: SYSTEM, scopes: [] };
-    await core.propose(identity, { kind: 'changeNames', set: [], deleted, owner: null }, () => undefined);
+    await state.propose(identity, { kind: 'changeNames', set: [], deleted, owner: null }, () => undefined);
   }
 }
 

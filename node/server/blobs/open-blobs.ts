@@ -15,6 +15,7 @@ import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
 
 export interface OpenBlobsDependencies {
   readonly config: NodeConfig;
+  readonly blobThread: URL;
   readonly parts: Pick<DataFolder['parts'], 'blobs' | 'inputs'>;
   readonly network: PeerNetwork;
   readonly membership: Membership;
@@ -47,7 +48,7 @@ export async function openBlobs(
   const { self } = network;
   const blobs = shutdown.adopt(
     await BlobClient.start(
-      { logger, onFatal },
+      { entry: dependencies.blobThread, logger, onFatal },
       {
         folder: parts.blobs,
         capacityBytes: config.blobs.spaceBytes,

@@ -5,7 +5,7 @@ import { sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../src/base/ids.ts';
 import { levelOf, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
-import type { Core } from '../service/core.ts';
+import type { AccessNotes } from '../identity/access-notes.ts';
 import type { KnownMembers } from './membership.ts';
 import { count, members, nodeId, text } from '../../platform/messages/message-shapes.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
@@ -54,7 +54,7 @@ export async function answerStranger(parts: JoinParts, from: NodeId, body: Uint8
   } catch (error) {
     if (isDenial(error)) {
       const what = { action: 'joinCluster', kind: 'member', object: from, code: error.code };
-      parts.noteRefusal({ principal: null, address: null, ...what });
+      parts.accessNotes.refused({ principal: null, address: null, ...what });
     }
     throw error;
   }
@@ -64,7 +64,7 @@ interface JoinParts {
   readonly replica: Replica;
   readonly network: PeerNetwork;
   readonly members: () => KnownMembers;
-  readonly noteRefusal: Core['noteRefusal'];
+  readonly accessNotes: Pick<AccessNotes, 'refused'>;
 }
 
 /** Responds after a barrier, because a member that lags behind may not know a node that has just joined. */

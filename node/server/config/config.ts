@@ -1,9 +1,8 @@
-import type { Isolation } from '../../../src/jobs/isolation.ts';
-import type { Device } from '../../../src/resources/devices.ts';
+import type { LayerSettings } from '../../blobs/thread-messages.ts';
 import type { Address } from '../../platform/net/address.ts';
-import type { MirroredRegistry } from '../../blobs/peers/mirror-port.ts';
-import type { LayerSettings } from '../../blobs/port/port.ts';
+import type { MirroredRegistry } from '../../blobs/api/registry-mirror.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
+import type { RunnerConfig } from '../../worker/machine/machine.ts';
 
 /** The configuration of a node, merged from flags, environment, file and the last start on the data folder. */
 export interface NodeConfig {
@@ -42,20 +41,6 @@ export interface NodeConfig {
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-export interface RunnerConfig {
-  /** Null for all CPUs of the machine. */
-  readonly cpu: number | null;
-  readonly memoryBytes: number | null;
-  /** Amounts of custom resources that are no devices. */
-  readonly resources: Readonly<Record<string, number>>;
-  readonly devices: readonly Device[];
-  readonly labels: Readonly<Record<string, string>>;
-  /** The ways in which jobs may run here. The first one that needs no image is for jobs that do not choose. */
-  readonly isolations: readonly Isolation[];
-  /** A name or number. Null: jobs run as the user of the node. */
-  readonly jobUser: string | null;
-}
-
 export interface BlobConfig {
   /** Space that the blobs of this node may use. */
   readonly spaceBytes: number;
@@ -83,12 +68,3 @@ export const DEFAULT_TIMING: TimingConfig = {
   lostAfterMs: 15_000,
   compareMs: 10 * 60 * 1000,
 };
-
-/** Rewritten at each start as `node.json` in the data folder. */
-export interface NodeFile {
-  readonly nodeId: string;
-  readonly http: string;
-  readonly p2p: string;
-  readonly grpc: string | null;
-  readonly pids: { readonly node: number; readonly runner: number | null };
-}

@@ -9,7 +9,8 @@ import type { Resources } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { type Revealed, revealSecrets } from '../secrets/reveal-secrets.ts';
+import { type RevealedSecrets, revealSecrets } from '../../worker/control/reveal-secrets.ts';
+import { revealSecret } from '../secrets/reveal-secret.ts';
 import { decidesAboutQueuedJobs } from '../leader/decides-about-queued-jobs.ts';
 import type { Leases } from '../leader/leases.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
@@ -193,8 +194,9 @@ export class HostedRunners {
     return this.parseToken(text) !== null || isRunnerToken(this.#parts.replica.state, text);
   }
 
-  revealSecrets(job: LiveJob): Revealed {
-    return revealSecrets({ state: this.#parts.replica.state, sealer: this.#parts.sealer }, job);
+  revealSecrets(job: LiveJob): RevealedSecrets {
+    const { replica, sealer } = this.#parts;
+    return revealSecrets((secret) => revealSecret({ state: replica.state, sealer }, secret), job);
   }
 
   /** To be called for each request of a runner, with the jobs that it is about. */

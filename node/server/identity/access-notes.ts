@@ -1,12 +1,25 @@
 import type { Logger } from 'pino';
 import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
+import type { RejectionCode } from '../../../src/base/errors.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { type Access, ACCESSES_MAX } from '../../../src/state/commands/note-access.ts';
 import { AUDIT_LEVEL } from '../../../src/state/tables/audit-trail.ts';
-import type { RefusedRequest } from '../service/core.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
+
+/** A request that was answered with 401 or 403, for the audit log. */
+export interface RefusedRequest {
+  /** Null: it had no valid token. */
+  readonly principal: Principal | null;
+  readonly address: string | null;
+  readonly action: string;
+  /** Of the object. */
+  readonly kind: string;
+  /** As the request names it. */
+  readonly object: string | null;
+  readonly code: RejectionCode;
+}
 
 /** What a client does that changes no state. */
 export type NotedAction = Pick<Access, 'action' | 'kind' | 'objects' | 'project'>;

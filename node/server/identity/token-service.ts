@@ -1,14 +1,33 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import type { Grant } from '../../../src/access/grants.ts';
 import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
-import { type Identity, JOB_SCOPES, type JobAttempt, jobPrincipal, SCOPES } from '../../../src/access/auth.ts';
+import {
+  type Identity,
+  JOB_SCOPES,
+  type JobAttempt,
+  jobPrincipal,
+  type Scope,
+  SCOPES,
+} from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
+import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
-import type { TokenRequest } from '../service/core.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { JobTokens } from './job-tokens.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
+
+export interface TokenRequest {
+  readonly name: string;
+  /** In the whole cluster. */
+  readonly scopes: readonly Scope[];
+  readonly grants: readonly Grant[];
+  /** Null: it does not expire. */
+  readonly ttlMs: number | null;
+  /** Absent: it is for clients. */
+  readonly runners?: RunnerTerms;
+}
 
 /** `qt_` ID `_` SECRET. The state holds the SHA-256 of the secret only. */
 const TOKEN = /^qt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/;
@@ -81,6 +100,7 @@ export class TokenService {
     this.#formatJoinToken = formatJoinToken;
   }
 
+  /** @param bearer the token as sent, or null. @throws Rejection `unauthenticated` */
   async authenticate(bearer: string | null): Promise<Identity> {
     const attempt = bearer === null ? null : this.#jobTokens.parse(bearer);
     return attempt === null ? this.#authenticateClient(bearer) : this.#authenticateJob(attempt);

@@ -1,3 +1,5 @@
+import { MAX_COPIED_LOGS } from '../p2p/open-messages.ts';
+
 const MIB = 1024 * 1024;
 
 /** Internal limits of archiving logs. */
@@ -19,7 +21,7 @@ export const LOG_ARCHIVE_LIMITS = {
   /** Bytes copied of one log. The rest exists only on its machine. */
   copiedLogBytes: 64 * MIB,
   /** Attempts that are copied to one node, and the space for their copies. */
-  copies: 5000,
+  copies: MAX_COPIED_LOGS,
   copiedBytes: 4 * 1024 * MIB,
   /** A reachable machine archives the logs of its ended attempts within this time. */
   ownMachineMs: 60_000,

@@ -1,11 +1,10 @@
-import { type DestinationStream, type Logger, pino } from 'pino';
-import type { NodeConfig } from '../config/config.ts';
+import { type DestinationStream, type Level, type Logger, pino } from 'pino';
 
 /**
- * What the levels mean: `error` an operator must act; `warn` something failed and is tried again or made do without;
- * `info` what an operator wants to read of a healthy day; `debug` each decision; `trace` each message.
+ * The levels: `error` needs an operator; `warn` is a failure that is retried or tolerated; `info` is normal operation;
+ * `debug` logs each decision, and `trace` each message.
  */
-export function createLogger(level: NodeConfig['logLevel'], destination: DestinationStream): Logger {
+export function createLogger(level: Level, destination: DestinationStream): Logger {
   return pino(
     {
       level,

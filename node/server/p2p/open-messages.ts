@@ -1,11 +1,13 @@
 import { pack } from 'msgpackr';
 import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
-import { LOG_ARCHIVE_LIMITS } from '../logs/limits.ts';
 import { count, jobId } from '../../platform/messages/message-shapes.ts';
 import { FrameDecoder, joinFrames } from '../../platform/libp2p/framing.ts';
 import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned, unpackMessage } from '../../platform/messages/versioned.ts';
+
+/** How many logs of running attempts one node copies from others. */
+export const MAX_COPIED_LOGS = 5000;
 
 const offsets = z.object({ stdout: count, stderr: count });
 
@@ -28,7 +30,7 @@ const request = z.discriminatedUnion('kind', [
   /** The new output of logs, in the frames of `logs/log-growth.ts`. */
   z.object({
     kind: z.literal('logGrowth'),
-    logs: z.array(z.object({ job: jobId, attempt: z.int().positive(), from: offsets })).max(LOG_ARCHIVE_LIMITS.copies),
+    logs: z.array(z.object({ job: jobId, attempt: z.int().positive(), from: offsets })).max(MAX_COPIED_LOGS),
     maxBytes: count,
   }),
 ]);

@@ -3,13 +3,12 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
-import type { NodeFile } from '../config/config.ts';
 import { createFolder } from '../../platform/fs/create-folder.ts';
 import type { Database } from '../../platform/fs/database.ts';
 import { openDatabase } from '../../platform/fs/database.ts';
 import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/durable-file.ts';
 import type { SecretName } from './node-files.ts';
-import { NODE_FILE, readNodeFile, readSecret } from './node-files.ts';
+import { NODE_FILE, type NodeFile, readNodeFile, readSecret } from './node-files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
 /**

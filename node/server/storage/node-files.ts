@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
-import type { NodeFile } from '../config/config.ts';
 import { readIfPresent } from '../../platform/fs/durable-file.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
@@ -22,6 +21,15 @@ export type SecretName =
   | 'removed.json'
   | 'wrong-state.json'
   | 'rejoin.json';
+
+/** Rewritten at each start as `node.json` in the data folder. */
+export interface NodeFile {
+  readonly nodeId: string;
+  readonly http: string;
+  readonly p2p: string;
+  readonly grpc: string | null;
+  readonly pids: { readonly node: number; readonly runner: number | null };
+}
 
 const nodeFileSchema = z.object({
   nodeId: z.string(),

@@ -1,44 +1,31 @@
-import type { Logger } from 'pino';
-import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
-import type { DispatchAnswer } from '../../server/p2p/dispatch-messages.ts';
-import type { PeerNetwork } from '../../server/p2p/network.ts';
-import { renewAtLeader } from '../../server/p2p/renew-at-leader.ts';
+import type { Incarnation } from '../../../src/base/ids.ts';
+import type { Lease } from '../control/control.ts';
 
-export interface LeaseRenewalPort {
-  leader(): NodeId | null;
-  /** Whether this node is the whole cluster, so that no other node could declare this runner lost. */
-  isAlone(): boolean;
-  renewHere(incarnation: Incarnation): DispatchAnswer;
-  renewed(forMs: number | null): void;
-  /** The leader does not consider this incarnation alive. */
-  unknown(): void;
+const RENEWALS_PER_LEASE = 5;
+
+export interface LeaseRenewalOptions {
+  readonly leaseMs: number;
+  /** @param forMs null: the lease does not expire */
+  readonly renewed: (forMs: number | null) => void;
+  /** The cluster does not consider this incarnation alive. */
+  readonly unknown: () => void;
 }
 
-/** Renews the lease of this node's runner at the leader. The lease begins when the request is sent. */
+/** Renews the lease of this machine's runner. The lease begins when the request is sent. */
 export class LeaseRenewal {
-  readonly #self: NodeId;
-  readonly #network: PeerNetwork;
-  readonly #logger: Logger;
-  readonly #leaseMs: number;
-  readonly #port: LeaseRenewalPort;
+  readonly #lease: Lease;
+  readonly #options: LeaseRenewalOptions;
   #timer: NodeJS.Timeout | null = null;
   #incarnation: Incarnation | null = null;
 
-  constructor(
-    dependencies: { readonly self: NodeId; readonly network: PeerNetwork; readonly logger: Logger },
-    options: { readonly leaseMs: number },
-    port: LeaseRenewalPort,
-  ) {
-    this.#self = dependencies.self;
-    this.#network = dependencies.network;
-    this.#logger = dependencies.logger;
-    this.#leaseMs = options.leaseMs;
-    this.#port = port;
+  constructor({ lease }: { readonly lease: Lease }, options: LeaseRenewalOptions) {
+    this.#lease = lease;
+    this.#options = options;
   }
 
   start(incarnation: Incarnation): void {
     this.#incarnation = incarnation;
-    this.#timer ??= setInterval(() => void this.#renew(), this.#leaseMs / 5);
+    this.#timer ??= setInterval(() => void this.#renew(), this.#options.leaseMs / RENEWALS_PER_LEASE);
     void this.#renew();
   }
 
@@ -49,24 +36,13 @@ export class LeaseRenewal {
   }
 
   async #renew(): Promise<void> {
+    const { leaseMs, renewed, unknown } = this.#options;
     const incarnation = this.#incarnation;
     if (incarnation === null) return;
     const sentAt = performance.now();
-    const answer = await this.#ask(incarnation);
+    const answer = await this.#lease.renew(incarnation, leaseMs / RENEWALS_PER_LEASE);
     if (incarnation !== this.#incarnation) return;
-    if (answer === 'renewed') {
-      this.#port.renewed(this.#port.isAlone() ? null : this.#leaseMs - (performance.now() - sentAt));
-    } else if (answer === 'unknown') this.#port.unknown();
-  }
-
-  async #ask(incarnation: Incarnation): Promise<DispatchAnswer> {
-    const access = {
-      self: this.#self,
-      network: this.#network,
-      logger: this.#logger,
-      leader: this.#port.leader(),
-      renewHere: () => this.#port.renewHere(incarnation),
-    };
-    return await renewAtLeader(access, { runner: this.#self, incarnation }, { timeoutMs: this.#leaseMs / 5 });
+    if (answer === 'renewed') renewed(this.#lease.canExpire() ? leaseMs - (performance.now() - sentAt) : null);
+    else if (answer === 'unknown') unknown();
   }
 }

@@ -1,14 +1,9 @@
 import type { Logger } from 'pino';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { SYSTEM } from '../../../src/access/auth.ts';
-import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
-import { followOn } from '../../../src/scheduling/follow-on.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
-import { endOf } from '../../../src/state/commands/ended.ts';
-import type { Command } from '../../../src/state/proposal.ts';
+import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
-import type { Replica } from '../../server/replica/replica.ts';
 import type { RunnerEvent } from '../../runner/protocol/ports.ts';
+import type { Assignments, EndedEvent, ReportSink } from '../control/control.ts';
 
 /** A start is delayed by this time, so that the start and end of a short job share one command. */
 const START_DELAY_MS = 20;
@@ -28,15 +23,14 @@ const RETRY_MS = 200;
 const RETRY_MS_MAX = 3_000;
 const MAX_PER_PROPOSAL = 512;
 
-type Ended = Extract<RunnerEvent, { kind: 'ended' }>;
 type Started = Extract<RunnerEvent, { kind: 'started' }>;
 type Start = { readonly event: Started; readonly incarnation: Incarnation; readonly dueAt: number };
 
 export interface ReportsDependencies {
-  readonly runner: NodeId;
-  readonly replica: Pick<Replica, 'propose' | 'state'>;
+  readonly assignments: Pick<Assignments, 'count'>;
+  readonly reports: Pick<ReportSink, 'started' | 'ended'>;
   /** Called once the end is committed or refused. */
-  readonly settled: (event: Ended) => void;
+  readonly settled: (event: EndedEvent) => void;
   readonly logger: Logger;
 }
 
@@ -47,14 +41,14 @@ export interface ReportsDependencies {
  * merged.
  */
 export class Reports {
-  readonly #runner: NodeId;
-  readonly #replica: ReportsDependencies['replica'];
+  readonly #assignments: ReportsDependencies['assignments'];
+  readonly #sink: ReportsDependencies['reports'];
   readonly #settled: ReportsDependencies['settled'];
   readonly #logger: Logger;
   readonly #starts = new Map<string, Start>();
   /** Starts that are proposed or wait for a retry, and whose end is not known yet. */
   readonly #unsettled = new Map<string, Start>();
-  readonly #ends = new Map<string, Ended>();
+  readonly #ends = new Map<string, EndedEvent>();
   readonly #proposing = new Set<string>();
   /**
    * Only one proposal of ends is made at a time, so that the next jobs are chosen from a state that includes the
@@ -72,9 +66,9 @@ export class Reports {
   #flushQueued = false;
   #stopped = false;
 
-  constructor({ runner, replica, settled, logger }: ReportsDependencies) {
-    this.#runner = runner;
-    this.#replica = replica;
+  constructor({ assignments, reports, settled, logger }: ReportsDependencies) {
+    this.#assignments = assignments;
+    this.#sink = reports;
     this.#settled = settled;
     this.#logger = logger;
   }
@@ -97,7 +91,7 @@ export class Reports {
   }
 
   /** @param room `passedOn` if a successor has started on its capacity */
-  ended(event: Ended, room: 'passedOn' | 'free'): void {
+  ended(event: EndedEvent, room: 'passedOn' | 'free'): void {
     const key = keyOf(event);
     this.#starts.delete(key);
     this.#unsettled.delete(key);
@@ -115,14 +109,14 @@ export class Reports {
   }
 
   /** The number of attempts that are assigned here, except those whose end is being proposed. */
-  #atWork(): number {
-    return (this.#replica.state.allocations.get(this.#runner)?.jobs.size ?? 0) - this.#proposing.size;
+  #active(): number {
+    return this.#assignments.count() - this.#proposing.size;
   }
 
   #reviewEnds(): void {
     if (this.#stopped || this.#endsUnderWay || this.#ends.size === 0) return;
     const leftMs = this.#endsDueAt - performance.now();
-    if (leftMs <= 0 || this.#ends.size >= this.#atWork() * ENDS_TOGETHER[this.#room]) return this.#flushSoon();
+    if (leftMs <= 0 || this.#ends.size >= this.#active() * ENDS_TOGETHER[this.#room]) return this.#flushSoon();
     if (this.#endTimer !== null) clearTimeout(this.#endTimer);
     this.#endTimer = setTimeout(() => {
       this.#endsDueAt = 0;
@@ -159,7 +153,7 @@ export class Reports {
     if (this.#starts.size > 0) this.#arm(START_DELAY_MS);
   }
 
-  #takeEnds(): readonly (readonly [string, Ended])[] {
+  #takeEnds(): readonly (readonly [string, EndedEvent])[] {
     if (this.#endsUnderWay) return [];
     if (this.#endTimer !== null) clearTimeout(this.#endTimer);
     this.#endTimer = null;
@@ -177,10 +171,7 @@ export class Reports {
   /** A start is dropped once its end is known, because the end includes the start. */
   async #proposeStarts(starts: readonly (readonly [string, Start])[]): Promise<void> {
     try {
-      const results = await this.#replica.propose(
-        SYSTEM,
-        starts.map(([, start]) => startCommand(start)),
-      );
+      const results = await this.#sink.started(starts.map(([, { event, incarnation }]) => ({ ...event, incarnation })));
       this.#backoff.reset();
       for (const [i, [key, { event }]] of starts.entries()) {
         const result = results[i];
@@ -198,17 +189,11 @@ export class Reports {
     if (this.#starts.size > 0) this.#arm(START_DELAY_MS);
   }
 
-  async #proposeEnds(ends: readonly (readonly [string, Ended])[]): Promise<void> {
+  async #proposeEnds(ends: readonly (readonly [string, EndedEvent])[]): Promise<void> {
     this.#endsUnderWay = true;
     try {
-      const following = followOn(
-        this.#replica.state,
-        this.#runner,
-        ends.map(([, event]) => event.job),
-        { random: Math.random, ahead: ends.every(([, event]) => wasShort(event)) ? 'some' : 'none' },
-      );
-      const commands = [...ends.map(([, event]) => endCommand(event, levelOf(this.#replica.state))), ...following];
-      const results = await this.#replica.propose(SYSTEM, commands);
+      const events = ends.map(([, event]) => event);
+      const results = await this.#sink.ended(events, events.every(wasShort) ? 'some' : 'none');
       this.#backoff.reset();
       for (const [i, [key, event]] of ends.entries()) {
         const result = results[i];
@@ -239,20 +224,10 @@ function jobOfKey(key: string): JobId {
   return key.slice(0, key.indexOf('/')) as JobId;
 }
 
-function wasShort({ startedAt, endedAt }: Ended): boolean {
+function wasShort({ startedAt, endedAt }: EndedEvent): boolean {
   return startedAt !== null && endedAt - startedAt <= SHORT_MS;
 }
 
 function idOf(event: AttemptKey): AttemptKey {
   return { job: event.job, attempt: event.attempt };
-}
-
-function startCommand(start: { readonly event: Started; readonly incarnation: Incarnation }): Command {
-  const { job, attempt, at } = start.event;
-  return { kind: 'started', job, attempt, incarnation: start.incarnation, at };
-}
-
-function endCommand(event: Ended, level: number): Command {
-  const { job, attempt, incarnation, startedAt, endedAt } = event;
-  return { kind: 'ended', job, attempt, incarnation, startedAt, endedAt, end: endOf(event.end, level) };
 }

@@ -1,21 +1,15 @@
 import type { Logger } from 'pino';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
 import { unreachable } from '../../../src/base/errors.ts';
-import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import { jobsOnRunner } from '../../../src/state/tables/queries.ts';
-import type { LogArchiver } from '../../server/logs/log-archiver.ts';
-import type { PeerNetwork } from '../../server/p2p/network.ts';
-import type { Replica } from '../../server/replica/replica.ts';
 import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
-import type { SecretSealer } from '../../server/secrets/sealer.ts';
-import type { DispatchAnswer } from '../../server/p2p/dispatch-messages.ts';
+import type { Control, EndedEvent } from '../control/control.ts';
 import {
   findObstacle,
   isolationHere,
@@ -35,8 +29,6 @@ import { type DeclaredResources, resourceObstacle } from '../machine/resource-ob
 import { isToStop, Starter } from './starter.ts';
 import { StartQueue } from './start-queue.ts';
 
-type Ended = Extract<RunnerEvent, { kind: 'ended' }>;
-
 /** The connection to a runner process. */
 interface Session {
   readonly incarnation: Incarnation;
@@ -47,36 +39,27 @@ interface Session {
 }
 
 const RETRY_PAUSE_MS = 500;
-/** How often it is looked whether the registration is complete, so that it can be changed. */
+/** How often a change of the offer checks whether the registration is complete. */
 const OFFER_PAUSE_MS = 20;
 /** How long the registration waits for the runner to report the attempts that it holds. */
 const REPORTS_TIMEOUT_MS = 2_000;
 const REPORTS_POLL_MS = 5;
 
-export interface RunnerHostDependencies {
-  readonly self: NodeId;
-  readonly replica: Replica;
+export interface RunnerHostDependencies extends Omit<Control, 'caches' | 'images' | 'mirror'> {
   readonly supervisor: RunnerSupervisor;
-  readonly network: PeerNetwork;
-  readonly sealer: Pick<SecretSealer, 'open'>;
   readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'withOutputs' | 'canStore'>;
   readonly commandLine: Pick<JobCommandLine, 'prepare'>;
   readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
-  readonly logs: Pick<LogArchiver, 'ended'>;
   readonly logger: Logger;
-  /** Renews the lease of this node's own runner while this node is the leader. */
-  readonly renewHere: (runner: NodeId, incarnation: Incarnation) => DispatchAnswer;
 }
 
 export interface RunnerHostOptions extends WantedIsolation, DeclaredResources {
   readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number;
-  /** Added to the environment of this attempt. */
-  readonly jobEnv: (attempt: JobAttempt) => Readonly<Record<string, string>>;
 }
 
 /**
- * Connects the replicated state to this machine's runner process: it starts the attempts that the state assigns here,
+ * Connects the cluster to this machine's runner process: it starts the attempts that the state assigns here,
  * stops those that are no longer wanted, and reports their results. All operations are idempotent by (job, attempt), so
  * after a restart of the node or the runner, or when the state is replaced, both sides are compared and work continues.
  */
@@ -98,23 +81,20 @@ export class RunnerHost {
   #stopped = false;
 
   constructor(dependencies: RunnerHostDependencies, options: RunnerHostOptions) {
-    const { self, replica, supervisor, logger } = dependencies;
+    const { supervisor } = dependencies;
     this.#dependencies = dependencies;
     this.#options = options;
-    this.#reports = new Reports({ runner: self, replica, logger, settled: (event) => this.#settled(event) });
+    this.#reports = new Reports({ ...dependencies, settled: (event) => this.#settled(event) });
     this.#starter = new Starter(dependencies, {
-      env: options.jobEnv,
       isolation: (spec) => resourceObstacle(spec, options, this.level) ?? this.#isolationOf(spec),
       jobUser: options.jobUser,
       devices: options.devices,
       incarnation: () => (this.#stopped ? null : (this.#session?.incarnation ?? null)),
       failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
     });
-    this.#startQueue = new StartQueue({ replica, logger, begin: (job) => this.#starter.begin(job) });
-    this.#renewal = new LeaseRenewal(dependencies, options, {
-      leader: () => replica.leader,
-      isAlone: () => isAlone(replica, self),
-      renewHere: (incarnation) => dependencies.renewHere(self, incarnation),
+    this.#startQueue = new StartQueue({ ...dependencies, begin: (job) => this.#starter.begin(job) });
+    this.#renewal = new LeaseRenewal(dependencies, {
+      leaseMs: options.leaseMs,
       renewed: (forMs) => supervisor.renew(forMs),
       unknown: () => void this.#register(),
     });
@@ -123,7 +103,7 @@ export class RunnerHost {
       incarnation: () => this.#session?.incarnation ?? null,
       succeeded: (incarnation) => void this.#tryToRegister(incarnation),
     });
-    supervisor.onEvent((event) => this.#machineCheck.takes(event) || this.#onEvent(event));
+    supervisor.onEvent((event) => this.#machineCheck.handles(event) || this.#onEvent(event));
   }
 
   /** Resolves once the runner process is connected. The registration with the cluster continues in the background. */
@@ -163,13 +143,11 @@ export class RunnerHost {
 
   /** Compares the state with the runner after the state was replaced or the runner was registered. */
   reconcile(held: readonly AttemptKey[]): void {
-    const { replica, self, supervisor } = this.#dependencies;
+    const { assignments, supervisor } = this.#dependencies;
     this.#machineCheck.review();
     const wanted = new Set<string>();
     const heldHere = new Set(held.map(nameOf));
-    for (const id of jobsOnRunner(replica.state, self)) {
-      const job = replica.state.jobs.get(id);
-      if (job === undefined || (job.state !== 'assigned' && job.state !== 'running')) continue;
+    for (const job of assignments.list()) {
       if (job.current.incarnation !== this.#session?.incarnation) continue;
       const name = nameOf({ job: job.id, attempt: job.current.attempt });
       wanted.add(name);
@@ -191,7 +169,7 @@ export class RunnerHost {
   }
 
   async #connect(): Promise<void> {
-    const { supervisor, replica, self } = this.#dependencies;
+    const { supervisor, lease } = this.#dependencies;
     const connected = await supervisor.connect();
     const { incarnation, pid } = connected;
     this.#session = { incarnation, pid, abilities: this.#abilitiesOf(connected), registered: 'no' };
@@ -199,7 +177,7 @@ export class RunnerHost {
     this.#startQueue.clear();
     this.#starter.connected(connected.held);
     for (const attempt of connected.held) this.#unreported.add(nameOf(attempt));
-    if (isAlone(replica, self)) supervisor.renew(null);
+    if (!lease.canExpire()) supervisor.renew(null);
     if (connected.held.length > 0) this.#caughtUp = this.#catchUp();
     void this.#register(connected.held);
   }
@@ -270,7 +248,7 @@ export class RunnerHost {
   async #catchUp(): Promise<void> {
     while (!this.#stopped) {
       try {
-        return await this.#dependencies.replica.barrier();
+        return await this.#dependencies.assignments.catchUp();
       } catch (error) {
         this.#dependencies.logger.info({ err: error }, 'the state has not caught up yet');
         await sleep(RETRY_PAUSE_MS);
@@ -291,17 +269,18 @@ export class RunnerHost {
   }
 
   async #tryToRegister(incarnation: Incarnation): Promise<boolean> {
-    const { replica, self, logger } = this.#dependencies;
+    const { reports, logger } = this.#dependencies;
     // Other machines can run the jobs meanwhile. Attempts that run here are not affected.
     const total = this.obstacle === null ? this.#options.total : ZERO;
     const labels = { ...this.#options.labels, ...isolationLabels(this.#session?.abilities.isolations ?? []) };
     const sentAt = performance.now();
     const ended = [...this.#keeping.values(), ...this.#reports.uncommitted];
     try {
-      const registration = { kind: 'registerRunner', runner: self, incarnation, total, labels } as const;
-      const [result] = await replica.propose(SYSTEM, [ended.length === 0 ? registration : { ...registration, ended }]);
-      if (result?.ok === false) logger.error({ code: result.code, detail: result.message }, 'the runner was refused');
-      if (result?.ok !== true) return false;
+      const result = await reports.register({ incarnation, total, labels, ended });
+      if (!result.ok) {
+        logger.error({ code: result.code, detail: result.message }, 'the runner was refused');
+        return false;
+      }
       this.#grantFirstLease(sentAt);
       return true;
     } catch (error) {
@@ -312,9 +291,9 @@ export class RunnerHost {
 
   /** Limits the jobs that are placed here from now on, even if the first renewal fails. */
   #grantFirstLease(sentAt: number): void {
-    const { replica, self, supervisor } = this.#dependencies;
+    const { lease, supervisor } = this.#dependencies;
     const left = Math.max(0, this.#options.leaseMs - (performance.now() - sentAt));
-    supervisor.renew(isAlone(replica, self) ? null : left);
+    supervisor.renew(lease.canExpire() ? left : null);
   }
 
   #onJob(job: Job, before: Job['state'] | null): void {
@@ -322,7 +301,7 @@ export class RunnerHost {
     if (job.state === 'assigned' || job.state === 'running') {
       if (job.current.runner !== self || job.current.incarnation !== this.#session?.incarnation) return;
       if (isToStop(job)) this.#stop(job);
-      else if (job.state === 'assigned' && this.#isOfNow(job)) this.#startQueue.assigned(job);
+      else if (job.state === 'assigned' && this.#isCurrent(job)) this.#startQueue.assigned(job);
       return;
     }
     if (before !== 'assigned' && before !== 'running') return;
@@ -337,7 +316,7 @@ export class RunnerHost {
    * Whether an assignment is current. Before this run of the node is registered, an assignment may be from an earlier
    * run, and a successor may have been handed back since. `reconcile` handles those.
    */
-  #isOfNow({ current }: LiveJob): boolean {
+  #isCurrent({ current }: LiveJob): boolean {
     return current.takesOverFrom === undefined || this.#session?.registered === 'yes';
   }
 
@@ -370,7 +349,7 @@ export class RunnerHost {
   }
 
   /** Frees the attempt's capacity immediately, and reports the end once the outputs are stored. */
-  async #ended(event: Ended): Promise<void> {
+  async #ended(event: EndedEvent): Promise<void> {
     const name = nameOf(event);
     if (this.#keeping.has(name)) return;
     const room = this.#startQueue.ended(event);
@@ -390,20 +369,20 @@ export class RunnerHost {
     this.#starter.ended(event);
   }
 
-  #settled({ job, attempt, startedAt, end }: Ended): void {
+  #settled({ job, attempt, startedAt, end }: EndedEvent): void {
     const { supervisor, logs } = this.#dependencies;
     supervisor.forget({ job, attempt });
     if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });
   }
 
-  async #endWithOutputs(event: Ended): Promise<AttemptEnd> {
+  async #endWithOutputs(event: EndedEvent): Promise<AttemptEnd> {
     const job = this.#jobOf(event);
     if (job === undefined || !mayHaveOutputs(event, job)) return event.end;
     return await this.#dependencies.files.withOutputs(event, job, event.end);
   }
 
   #jobOf({ job }: AttemptKey): UnfinishedJob | undefined {
-    return this.#dependencies.replica.state.jobs.get(job);
+    return this.#dependencies.assignments.job(job);
   }
 
   async #replaceRunner(): Promise<void> {
@@ -425,16 +404,7 @@ function nameOf({ job, attempt }: AttemptKey): string {
 }
 
 /** An attempt that has ended in the state, or whose job is final, is no longer live, and its end will be refused. */
-function mayHaveOutputs({ attempt, startedAt, end, left }: Ended, job: UnfinishedJob | undefined): boolean {
+function mayHaveOutputs({ attempt, startedAt, end, left }: EndedEvent, job: UnfinishedJob | undefined): boolean {
   if (job === undefined || job.past.length >= attempt || startedAt === null || end.outcome === 'lost') return false;
   return left !== 'nothing' || (job.spec.outputs ?? []).length > 0 || job.spec.caches !== undefined;
-}
-
-/**
- * Whether this node is the whole cluster. A removed node is not, because the others may give its jobs to another
- * runner.
- */
-function isAlone(replica: Replica, self: NodeId): boolean {
-  const { voters, outgoing, learners } = replica.consensus.configuration;
-  return voters.length === 1 && voters[0] === self && outgoing.length === 0 && learners.length === 0;
 }

@@ -1,11 +1,10 @@
 import type { Logger } from 'pino';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
-import type { Replica } from '../../server/replica/replica.ts';
+import type { Assignments, ReportSink } from '../control/control.ts';
 
 /**
  * An attempt that waits longer than this for its predecessor is handed back to the queue: another runner may have
@@ -16,7 +15,8 @@ const RETRY_MS = 200;
 const RETRY_MS_MAX = 3_000;
 
 export interface StartQueueDependencies {
-  readonly replica: Pick<Replica, 'propose' | 'state'>;
+  readonly assignments: Pick<Assignments, 'job' | 'successorOf'>;
+  readonly reports: Pick<ReportSink, 'handBack'>;
   readonly logger: Logger;
   /** Starts the attempt on the runner. */
   readonly begin: (job: LiveJob) => void;
@@ -71,7 +71,7 @@ export class StartQueue {
   ended(attempt: AttemptKey): 'passedOn' | 'free' {
     if (!this.#begun.has(nameOfAttempt(attempt))) return 'free';
     this.#over.add(nameOfAttempt(attempt));
-    const next = this.#dependencies.replica.state.successors.get(attempt.job);
+    const next = this.#dependencies.assignments.successorOf(attempt.job);
     const waiting = next === undefined ? undefined : this.#waiting.get(next);
     if (waiting === undefined) return 'free';
     this.#waiting.delete(waiting.job.id);
@@ -104,7 +104,7 @@ export class StartQueue {
   }
 
   #isOver(id: JobId): boolean {
-    const job = this.#dependencies.replica.state.jobs.get(id);
+    const job = this.#dependencies.assignments.job(id);
     return job !== undefined && isLive(job) && this.#over.has(nameOf(job));
   }
 
@@ -132,15 +132,14 @@ export class StartQueue {
 
   /** Hands jobs back in reverse order, so that each successor comes before its predecessor. */
   async #handBack(jobs: readonly LiveJob[]): Promise<void> {
-    const { replica, logger } = this.#dependencies;
+    const { assignments, reports, logger } = this.#dependencies;
     try {
-      const commands = jobs.toReversed().map(({ id, index }) => ({ kind: 'handBack', job: id, index }) as const);
-      await replica.propose(SYSTEM, commands);
+      await reports.handBack(jobs.toReversed());
       this.#backoff.reset();
     } catch (error) {
       logger.info({ err: error, count: jobs.length }, 'jobs could not be handed back; trying again');
       setTimeout(() => {
-        const same = jobs.filter(({ id, index }) => replica.state.jobs.get(id)?.index === index);
+        const same = jobs.filter(({ id, index }) => assignments.job(id)?.index === index);
         if (same.length > 0 && !this.#stopped) void this.#handBack(same);
       }, this.#backoff.nextDelayMs());
     }

@@ -1,35 +1,30 @@
-import type { JobAttempt } from '../../../src/access/auth.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { type Device, deviceRequests } from '../../../src/resources/devices.ts';
-import { memoryRuleOf } from '../../../src/state/placement/memory-rule.ts';
 import { machineUnable } from '../../runner/launch/launch-failure.ts';
-import type { Replica } from '../../server/replica/replica.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
-import type { SecretSealer } from '../../server/secrets/sealer.ts';
+import type { Assignments, Secrets } from '../control/control.ts';
+import { revealSecrets } from '../control/reveal-secrets.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
 import type { Obstacle } from '../machine/isolation-here.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
 import { inputSharingOf } from '../files/input-sharing.ts';
 import type { JobFiles, Prepared } from '../files/job-files.ts';
-import { revealSecrets } from '../../server/secrets/reveal-secrets.ts';
 
 export interface StarterDependencies {
-  readonly replica: Pick<Replica, 'state'>;
+  readonly assignments: Pick<Assignments, 'job' | 'memoryRule'>;
   readonly supervisor: Pick<RunnerSupervisor, 'start'>;
-  readonly sealer: Pick<SecretSealer, 'open'>;
+  readonly secrets: Secrets;
   readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard'>;
   readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
   readonly commandLine: Pick<JobCommandLine, 'prepare'>;
 }
 
 export interface StarterOptions {
-  /** Added to the environment of this attempt. */
-  readonly env: (attempt: JobAttempt) => Readonly<Record<string, string>>;
   /** How a job runs on this machine, or why it cannot. */
   readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
   /** The user as which jobs run; null for that of this process. */
@@ -145,7 +140,7 @@ export class Starter {
   }
 
   #isWanted({ id, current }: LiveJob): boolean {
-    const now = this.#dependencies.replica.state.jobs.get(id);
+    const now = this.#dependencies.assignments.job(id);
     return (
       now?.state === 'assigned' &&
       now.current.attempt === current.attempt &&
@@ -163,13 +158,13 @@ export class Starter {
   #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | Obstacle): void {
     const { inputs } = prepared;
     const { attempt, incarnation } = job.current;
-    const { replica, sealer, files } = this.#dependencies;
+    const { assignments, files } = this.#dependencies;
     const { jobUser } = this.#options;
     if (typeof isolation !== 'string') {
       if (inputs !== undefined) void files.discard(inputs);
       return this.#fail(job, machineUnable(isolation.reason));
     }
-    const secrets = revealSecrets({ state: replica.state, sealer }, job);
+    const secrets = revealSecrets(this.#dependencies.secrets.reveal, job);
     if (secrets.kind === 'missing') {
       if (inputs !== undefined) void files.discard(inputs);
       return this.#fail(job, endWithoutSecrets(secrets.reason));
@@ -185,7 +180,7 @@ export class Starter {
       env: this.#envOf(job),
       ...(isolation === 'process' ? {} : { isolation }),
       ...(jobUser === null ? {} : { user: jobUser }),
-      limits: attemptLimits(job, memoryRuleOf(replica.state, job.plan.queue)),
+      limits: attemptLimits(job, assignments.memoryRule(job.plan.queue)),
       ...(job.spec.secrets === undefined ? {} : { secrets: secrets.values }),
       ...(devices.length === 0 ? {} : { devices }),
       ...prepared,
@@ -195,7 +190,10 @@ export class Starter {
   /** A job with an empty base environment gets no extra variables, which also saves creating a token. */
   #envOf(job: LiveJob): Readonly<Record<string, string>> {
     if (job.spec.baseEnv === 'none') return {};
-    return { ...this.#options.env({ id: job.id, attempt: job.current.attempt }), ...scheduleOf(job) };
+    return {
+      ...this.#dependencies.secrets.apiEnvironment({ id: job.id, attempt: job.current.attempt }),
+      ...scheduleOf(job),
+    };
   }
 }
 

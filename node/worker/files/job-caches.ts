@@ -1,46 +1,40 @@
 import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { type Identity, jobPrincipalId, SYSTEM } from '../../../src/access/auth.ts';
 import { type BlobName, formatName, isEmptyBlob, parseName } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { type JobCache, namesOfPath } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
-import { CACHE_SPACE, CACHE_TTL } from '../../../src/content/names/content-name.ts';
-import { findName } from '../../../src/content/names/find-name.ts';
+import { CACHE_TTL } from '../../../src/content/names/content-name.ts';
 import { parseDuration } from '../../../src/base/units.ts';
-import type { BlobStore } from '../../blobs/port/port.ts';
-import type { JobTrees } from '../../blobs/port/trees-port.ts';
+import type { BlobStore } from '../../blobs/api/blob-store.ts';
+import type { JobTrees } from '../../blobs/api/job-trees.ts';
 import { readDirectory } from '../../blobs/trees/read-directory.ts';
-import type { Core } from '../../server/service/core.ts';
-import { NameUses } from '../../server/service/name-uses.ts';
+import type { CacheNames } from '../control/control.ts';
 import { messageOf } from './file-failures.ts';
 
 export interface JobCachesDependencies {
   readonly trees: Pick<JobTrees, 'materialise' | 'keep'>;
   readonly blobs: Pick<BlobStore, 'open'>;
-  readonly core: Pick<Core, 'read' | 'propose'>;
+  readonly names: CacheNames;
   readonly logger: Logger;
 }
 
 type JobWithCaches = Pick<Job, 'id' | 'spec' | 'plan'>;
 
-const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
 /** How long the blobs of a cache are kept at least before it has its name. */
 const UNNAMED_MS = 10 * 60_000;
 
 /** The caches of the jobs of this machine. They never make a job fail: it runs without them, only for longer. */
 export class JobCaches {
   readonly #dependencies: JobCachesDependencies;
-  readonly #uses: NameUses;
   /** The digests of caches that could not be restored, and so may lack blobs. */
   readonly #suspect = new Set<string>();
 
   constructor(dependencies: JobCachesDependencies) {
     this.#dependencies = dependencies;
-    this.#uses = new NameUses(dependencies.core, dependencies.logger);
   }
 
   /**
@@ -76,12 +70,10 @@ export class JobCaches {
   }
 
   async #restore({ plan }: JobWithCaches, cache: JobCache, work: string, signal: AbortSignal): Promise<void> {
-    const { trees, core } = this.#dependencies;
+    const { trees, names } = this.#dependencies;
     const { key: name, fallback: fallbacks = [], path } = cache;
     expectInside(path);
-    // The job was assigned after the jobs before it had stored their caches, so the state of this node has them.
-    const find = { name, fallbacks };
-    const found = await core.read('stale', ({ names }) => findName(names.in(CACHE_SPACE, plan.project), find));
+    const found = await names.find(plan.project, { name, fallbacks });
     if (found === null) return;
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is no folder`);
     const restored = `${work}.cache`;
@@ -95,32 +87,29 @@ export class JobCaches {
     } finally {
       await rm(restored, { recursive: true, force: true });
     }
-    this.#uses.record(CLUSTER, found);
+    names.recordUse(found);
   }
 
   async #store({ id, plan }: JobWithCaches, cache: JobCache, work: string): Promise<void> {
-    const { trees, core } = this.#dependencies;
+    const { trees, names } = this.#dependencies;
     const { key: name, path, ttl = CACHE_TTL } = cache;
     expectInside(path);
-    const names = namesOfPath(path);
+    const segments = namesOfPath(path);
     const keepUntil = Date.now() + UNNAMED_MS;
-    const places = { work, outputs: null, patterns: [names.join('/')], keepUntil, acknowledge: 'durable' } as const;
+    const places = { work, outputs: null, patterns: [segments.join('/')], keepUntil, acknowledge: 'durable' } as const;
     const { project } = plan;
-    const current = () => core.read('stale', (state) => state.names.in(CACHE_SPACE, project).get(name));
+    const current = () => names.find(project, { name, fallbacks: [] });
     const before = await current();
-    const isWhole = before !== undefined && !this.#suspect.delete(before.digest) && cache.mode !== 'write';
+    const isWhole = before !== null && !this.#suspect.delete(before.digest) && cache.mode !== 'write';
     const kept = await trees.keep({ ...places, ...(isWhole && { stored: parseName(before.digest) }) });
-    const root = kept === null ? null : await this.#folderAt(parseName(kept.rootDigest), names);
+    const root = kept === null ? null : await this.#folderAt(parseName(kept.rootDigest), segments);
     // An empty folder would replace what earlier jobs have stored.
     if (kept === null || root === null || isEmptyBlob(root))
       throw new Rejection('notFound', `${path} is no folder with files`);
     const [digest, ttlMs] = [formatName(root), parseDuration(ttl)];
     const known = await current();
-    if (known?.digest === digest && known.ttlMs === ttlMs) return this.#uses.record(CLUSTER, known);
-    const content = { digest, content: 'tree', parts: [], bytes: kept.bytes, attributes: {}, ttlMs } as const;
-    const set = [{ space: CACHE_SPACE, project, name, ...content }];
-    const owner = jobPrincipalId(id);
-    await core.propose(CLUSTER, { kind: 'changeNames', set, deleted: [], owner }, () => undefined);
+    if (known?.digest === digest && known.ttlMs === ttlMs) return names.recordUse(known);
+    await names.set({ project, name, digest, bytes: kept.bytes, ttlMs }, id);
   }
 
   /** Null when there is no folder at this path of the tree. */

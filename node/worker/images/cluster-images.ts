@@ -11,19 +11,17 @@ import {
   type Manifest,
   parseManifest,
 } from '../../../src/content/images/manifest.ts';
-import { isDigest, nameOfImage, prefixesOf } from '../../../src/content/images/repository.ts';
-import { IMAGE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
-import type { ClusterState } from '../../../src/state/tables/state.ts';
+import { isDigest } from '../../../src/content/images/repository.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import type { MirroredImages } from '../../server/blobs/mirrored-images.ts';
+import type { ImageMirror, ImageNames } from '../control/control.ts';
 import { readImageMetadata } from './read-image-metadata.ts';
 import { fullName } from './image-engine.ts';
 import { type LayoutBlobs, type LayoutImage, type RunnableImage, writeImageLayout } from './image-layout.ts';
 
 export interface ClusterImagesDependencies {
-  readonly state: () => Pick<ClusterState, 'names'>;
+  readonly names: ImageNames;
   readonly blobs: LayoutBlobs;
-  readonly mirror: Pick<MirroredImages, 'has' | 'manifest' | 'provide'>;
+  readonly mirror: ImageMirror;
 }
 
 /** An image in the registry of this cluster. */
@@ -65,20 +63,13 @@ export class ClusterImages {
     const wanted = clusterImage(image);
     if (wanted === null) return null;
     const { repository, reference } = wanted;
-    const { names } = this.#dependencies.state();
-    const found = names.get(nameKey(nameOfImage(repository, reference)));
-    if (found !== undefined) {
-      const manifest = parseName(found.digest);
+    const { names } = this.#dependencies;
+    const manifest = names.find(repository, reference);
+    if (manifest !== null) {
       return { storedAs: `${STORED_UNDER}/${repository.project}/${repository.path}:${manifest.hash}`, manifest };
     }
-    // What has this digest is the same everywhere.
-    if (isDigest(reference)) return null;
-    const { tags, manifests } = prefixesOf(repository);
-    const isKnown = names
-      .in(IMAGE_SPACE, repository.project)
-      .keys()
-      .some((name) => name.startsWith(tags) || name.startsWith(manifests));
-    if (!isKnown) return null;
+    // An image with this digest is the same everywhere.
+    if (isDigest(reference) || !names.hasRepository(repository)) return null;
     throw new Rejection('notFound', `the registry of this cluster has no ${image}`, { field: 'image' });
   }
 

@@ -4,11 +4,11 @@ import type { Logger } from 'pino';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { architectureOf } from '../../../src/content/images/manifest.ts';
-import type { Secret } from '../../../src/access/secrets/secret.ts';
 import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { Room } from '../../platform/fs/disk-room.ts';
 import type { ContainerImages } from '../../runner/protocol/container-image.ts';
 import { failed, machineFailed, machineUnable, preparationFailed } from '../../runner/launch/launch-failure.ts';
+import type { Secrets } from '../control/control.ts';
 import { BegunPulls } from './begun-pulls.ts';
 import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
@@ -18,7 +18,6 @@ import { ImageEviction } from './image-eviction.ts';
 import { imagesFolder, temporaryImages } from './images-folder.ts';
 import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
 import { ImageRecords } from './image-records.ts';
-import type { revealSecret } from '../../server/secrets/reveal-secrets.ts';
 import { SharedTasks } from './shared-tasks.ts';
 
 export interface JobImagesDependencies {
@@ -26,7 +25,7 @@ export interface JobImagesDependencies {
   readonly openEngine: (folder: string) => Promise<ImageEngine>;
   /** The registry of this cluster. */
   readonly registry: Pick<ClusterImages, 'find' | 'findMirrored' | 'withLayout'>;
-  readonly secret: (secret: Pick<Secret, 'project' | 'name'>) => ReturnType<typeof revealSecret>;
+  readonly secret: Secrets['reveal'];
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
   /** The space on the disk of a folder. */
   readonly room: (folder: string) => Room;

@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
 import { v7 as uuidv7 } from 'uuid';
-import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import type { RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
-import type { Replica } from '../../server/replica/replica.ts';
+import type { Assignments } from '../control/control.ts';
 
 /** The pause before a check. It grows with each one, so that a machine that fails again and again gets few jobs. */
 const PAUSE_MS = 1_000;
@@ -16,8 +16,7 @@ const TIMEOUT_MS = 30_000;
 export const CHECK = { command: [process.execPath, '--version'] };
 
 export interface MachineCheckDependencies {
-  readonly self: NodeId;
-  readonly replica: Pick<Replica, 'state'>;
+  readonly assignments: Pick<Assignments, 'pauseReason'>;
   readonly supervisor: Pick<RunnerSupervisor, 'start' | 'forget'>;
   readonly logger: Logger;
 }
@@ -52,14 +51,14 @@ export class MachineCheck {
 
   /** To be called when the record of this runner may have changed. */
   review(): void {
-    const { replica, self, logger } = this.#dependencies;
-    const paused = replica.state.runners.get(self)?.paused;
-    if (paused !== undefined && this.#timer === null && !this.#stopped) {
-      logger.error({ reason: paused.reason }, 'this machine cannot run jobs, and gets none until it can');
+    const { assignments, logger } = this.#dependencies;
+    const reason = assignments.pauseReason();
+    if (reason !== null && this.#timer === null && !this.#stopped) {
+      logger.error({ reason }, 'this machine cannot run jobs, and gets none until it can');
       if (performance.now() - this.#resumedAt > CALM_MS) this.#backoff.reset();
       this.#checkLater();
     }
-    if (paused === undefined && this.#timer !== null) {
+    if (reason === null && this.#timer !== null) {
       logger.info('this machine gets jobs again');
       this.#resumedAt = performance.now();
       this.#clearTimer();
@@ -67,7 +66,7 @@ export class MachineCheck {
   }
 
   /** Whether an event of the runner is about a check and not about a job. */
-  takes(event: RunnerEvent): boolean {
+  handles(event: RunnerEvent): boolean {
     if (event.kind === 'gone') this.#checks.clear();
     if (event.kind === 'gone' || event.kind === 'offers' || !this.#checks.has(event.job)) return false;
     if (event.kind === 'started') return true;

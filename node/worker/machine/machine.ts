@@ -1,9 +1,23 @@
 import { statfs } from 'node:fs/promises';
 import { arch, cpus, hostname, platform, totalmem } from 'node:os';
-import { deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
+import type { Isolation } from '../../../src/jobs/isolation.ts';
+import { type Device, deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
 import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
-import type { NodeConfig, RunnerConfig } from '../../server/config/config.ts';
 import { readProcessLimits } from './process-limits.ts';
+
+export interface RunnerConfig {
+  /** Null for all CPUs of the machine. */
+  readonly cpu: number | null;
+  readonly memoryBytes: number | null;
+  /** Amounts of custom resources that are no devices. */
+  readonly resources: Readonly<Record<string, number>>;
+  readonly devices: readonly Device[];
+  readonly labels: Readonly<Record<string, string>>;
+  /** The ways in which jobs may run here. The first one that needs no image is for jobs that do not choose. */
+  readonly isolations: readonly Isolation[];
+  /** A name or number. Null: jobs run as the user of the node. */
+  readonly jobUser: string | null;
+}
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
 
@@ -24,7 +38,10 @@ export async function machineResources(config: RunnerConfig, dataDir: string): P
  * Whether plain jobs run as root because nobody chose a user for them, so that they can read the data of this node. With
  * `quorate dev` that is expected.
  */
-export function hasRootJobs({ mode, runner }: Pick<NodeConfig, 'mode' | 'runner'>, uid = process.getuid?.()): boolean {
+export function hasRootJobs(
+  { mode, runner }: { readonly mode: 'dev' | 'up'; readonly runner: RunnerConfig | null },
+  uid = process.getuid?.(),
+): boolean {
   if (mode === 'dev' || runner === null || uid !== 0) return false;
   return runner.jobUser === null && runner.isolations.includes('process');
 }

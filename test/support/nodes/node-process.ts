@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { openSync, closeSync, readFileSync } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeFile } from '../../../node/server/config/config.ts';
+import type { NodeFile } from '../../../node/server/storage/node-files.ts';
 import { NodeApi } from './node-api.ts';
 import { isAlive, kill, killAllOf } from '../processes.ts';
 import { QUORATE } from './program.ts';

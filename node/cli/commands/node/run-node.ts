@@ -66,8 +66,8 @@ export async function runNode(
   try {
     const stderr = logOutput();
     const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
-    const { startNode } = await import('../../../server/node.ts');
-    const node = await startNode(config, logger);
+    const { startNodeWithLayers } = await import('../../../layers/start-node.ts');
+    const node = await startNodeWithLayers(config, logger);
     await context.print({ value: upView(node, config), text: welcome(node) });
     const signal = await Promise.race([stopping.promise, node.stopped.then(() => null)]);
     if (signal === null) return EXIT.done;

@@ -13,7 +13,7 @@ import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { openZip, type ZipEntry, type ZipReader } from '../zip.ts';
 import { DownloadBudget } from './download-budget.ts';
-import { GitlabTrouble, gitlabUrl } from './gitlab-client.ts';
+import { GitlabUnavailable, gitlabUrl } from './gitlab-client.ts';
 import type { Dependency, ReceivedJob } from './translation/received-job.ts';
 import { FOLDERS } from './translation/script.ts';
 
@@ -39,7 +39,7 @@ const DOWNLOAD_MAX_MS = 60 * 60_000;
 /**
  * Stores the artifacts that a job gets from others as a tree.
  * @returns its root digest; null: there are none
- * @throws GitlabTrouble; Rejection when they cannot be used
+ * @throws GitlabUnavailable; Rejection when they cannot be used
  */
 export async function fetchDependencies(job: ReceivedJob, options: DownloadOptions): Promise<string | null> {
   const wanted = job.dependencies.filter(({ artifacts_file: file }) => Boolean(file));
@@ -91,7 +91,7 @@ async function download(
       return await pipeline(Readable.from(bytes), createWriteStream(file), { signal }).catch(throwTrouble);
     }
     discard(answer);
-    if (statusCode === 429 || statusCode >= 500) throw new GitlabTrouble(`${url.host} answered with ${statusCode}`);
+    if (statusCode === 429 || statusCode >= 500) throw new GitlabUnavailable(`${url.host} answered with ${statusCode}`);
     if (statusCode < 300 || statusCode >= 400 || headers.location === undefined) {
       throw new Rejection('notFound', `the artifacts of ${name} cannot be fetched: ${url.host} answered ${statusCode}`);
     }
@@ -102,7 +102,8 @@ async function download(
 
 /** A server that does not answer, or not completely, may do so later. */
 function throwTrouble(cause: unknown): never {
-  if (cause instanceof Fault && cause.code === 'peerUnreachable') throw new GitlabTrouble(cause.message, 0, { cause });
+  if (cause instanceof Fault && cause.code === 'peerUnreachable')
+    throw new GitlabUnavailable(cause.message, 0, { cause });
   throw cause;
 }
 

@@ -2,7 +2,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { BLOB_LIMITS } from '../../../blobs/bytes/limits.ts';
 import { reserveOf } from '../../../blobs/bytes/space.ts';
 import { roomNow } from '../../../platform/fs/disk-room.ts';
-import { GitlabTrouble } from './gitlab-client.ts';
+import { GitlabUnavailable } from './gitlab-client.ts';
 
 /** Bytes between two checks of the free disk space, which other writers use too. */
 const STEP_BYTES = 16 * 1024 * 1024;
@@ -25,7 +25,7 @@ export class DownloadBudget {
     this.#hasRoom = hasRoomNow;
   }
 
-  /** Passes on an archive while it arrives. @throws Rejection; GitlabTrouble when the disk has no room now */
+  /** Passes on an archive while it arrives. @throws Rejection; GitlabUnavailable when the disk has no room now */
   async *archive(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     let unchecked = STEP_BYTES;
     for await (const bytes of source) {
@@ -33,7 +33,7 @@ export class DownloadBudget {
       this.#expect(this.#packed);
       unchecked += bytes.length;
       if (unchecked >= STEP_BYTES) {
-        if (!this.#hasRoom()) throw new GitlabTrouble('the disk of this node has no room for the artifacts');
+        if (!this.#hasRoom()) throw new GitlabUnavailable('the disk of this node has no room for the artifacts');
         unchecked = 0;
       }
       yield bytes;

@@ -29,7 +29,7 @@ const ANSWER_MAX_BYTES = 512 * 1024;
 const RETRY_AFTER_MAX_MS = 5 * 60_000;
 
 /** A request to a server failed, and may succeed later. */
-export class GitlabTrouble extends Error {
+export class GitlabUnavailable extends Error {
   /** The delay that the server requested before a retry. */
   readonly pauseMs: number;
 
@@ -59,7 +59,7 @@ export class GitlabClient {
     return await this.send({ ...request, headers, body: Buffer.from(JSON.stringify(content)) });
   }
 
-  /** @throws GitlabTrouble when it does not answer, or asks to try again later */
+  /** @throws GitlabUnavailable when it does not answer, or asks to try again later */
   async send({
     method,
     path,
@@ -75,10 +75,10 @@ export class GitlabClient {
       // Only something in front of the server redirects, such as a page for its maintenance.
       const isRedirect = status >= 300 && status < 400;
       if (status !== 429 && status < 500 && !isRedirect) return answer;
-      throw new GitlabTrouble(`${url.host} answered with ${status}`, pauseOf(answer.headers));
+      throw new GitlabUnavailable(`${url.host} answered with ${status}`, pauseOf(answer.headers));
     } catch (cause) {
-      if (cause instanceof GitlabTrouble || signal.aborted) throw cause;
-      throw new GitlabTrouble(`${url.host} does not answer: ${(cause as Error).message}`, 0, { cause });
+      if (cause instanceof GitlabUnavailable || signal.aborted) throw cause;
+      throw new GitlabUnavailable(`${url.host} does not answer: ${(cause as Error).message}`, 0, { cause });
     }
   }
 

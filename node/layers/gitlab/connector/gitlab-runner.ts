@@ -19,10 +19,10 @@ import { placeOne } from '../../../../src/scheduling/place.ts';
 import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/receive-gitlab-job.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import { VERSION } from '../../../platform/version.ts';
+import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
-import type { WorkContext } from '../../layers.ts';
 import { GITLAB_TIMES, type GitlabTimes } from './times.ts';
-import { GitlabClient, GitlabTrouble } from './gitlab-client.ts';
+import { GitlabClient, GitlabUnavailable } from './gitlab-client.ts';
 import { JobCalls, JobGone } from './job-calls.ts';
 import { JobReport } from './job-report.ts';
 import { jobHandle } from './translation/received-job.ts';
@@ -113,7 +113,7 @@ export class GitlabRunner {
         await action();
       } catch (err) {
         if (signal.aborted) return;
-        this.#context.logger.warn({ err, name }, 'work for a GitLab server failed and is repeated');
+        this.#context.logger.warn({ err, name }, 'a task for a GitLab server failed and will be retried');
         await sleepOrAbort(this.#times.retryMs, { signal });
       } finally {
         this.#running.delete(name);
@@ -150,7 +150,7 @@ export class GitlabRunner {
         if (room === 'free') await this.#note(connection, null);
         failures = 0;
       } catch (error) {
-        if (!(error instanceof GitlabTrouble)) throw error;
+        if (!(error instanceof GitlabUnavailable)) throw error;
         failures += 1;
         await this.#note(connection, error.message);
         pauseMs = Math.max(
@@ -162,13 +162,15 @@ export class GitlabRunner {
     }
   }
 
-  /** @throws GitlabTrouble when the cluster could never run a job of the server, or may not submit it */
+  /** @throws GitlabUnavailable when the cluster could never run a job of the server, or may not submit it */
   #roomFor({ name, maxJobs, template, owner }: GitlabConnection): 'free' | 'full' {
     const { state } = this.#context.replica;
     // The clock of the state stands still while nothing happens.
-    const asker = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
-    if ('code' in asker) {
-      throw new GitlabTrouble(`the token that connected it is not valid any more: connect it again (${asker.message})`);
+    const identity = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
+    if ('code' in identity) {
+      throw new GitlabUnavailable(
+        `the token that connected it is not valid any more: connect it again (${identity.message})`,
+      );
     }
     const own = state.gitlab.jobsOf(name);
     // One that is not submitted yet may need hours to get the artifacts of others.
@@ -179,7 +181,7 @@ export class GitlabRunner {
     if (waits || own.length >= maxJobs) return 'full';
     const plan = planOf({ ...template, isolation: template.isolation ?? 'sandbox', command: ['true'] });
     const infeasible = whyInfeasible(state.runners.values(), plan);
-    if (infeasible !== null) throw new GitlabTrouble(`no runner could run its jobs: ${infeasible.message}`);
+    if (infeasible !== null) throw new GitlabUnavailable(`no runner could run its jobs: ${infeasible.message}`);
     return placeOne(state, plan, Math.random) === null ? 'full' : 'free';
   }
 
@@ -215,11 +217,12 @@ export class GitlabRunner {
       },
     );
     if (answer.status === 204) return false;
-    if (answer.status === 403) throw new GitlabTrouble('it refuses the token of the runner', this.#times.retryMaxMs);
-    if (answer.status !== 201) throw new GitlabTrouble(`it answers with ${answer.status}`);
+    if (answer.status === 403)
+      throw new GitlabUnavailable('it refuses the token of the runner', this.#times.retryMaxMs);
+    if (answer.status !== 201) throw new GitlabUnavailable(`it answers with ${answer.status}`);
     const content = answer.body.toString('utf8');
     const handle = jobHandle.safeParse(parseJson(content));
-    if (!handle.success) throw new GitlabTrouble('its answer describes no job');
+    if (!handle.success) throw new GitlabUnavailable('its answer describes no job');
     const { id } = handle.data;
     // GitLab sends a job again that it thinks was lost.
     if (replica.state.gitlab.jobs.has(gitlabJobKey({ connection: name, id }))) return false;
@@ -254,7 +257,7 @@ export class GitlabRunner {
         return throwIfRefused(await this.#context.replica.propose(SYSTEM, [command]));
       } catch (error) {
         if (!(error instanceof Fault) || error.code === 'stopping' || performance.now() > deadline) throw error;
-        this.#context.logger.warn({ err: error, id: command.id }, 'a job of a GitLab server is not stored yet');
+        this.#context.logger.warn({ err: error, id: command.id }, 'a GitLab job could not be stored yet');
         await sleep(this.#times.reviewMs, { ref: false });
       }
     }
@@ -265,7 +268,7 @@ export class GitlabRunner {
       return this.#context.sealer.open(runnerTokenName(name), sealed);
     } catch (error) {
       if (!(error instanceof Fault)) throw error;
-      throw new GitlabTrouble('its token cannot be read since the cluster was restored: connect it again');
+      throw new GitlabUnavailable('its token cannot be read since the cluster was restored: connect it again');
     }
   }
 

@@ -2,7 +2,7 @@ import { retry } from '../../../../src/async/retry.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import type { GitlabTimes } from './times.ts';
-import { type GitlabAnswer, type GitlabClient, GitlabTrouble } from './gitlab-client.ts';
+import { type GitlabAnswer, type GitlabClient, GitlabUnavailable } from './gitlab-client.ts';
 import { refused } from './job-result.ts';
 import type { PieceAnswer } from './trace.ts';
 
@@ -77,7 +77,7 @@ export class JobCalls {
     const answer = await this.repeat(async () => {
       const given = await this.#client.sendJson(request, { token, ...update });
       if (!isEnd || END_ANSWERS.has(given.status)) return given;
-      throw new GitlabTrouble(`the server answered ${given.status} to the end of the job`);
+      throw new GitlabUnavailable(`the server answered ${given.status} to the end of the job`);
     });
     if (!isEnd) await this.#applyStatus(answer);
     else if (answer.status === 403 || answer.status === 404) throw new JobGone('GitLab has ended the job');
@@ -110,7 +110,7 @@ export class JobCalls {
     await this.update(update);
   }
 
-  /** @returns null, or why the server rejected it @throws GitlabTrouble after the last of the tries */
+  /** @returns null, or why the server rejected it @throws GitlabUnavailable after the last of the tries */
   async upload(
     query: Readonly<Record<string, string>>,
     begin: () => { readonly contentType: string; readonly body: AsyncIterable<Uint8Array> },
@@ -129,13 +129,13 @@ export class JobCalls {
 
   /**
    * Retries an action while the server is unavailable.
-   * @throws GitlabTrouble after the last of the tries; JobGone when it lasts too long
+   * @throws GitlabUnavailable after the last of the tries; JobGone when it lasts too long
    */
   async repeat<Value>(action: () => Promise<Value>, tries = Infinity): Promise<Value> {
     const giveUpAt = performance.now() + this.#times.giveUpMs;
     const { retryMs: minMs, retryMaxMs: maxMs } = this.#times;
     const delayMs = (error: unknown, retries: number): number | null => {
-      if (!(error instanceof GitlabTrouble) || retries + 1 >= tries) return null;
+      if (!(error instanceof GitlabUnavailable) || retries + 1 >= tries) return null;
       if (performance.now() > giveUpAt) throw new JobGone(error.message);
       return Math.max(error.pauseMs, backoffMs(retries, { minMs, maxMs }));
     };

@@ -3,8 +3,8 @@ import { SYSTEM } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { GitlabJob, LogStart } from '../../../../src/gitlab/connection.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
+import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
-import type { WorkContext } from '../../layers.ts';
 import { type JobCalls, JobGone } from './job-calls.ts';
 import type { GitlabTimes } from './times.ts';
 import { inBatches, LogLost, type Trace } from './trace.ts';
@@ -47,7 +47,7 @@ export class JobLog {
       if (current === undefined) {
         if (finalAt !== null) return;
         await calls.keepAlive();
-        await core.waitForJob(this.#job.job, calls.intervalMs, signal);
+        await core.jobs.wait(this.#job.job, calls.intervalMs, signal);
         continue;
       }
       try {
@@ -87,7 +87,7 @@ export class JobLog {
   async #attemptAfter(last: number): Promise<number | null> {
     const { calls, signal } = this.#options;
     for (;;) {
-      const { attempts, finalAt } = await this.#context.core.waitForJob(this.#job.job, calls.intervalMs, signal);
+      const { attempts, finalAt } = await this.#context.core.jobs.wait(this.#job.job, calls.intervalMs, signal);
       const next = attempts.find(({ attempt }) => attempt > last);
       if (next !== undefined) return next.attempt;
       if (finalAt !== null) return null;
@@ -105,14 +105,15 @@ export class JobLog {
 
   async *#readLog(attempt: number): AsyncGenerator<Uint8Array, void> {
     const query = { stream: 'stdout', follow: true, tail: null, attempt } as const;
-    for await (const { data } of await this.#context.core.logs(this.#job.job, query, this.#options.signal)) yield data;
+    for await (const { data } of await this.#context.core.logs.read(this.#job.job, query, this.#options.signal))
+      yield data;
   }
 }
 
 /** @throws JobGone when the job was purged */
 export async function viewOf(core: WorkContext['core'], id: JobId): Promise<JobView> {
   try {
-    return await core.job(id, 'linearizable');
+    return await core.jobs.get(id, 'linearizable');
   } catch (error) {
     throw error instanceof Rejection ? new JobGone(error.message) : error;
   }

@@ -3,8 +3,8 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName } from '../../../../src/gitlab/connection.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
-import type { WorkContext } from '../../layers.ts';
 import { type ArtifactPlan, entriesOf, uploadOf } from './artifacts.ts';
 import { fetchDependencies } from './dependencies.ts';
 import { hasRoom } from './download-budget.ts';
@@ -60,7 +60,7 @@ export class JobReport {
     } catch (error) {
       if (!(error instanceof JobGone)) throw error;
       const { id, connection } = this.#job;
-      this.#context.logger.info({ gitlabJob: id, connection, reason: error.message }, 'a job of GitLab is given up');
+      this.#context.logger.info({ gitlabJob: id, connection, reason: error.message }, 'giving up on a GitLab job');
     }
     await this.#end('forget');
   }
@@ -172,7 +172,7 @@ export class JobReport {
     const isWanted = ({ when }: ArtifactPlan): boolean =>
       when === 'always' || (when === 'on_success') === (result.state === 'success');
     let problem: string | null = null;
-    // Nobody needs what a cancelled job has left.
+    // The artifacts of a cancelled job are not uploaded.
     for (const plan of job.state === 'cancelled' ? [] : artifacts.filter(isWanted)) {
       problem ??= await this.#upload(plan, left, calls);
     }
@@ -205,12 +205,12 @@ export class JobReport {
   }
 
   /**
-   * Why a job fails that the cluster cannot handle, whatever is odd about it: it would fail again at the next node.
-   * @throws the error if the cause is this cluster, or GitLab wants to hear no more
+   * The reason to fail a job that the cluster cannot handle, since it would fail again at the next node.
+   * @throws the error if the cause is this cluster, or GitLab accepts no further updates
    */
   #reasonOf(error: unknown): string {
     if (error instanceof Fault || error instanceof JobGone || this.#signal.aborted) throw error;
-    if (!(error instanceof Rejection)) this.#context.logger.warn({ err: error }, 'a job of GitLab cannot be handled');
+    if (!(error instanceof Rejection)) this.#context.logger.warn({ err: error }, 'a GitLab job cannot be handled');
     return (error as Error).message;
   }
 

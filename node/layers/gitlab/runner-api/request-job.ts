@@ -56,7 +56,7 @@ function executorIdOf({ info }: RunnerBody): string {
   return (info?.executor ?? 'unknown').replaceAll(/[^A-Za-z0-9]/g, '_').slice(0, EXECUTOR_ID_LENGTH);
 }
 
-/** The runner behind a request. It keeps its id when it is started again, and its jobs have leases of their own. */
+/** The runner that sent a request. It keeps its id when it is started again, and its jobs have leases of their own. */
 function registrationOf({ id: token, terms }: Pick<RunnerToken, 'id' | 'terms'>, body: RunnerBody): HostedRegistration {
   const { info = {} } = body;
   const { platform, architecture, features = {} } = info;
@@ -85,7 +85,7 @@ function registrationOf({ id: token, terms }: Pick<RunnerToken, 'id' | 'terms'>,
 export async function leave(core: Core, token: RunnerToken, body: RunnerBody): Promise<void> {
   const system = systemIdOf(token.id, body);
   // This node may not have applied yet that the runner registered at another one.
-  const leaving = await core.read('linearizable', ({ runners }) =>
+  const leaving = await core.state.read('linearizable', ({ runners }) =>
     [...runners.values()].filter(({ id, hosted }) => hosted && id.slice(0, id.lastIndexOf('-')) === system),
   );
   for (const { id: runner, incarnation } of leaving) await core.hosted.leave({ runner, incarnation });
@@ -127,7 +127,7 @@ export async function requestJob(
  */
 async function mayAnswer(core: Core, job: LiveJob, signal: AbortSignal): Promise<boolean> {
   if (job.plan.retry.lostMax > 0) return true;
-  // Nobody would read the answer, and the attempt would be lost for nothing.
+  // The response would not be read, and the attempt would be lost needlessly.
   if (signal.aborted) return false;
   return await unlessOver(core.hosted.started(keyOf(job)));
 }

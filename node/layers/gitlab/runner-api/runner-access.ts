@@ -23,7 +23,7 @@ const HEADERS = { runner: ['runner-token', 'private-token'], job: ['job-token', 
 function tokenIn(kind: keyof typeof HEADERS, body: string | undefined, headers: IncomingHttpHeaders): string {
   const text = body ?? HEADERS[kind].map((name) => headers[name]).find((value) => typeof value === 'string');
   if (typeof text === 'string' && text !== '') return text;
-  throw new RunnerAnswer(403, 'Forbidden: a token is needed');
+  throw new RunnerAnswer(403, 'Forbidden: a token is required');
 }
 
 /** Whether the headers have a valid token, as far as this node knows. Only old runners have theirs in the body alone. */
@@ -42,17 +42,17 @@ export async function runnerToken(
 ): Promise<RunnerToken> {
   const text = tokenIn('runner', inBody, headers);
   const plain = plainRunnerToken(text);
-  if (plain === null) throw new RunnerAnswer(403, 'Forbidden: this is no token for runners');
-  const { principal } = await core.authenticate(plain);
-  const record = await core.read('stale', ({ tokens }) => tokens.get(principal.token ?? ('' as TokenId)));
-  if (record?.runners === undefined) throw new RunnerAnswer(403, 'Forbidden: this is no token for runners');
+  if (plain === null) throw new RunnerAnswer(403, 'Forbidden: this is not a runner token');
+  const { principal } = await core.tokens.authenticate(plain);
+  const record = await core.state.read('stale', ({ tokens }) => tokens.get(principal.token ?? ('' as TokenId)));
+  if (record?.runners === undefined) throw new RunnerAnswer(403, 'Forbidden: this is not a runner token');
   return { id: record.id, text, terms: record.runners, expiresAt: record.expiresAt };
 }
 
 /** The attempt whose token a request has. The number in its path must be that of the job. */
 export function attemptOf(core: Core, inBody: string | undefined, headers: IncomingHttpHeaders): JobAttempt {
   const attempt = core.hosted.parseToken(tokenIn('job', inBody, headers));
-  if (attempt === null) throw new RunnerAnswer(403, 'Forbidden: this is no token of a job');
+  if (attempt === null) throw new RunnerAnswer(403, 'Forbidden: this is not a job token');
   return attempt;
 }
 
@@ -67,7 +67,7 @@ export async function currentJob(core: Core, attempt: JobAttempt, number: number
     return isCurrent && numberOf(job) === number && state.runners.get(job.current.runner)?.hosted ? job : null;
   };
   // This node may not have applied yet that the job was assigned through another one.
-  const job = (await core.read('stale', find)) ?? (await core.read('linearizable', find));
+  const job = (await core.state.read('stale', find)) ?? (await core.state.read('linearizable', find));
   if (job === null) throw new RunnerAnswer(403, 'Forbidden: the runner does not hold this job');
   return job;
 }
@@ -75,7 +75,7 @@ export async function currentJob(core: Core, attempt: JobAttempt, number: number
 /** Whether the attempt has ended as its runner reported, and not because it was lost. */
 export async function hasEnded(core: Core, { id, attempt }: JobAttempt): Promise<boolean> {
   try {
-    const { attempts } = await core.job(id, 'stale');
+    const { attempts } = await core.jobs.get(id, 'stale');
     const ended = attempts.find((one) => one.attempt === attempt);
     return ended !== undefined && !['assigned', 'running', 'lost'].includes(ended.state);
   } catch (error) {

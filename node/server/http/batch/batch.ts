@@ -66,7 +66,7 @@ async function identifierOf(
 ): Promise<BatchDependencies['identify']> {
   const key = keyOf(headers);
   if (key === null) return countIds();
-  const base = await core.batchBase(identity, key);
+  const base = await core.jobs.batchBase(identity, key);
   return (line) => ({ id: lineId(base, line), batch: { key, line, base } });
 }
 
@@ -98,12 +98,12 @@ function answerBatch(
       nameBudget,
       answerMemory,
       async submit(items) {
-        const results = await window.run(items.length, () => core.submit(input.identity, items));
+        const results = await window.run(items.length, () => core.jobs.submit(input.identity, items));
         for (const result of results) {
           if (result.ok) continue;
           const from = { raw: input.raw, params: null, principal: input.identity.principal };
           const refused = refusedRequest(toRejection(result), submitBatch, from);
-          if (refused !== null) core.noteRefusal(refused);
+          if (refused !== null) core.accessNotes.refused(refused);
         }
         return results;
       },

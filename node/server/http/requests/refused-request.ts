@@ -3,7 +3,7 @@ import { ENDPOINT_NAMES } from '../../../../src/api/endpoints/table.ts';
 import { isDenial } from '../../../../src/access/audit/denial.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
 import { plainAddress } from '../../../platform/net/plain-address.ts';
-import type { RefusedRequest } from '../../service/core.ts';
+import type { RefusedRequest } from '../../identity/access-notes.ts';
 import type { Route } from './route.ts';
 
 /** What the audit log says of a request that failed; null: it was not refused for lack of permission. */

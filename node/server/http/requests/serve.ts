@@ -8,7 +8,9 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { plainAddress } from '../../../platform/net/plain-address.ts';
-import type { Core, InProject, Named } from '../../service/core.ts';
+import type { Named } from '../../service/access/job-token-access.ts';
+import type { InProject } from '../../service/access/project-access.ts';
+import type { Core } from '../../service/core.ts';
 import { tokenOfWebSocket } from './web-socket.ts';
 import { Admission } from './admission.ts';
 import { sendAnswer, sendText } from './answer.ts';
@@ -94,7 +96,7 @@ export class Serving {
       const identity = await this.#authenticate(route, raw);
       principal = identity.principal;
       expectScope(route, identity);
-      if (route.scope !== 'public') this.#dependencies.core.countRequest(identity);
+      if (route.scope !== 'public') this.#dependencies.core.rates.count(identity);
       await this.#checkOwn(route, identity, exchange.params);
       await this.#checkProject(route, identity, exchange.params);
       const input = {
@@ -109,7 +111,7 @@ export class Serving {
       });
     } catch (error) {
       const refused = refusedRequest(error, route, { raw, params: exchange.params, principal });
-      if (refused !== null) this.#dependencies.core.noteRefusal(refused);
+      if (refused !== null) this.#dependencies.core.accessNotes.refused(refused);
       this.refuse(error, route, exchange);
     }
   }
@@ -161,13 +163,13 @@ export class Serving {
     if (token === null && this.#dependencies.anonymous === 'refused') {
       throw new Rejection('unauthenticated', 'a token is needed: Authorization: Bearer TOKEN');
     }
-    return await this.#dependencies.core.authenticate(token);
+    return await this.#dependencies.core.tokens.authenticate(token);
   }
 
   /** The token of a job is valid only for what belongs to that job, whatever its scopes allow. */
   async #checkOwn({ own, scope }: Route, identity: Identity, params: unknown): Promise<void> {
     if (identity.principal.job === undefined || own === 'handler' || scope === 'anyToken') return;
-    await this.#dependencies.core.checkOwn(identity, own === undefined ? null : namedBy(own, params));
+    await this.#dependencies.core.jobTokenAccess.check(identity, own === undefined ? null : namedBy(own, params));
   }
 
   /** A token that is limited to projects needs the scope in that of what the path names. */
@@ -175,7 +177,7 @@ export class Serving {
     const { scope } = route;
     if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
     const thing = thingIn(projectRuleOf(route), params);
-    if (thing !== null) await this.#dependencies.core.checkProject(identity, scope, thing);
+    if (thing !== null) await this.#dependencies.core.projectAccess.check(identity, scope, thing);
   }
 
   #logError(error: unknown, route: RefusedRoute, requestId: string): void {

@@ -12,7 +12,7 @@ import { handle, json, type Route } from '../requests/route.ts';
 export function auditRoutes(core: Core, followers: Followers): readonly Route[] {
   return [
     handle(listAudit, async ({ query: { limit, cursor = null, consistency, ...filter } }) =>
-      json(await core.audit({ filter, limit, cursor }, consistency)),
+      json(await core.audit.list({ filter, limit, cursor }, consistency)),
     ),
     handle(followAudit, async ({ query, headers, requestId, signal }) => {
       const after = lastEventId(headers['last-event-id']);
@@ -22,7 +22,7 @@ export function auditRoutes(core: Core, followers: Followers): readonly Route[] 
         kind: 'stream',
         status: 200,
         headers: EVENT_STREAM,
-        pieces: encodeBatches(core.followAudit(after, query, ended), encode, ended),
+        pieces: encodeBatches(core.audit.follow(after, query, ended), encode, ended),
         onError: (error) => problemEvent(problemOf(error, requestId)),
       };
     }),

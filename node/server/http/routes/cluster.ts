@@ -7,39 +7,40 @@ import {
   transferLeadership,
   upgradeCluster,
 } from '../../../../src/api/endpoints/cluster.ts';
-import type { ChangeMode, Core } from '../../service/core.ts';
+import type { ChangeMode } from '../../service/cluster/member-service.ts';
+import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
 export function clusterRoutes(core: Core): readonly Route[] {
   return [
     handle(makeBackup, async ({ identity }) => {
       const headers = { 'content-type': 'application/octet-stream', 'content-disposition': 'attachment' };
-      return { kind: 'stream', status: 200, headers, pieces: await core.backup(identity) };
+      return { kind: 'stream', status: 200, headers, pieces: await core.cluster.backup(identity) };
     }),
-    handle(getCluster, async ({ query }) => json(await core.cluster(query.consistency))),
+    handle(getCluster, async ({ query }) => json(await core.cluster.view(query.consistency))),
     handle(addMember, async ({ body, identity }) => {
-      if ('id' in body) return json(await core.setMemberRole(identity, body.id, body.role, modeOf(body.force)));
-      const created = await core.createJoinToken(identity, { uses: 1, ttlMs: body.ttl });
+      if ('id' in body) return json(await core.cluster.setRole(identity, body.id, body.role, modeOf(body.force)));
+      const created = await core.tokens.createJoinToken(identity, { uses: 1, ttlMs: body.ttl });
       return { kind: 'json', status: 201, body: { ...created, command: `quorate up --join ${created.token}` } };
     }),
     handle(removeMember, async ({ params, query, identity }) =>
-      json(await core.removeMember(identity, params.id, modeOf(query.force))),
+      json(await core.cluster.remove(identity, params.id, modeOf(query.force))),
     ),
-    handle(transferLeadership, async ({ body, identity }) => json(await core.transferLeadership(identity, body.to))),
-    handle(upgradeCluster, async ({ identity }) => json(await core.upgradeCluster(identity))),
+    handle(transferLeadership, async ({ body, identity }) => json(await core.cluster.transfer(identity, body.to))),
+    handle(upgradeCluster, async ({ identity }) => json(await core.cluster.upgrade(identity))),
     handle(setVoterPolicy, async ({ body, identity }) => {
       const { voters = null, replaceDeadAfter = null, upgradeAfter, issuerUrl } = body;
       // First, because only these can be refused.
       if (issuerUrl !== undefined) {
         const issuer = issuerUrl === null ? null : { url: issuerUrl, key: core.identities.createKey() };
-        await core.propose(identity, { kind: 'setIssuerUrl', issuer }, () => undefined);
+        await core.state.propose(identity, { kind: 'setIssuerUrl', issuer }, () => undefined);
       }
       if (upgradeAfter !== undefined) {
-        await core.propose(identity, { kind: 'setUpgradePolicy', after: upgradeAfter }, () => undefined);
+        await core.state.propose(identity, { kind: 'setUpgradePolicy', after: upgradeAfter }, () => undefined);
       }
       const command = { kind: 'setVoterPolicy', voters, replaceDead: replaceDeadAfter } as const;
-      await core.propose(identity, command, () => undefined);
-      return json(await core.cluster('linearizable'));
+      await core.state.propose(identity, command, () => undefined);
+      return json(await core.cluster.view('linearizable'));
     }),
   ];
 }

@@ -7,7 +7,8 @@ import { allows, type Identity, type Scope } from '../../../../src/access/auth.t
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { Followers } from '../../../platform/followers.ts';
-import type { Core, EventQuery, Named } from '../../service/core.ts';
+import type { Named } from '../../service/access/job-token-access.ts';
+import type { Core } from '../../service/core.ts';
 import { problemEvent } from './log-events.ts';
 import { limitOf } from './limit-of.ts';
 import { problemOf } from '../requests/problem.ts';
@@ -28,18 +29,16 @@ type Query = z.output<NonNullable<typeof followEvents.query>>;
 export function eventRoutes(core: Core, followers: Followers): readonly Route[] {
   return [
     handle(followEvents, async ({ query, identity, headers, requestId, signal }) => {
-      await core.checkOwn(identity, ownPart(query));
-      const wanted: EventQuery = {
-        after: lastEventId(headers['last-event-id']) ?? query.after ?? null,
-        filter: filterOf(query, identity),
-      };
+      await core.jobTokenAccess.check(identity, ownPart(query));
+      const after = lastEventId(headers['last-event-id']) ?? query.after ?? null;
+      const filter = filterOf(query, identity);
       const ended = signal();
       followers.admit(ended);
       return {
         kind: 'stream',
         status: 200,
         headers: EVENT_STREAM,
-        pieces: encodeBatches(core.events(wanted, ended), encode, ended),
+        pieces: encodeBatches(core.events.follow(after, filter, ended), encode, ended),
         onError: (error) => problemEvent(problemOf(error, requestId)),
       };
     }),

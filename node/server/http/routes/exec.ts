@@ -51,13 +51,13 @@ export function execRoutes(core: Core): readonly Route[] {
       try {
         const { command, terminal, role, window } = await readStart(messages);
         const ended = AbortSignal.any([signal(), refused.signal]);
-        const channel = await core.exec(identity, params.id, { command, terminal, role }, ended);
+        const channel = await core.exec.open(identity, params.id, { command, terminal, role }, ended);
         await connect(socket, messages, channel, { window, signal: ended });
         refused.signal.throwIfAborted();
       } catch (error) {
         const { principal } = identity;
         const refusal = refusedRequest(error, execInJob, { raw, params, principal });
-        if (refusal !== null) core.noteRefusal(refusal);
+        if (refusal !== null) core.accessNotes.refused(refusal);
         const { type: _, title: __, ...problem } = problemOf(refused.signal.reason ?? error, requestId);
         await answer(socket, { type: 'error', ...problem });
       } finally {

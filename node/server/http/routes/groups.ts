@@ -14,7 +14,7 @@ export function groupRoutes(core: Core): readonly Route[] {
     ),
     handle(waitForGroup, async ({ params, query, signal }) => {
       const abort = signal();
-      const group = await core.waitForGroup(params.id, query.timeout, abort).catch((error: unknown) => {
+      const group = await core.groups.wait(params.id, query.timeout, abort).catch((error: unknown) => {
         abort.throwIfAborted();
         throw error;
       });

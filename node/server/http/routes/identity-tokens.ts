@@ -13,7 +13,7 @@ export function identityTokenRoutes(core: Core): readonly Route[] {
   const { identities } = core;
   return [
     // Anyone may ask, so no other member is asked for it.
-    handle(listLogins, async () => json(await core.read('stale', loginsOf))),
+    handle(listLogins, async () => json(await core.state.read('stale', loginsOf))),
     handle(createIdentityToken, async ({ body, identity }) => json(await identities.issue(identity, body.audience))),
     handle(getOpenIdConfiguration, async () => json(identities.configuration())),
     handle(getIdentityKeys, async () => json(identities.keys)),

@@ -11,7 +11,7 @@ const EVENT_HEADERS: Headers = { 'content-type': 'application/octet-stream' };
 export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): readonly Route[] {
   return [
     handle(readBuildEvents, async ({ params: { id }, query }) => {
-      const { events } = await core.read(query.consistency, (state) => findInvocation(state, id));
+      const { events } = await core.state.read(query.consistency, (state) => findInvocation(state, id));
       const [first, ...others] = events.packs.map(({ blob }) => parseName(blob));
       const open = (name: ReturnType<typeof parseName>) =>
         blobs.open(name).catch(throwGone('the events of this build'));

@@ -13,7 +13,8 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
-import type { Core, Named } from '../../service/core.ts';
+import type { Named } from '../../service/access/job-token-access.ts';
+import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
 import { limitOf, onlyProject } from './limit-of.ts';
 import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
@@ -22,25 +23,25 @@ export function jobRoutes(core: Core): readonly Route[] {
   return [
     handle(submitJob, async ({ body, query, ...request }) => await submitOne(core, body, request, query.keyScope)),
     handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...filter }, identity }) => {
-      await core.checkOwn(identity, ownPart(filter));
+      await core.jobTokenAccess.check(identity, ownPart(filter));
       const project = filter.project ?? onlyProject(identity, 'jobs:read');
       const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
-      return json(await core.jobs({ ...wanted, ...limitOf(identity, 'jobs:read') }, consistency));
+      return json(await core.jobs.list({ ...wanted, ...limitOf(identity, 'jobs:read') }, consistency));
     }),
-    handle(getJob, async ({ params, query }) => json(await core.job(params.id, query.consistency))),
+    handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),
     handle(waitForJob, async ({ params, query, signal }) => {
       const abort = signal();
-      const job = await core.waitForJob(params.id, query.timeout, abort).catch((error: unknown) => {
+      const job = await core.jobs.wait(params.id, query.timeout, abort).catch((error: unknown) => {
         abort.throwIfAborted();
         throw error;
       });
       return json(job);
     }),
-    handle(explainJob, async ({ params, query }) => json(await core.explainJob(params.id, query.consistency))),
+    handle(explainJob, async ({ params, query }) => json(await core.jobs.explain(params.id, query.consistency))),
     handle(cancelJob, async ({ params, query, identity }) =>
-      json(await core.cancelJob(identity, params.id, query.mode)),
+      json(await core.jobs.cancel(identity, params.id, query.mode)),
     ),
-    handle(retryJob, async ({ params, identity }) => json(await core.retryJob(identity, params.id))),
+    handle(retryJob, async ({ params, identity }) => json(await core.jobs.retry(identity, params.id))),
   ];
 }
 
@@ -51,7 +52,7 @@ export async function submitOne(
   keyScope: 'token' | 'group' = 'token',
 ): Promise<Answer<JobView>> {
   const item = { spec, idempotency: idempotencyOf(headers, spec), ...(keyScope === 'group' && { keyScope }) };
-  const [result] = await core.submit(identity, [item]);
+  const [result] = await core.jobs.submit(identity, [item]);
   if (result === undefined) throw new Error('the core gave no answer to a submission');
   if (!result.ok) throw toRejection(result);
   const job = result.existed ? await readKept(core, result.id) : await readBack(core, result.id);
@@ -66,9 +67,9 @@ export async function submitOne(
 /** This node has applied the entry, so its own state normally has the job; otherwise it has to ask the leader. */
 async function readBack(core: Core, id: JobId): Promise<JobView> {
   try {
-    return await core.job(id, 'stale');
+    return await core.jobs.get(id, 'stale');
   } catch (error) {
-    if (error instanceof Rejection && error.code === 'notFound') return await core.job(id, 'linearizable');
+    if (error instanceof Rejection && error.code === 'notFound') return await core.jobs.get(id, 'linearizable');
     throw error;
   }
 }
@@ -76,7 +77,7 @@ async function readBack(core: Core, id: JobId): Promise<JobView> {
 /** @throws Rejection `gone`: a job that was submitted under a key is not created again after it was purged */
 async function readKept(core: Core, id: JobId): Promise<JobView> {
   try {
-    return await core.job(id, 'linearizable');
+    return await core.jobs.get(id, 'linearizable');
   } catch (error) {
     if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
     const what = `the job ${id}, which was submitted under this key, has ended and is purged`;

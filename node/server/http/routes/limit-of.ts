@@ -1,6 +1,6 @@
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
-import type { Sees } from '../../service/core.ts';
+import type { Sees } from '../../../../src/access/grants.ts';
 
 /** What limits a list to the projects of a token; nothing for a token with the scope in the whole cluster. */
 export function limitOf(identity: Identity, scope: Scope): { readonly sees?: Sees } {

@@ -2,7 +2,8 @@ import { readLogs } from '../../../../src/api/endpoints/logs.ts';
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { Followers } from '../../../platform/followers.ts';
-import type { Core, LogQuery } from '../../service/core.ts';
+import type { Core } from '../../service/core.ts';
+import type { LogQuery } from '../../service/logs/log-service.ts';
 import { eventStream, problemEvent } from './log-events.ts';
 import type { LogEncoding } from './log-events.ts';
 import { problemOf } from '../requests/problem.ts';
@@ -21,7 +22,7 @@ export function logRoutes(core: Core, followers: Followers): readonly Route[] {
       const signal = input.signal();
       if (follow) followers.admit(signal);
       const query: LogQuery = { stream, follow, tail: tail ?? null, attempt: attempt ?? null, ...goneOn(input) };
-      const events = await core.logs(id, query, signal);
+      const events = await core.logs.read(id, query, signal);
       const encoding = wantedEvents(input);
       return encoding === null ? asText(events, signal) : asEvents(events, { signal, encoding, requestId });
     }),

@@ -13,7 +13,7 @@ import { permitNames } from '../../../../src/content/names/permit-names.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import type { Core } from '../../service/core.ts';
-import { NameUses } from '../../service/name-uses.ts';
+import { NameUses } from '../../replica/name-uses.ts';
 import type { ServedBlobs } from './blobs.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
@@ -21,7 +21,7 @@ import type { HttpLogger } from '../requests/serve.ts';
 type ReadBlobs = Pick<ServedBlobs, 'open' | 'missing' | 'stat'>;
 
 export interface NameDependencies {
-  readonly core: Pick<Core, 'read' | 'propose'>;
+  readonly core: Pick<Core, 'state'>;
   readonly blobs: ReadBlobs;
   readonly logger: HttpLogger;
 }
@@ -33,12 +33,12 @@ const STATS_AT_ONCE = 16;
 
 /** Names for content. What only lists them is in their definition. */
 export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly Route[] {
-  const uses = new NameUses(core, logger);
+  const uses = new NameUses(core.state, logger);
   return [
     handle(findNameEndpoint, async ({ query, identity }) => {
       const { space, project, name, fallback: fallbacks = [], consistency } = query;
       expectPermission(identity, 'blobs:read', query);
-      const found = await core.read(consistency, ({ names }) =>
+      const found = await core.state.read(consistency, ({ names }) =>
         findName(names.in(space, project), { name, fallbacks }),
       );
       if (found === null) throw unknownName(query, fallbacks);
@@ -50,7 +50,7 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
       expectPermission(identity, 'blobs:write', named);
       const bytes = await expectContent(blobs, named);
       const set = [{ ...named, bytes, ttlMs: ttl ?? null }];
-      return await core.propose(
+      return await core.state.propose(
         identity,
         { kind: 'changeNames', set, deleted: [], owner: null },
         (state, { result }) => ({
@@ -62,9 +62,9 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
     }),
     handle(deleteName, async ({ query, identity }) => {
       expectPermission(identity, 'blobs:write', query);
-      await core.read('linearizable', (state) => expectName(state, query));
+      await core.state.read('linearizable', (state) => expectName(state, query));
       const command = { kind: 'changeNames', set: [], deleted: [query], owner: null } as const;
-      await core.propose(identity, command, () => undefined);
+      await core.state.propose(identity, command, () => undefined);
       return { kind: 'empty', status: 204 };
     }),
   ];

@@ -32,7 +32,7 @@ interface LeftBlobs extends Pick<ServedBlobs, 'open'> {
 
 function listRoute(core: Core, blobs: LeftBlobs): Route {
   return handle(listOutputs, async ({ params, query }) => {
-    const outputs = outputsOf(await core.job(params.id, query.consistency), query.attempt);
+    const outputs = outputsOf(await core.jobs.get(params.id, query.consistency), query.attempt);
     if (query.format === 'tar') return asTar(blobs, outputs, params.id);
     const { cursor, limit, path } = query;
     if (path !== undefined) {
@@ -54,7 +54,7 @@ function listRoute(core: Core, blobs: LeftBlobs): Route {
 
 function readRoute(core: Core, blobs: LeftBlobs): Route {
   return handle(readOutput, async ({ params, query, ...request }) => {
-    const outputs = outputsOf(await core.job(params.id, query.consistency), query.attempt);
+    const outputs = outputsOf(await core.jobs.get(params.id, query.consistency), query.attempt);
     const { digest } = await findFile(blobs, outputs, params['*']);
     return await bytesOf(blobs, digest, request);
   });

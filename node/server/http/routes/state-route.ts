@@ -8,7 +8,7 @@ import { idempotencyOf } from '../requests/idempotency-key.ts';
 import { type Answer, json, type Route } from '../requests/route.ts';
 
 /** Serves an endpoint whose definition says which command it proposes, or what it answers from the state. */
-export function stateRoute(core: Pick<Core, 'read' | 'propose' | 'seal'>, endpoint: Endpoint): Route {
+export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpoint): Route {
   return {
     ...endpoint,
     async handle({ identity, headers, params, query, body }) {
@@ -19,15 +19,15 @@ export function stateRoute(core: Pick<Core, 'read' | 'propose' | 'seal'>, endpoi
       if (endpoint.command === undefined) {
         const { consistency = 'linearizable' } = (query ?? {}) as { readonly consistency?: Consistency };
         return json(
-          await core.read(consistency, (state, moment) => endpoint.answer?.(state, input, { ...moment, sees })),
+          await core.state.read(consistency, (state, moment) => endpoint.answer?.(state, input, { ...moment, sees })),
         );
       }
       const command = endpoint.command(input, {
         newId: uuidv7,
         idempotencyOf: (request) => idempotencyOf(headers, request),
-        seal: (secret, value) => core.seal(secret, value),
+        seal: (secret, value) => core.sealer.seal(secret, value),
       });
-      return await core.propose(identity, command, (state, moment) =>
+      return await core.state.propose(identity, command, (state, moment) =>
         answerOf(endpoint, input, state, { ...moment, sees }),
       );
     },

@@ -26,24 +26,26 @@ export function tokenRoutes(core: Core): readonly Route[] {
       }
       expectNarrowing(identity, scopes);
       const request = { name, scopes, grants, ttlMs: ttl, ...(runners && { runners }) };
-      return { kind: 'json', status: 201, body: await core.createToken(identity, request) };
+      return { kind: 'json', status: 201, body: await core.tokens.create(identity, request) };
     }),
     handle(canI, async ({ query: { scope, project }, identity }) =>
       json({ allowed: project === undefined ? allows(identity.scopes, scope) : allowsIn(identity, scope, project) }),
     ),
-    handle(exchangeToken, async ({ body: { token }, identity }) => json(await core.exchangeToken(identity, token))),
+    handle(exchangeToken, async ({ body: { token }, identity }) =>
+      json(await core.tokenExchanges.exchange(identity, token)),
+    ),
     handle(recoverToken, async ({ body, identity }) => {
-      await core.recoverToken(identity, body);
+      await core.tokenRecovery.recover(identity, body);
       return { kind: 'empty', status: 204 };
     }),
     handle(revokeOwnToken, async ({ identity }) => {
       const { token: id } = identity.principal;
       if (id === null) throw new Rejection('notSupported', 'this request has no token that can be revoked');
-      await core.propose(identity, { kind: 'revokeToken', id, created: 'revoke' }, () => undefined);
+      await core.state.propose(identity, { kind: 'revokeToken', id, created: 'revoke' }, () => undefined);
       return { kind: 'empty', status: 204 };
     }),
     handle(createJoinToken, async ({ body: { uses, ttl }, identity }) => {
-      return { kind: 'json', status: 201, body: await core.createJoinToken(identity, { uses, ttlMs: ttl }) };
+      return { kind: 'json', status: 201, body: await core.tokens.createJoinToken(identity, { uses, ttlMs: ttl }) };
     }),
   ];
 }

@@ -1,10 +1,15 @@
 import type { Identity, JobAttempt } from '../../../../src/access/auth.ts';
 import { jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection, unreachable } from '../../../../src/base/errors.ts';
-import type { GroupId } from '../../../../src/base/ids.ts';
-import type { Named } from '../core.ts';
+import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
+
+/** The object of a request, if a job may own it. `new`: the request creates it. */
+export type Named =
+  | { readonly kind: 'new' }
+  | { readonly kind: 'job'; readonly id: JobId }
+  | { readonly kind: 'group' | 'jobsOfGroup'; readonly id: GroupId };
 
 /** What a job may see of the cluster with the token in its environment: itself, its children, and its groups. */
 export class JobTokenAccess {

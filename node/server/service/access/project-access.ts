@@ -3,10 +3,17 @@ import { Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { allowsIn, isVisibleTo } from '../../../../src/access/grants.ts';
 import { findInvocation } from '../../../../src/api/endpoints/invocations.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
+import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import { projectOfSpec } from '../../../../src/state/access/projects.ts';
-import type { InProject } from '../core.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
+
+/** Something that belongs to a project. */
+export type InProject =
+  | { readonly kind: 'job'; readonly id: JobId }
+  | { readonly kind: 'group'; readonly id: GroupId }
+  | { readonly kind: 'schedule'; readonly name: string }
+  | { readonly kind: 'build'; readonly id: string };
 
 /** What tokens that are limited to projects may reach. */
 export class ProjectAccess {
@@ -72,7 +79,7 @@ function unknown(thing: InProject): Rejection {
     case 'schedule':
       return new Rejection('unknownSchedule', `there is no schedule ${thing.name}`);
     case 'build':
-      return new Rejection('notFound', `nothing is known of an invocation ${thing.id}`);
+      return new Rejection('notFound', `no build has the invocation id ${thing.id}`);
     default:
       return unreachable(thing);
   }

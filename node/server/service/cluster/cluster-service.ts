@@ -1,10 +1,14 @@
+import type { Identity } from '../../../../src/access/auth.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import type { ClusterView } from '../../../../src/api/views/cluster-view.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import type { Consistency } from '../core.ts';
+import type { AccessNotes } from '../../identity/access-notes.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { describeCluster } from './cluster-view.ts';
+import type { BackupService } from './backup-service.ts';
+import { describeCluster, withoutSelf } from './cluster-view.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
+import type { ChangeMode, MemberService } from './member-service.ts';
 
 export interface ClusterServiceDependencies {
   readonly self: NodeId;
@@ -13,9 +17,15 @@ export interface ClusterServiceDependencies {
   readonly inquiry: MemberInquiry;
   /** As in `MemberPosition`, for this node. */
   readonly rootJobs: boolean;
+  readonly members: Pick<MemberService, 'setRole' | 'remove' | 'transfer'>;
+  readonly backups: Pick<BackupService, 'make'>;
+  readonly upgrade: (identity: Identity) => Promise<void>;
+  readonly access: Pick<AccessNotes, 'record'>;
 }
 
-/** Describes the cluster; what changes its members is in `MemberService`. */
+const WHOLE_CLUSTER = { kind: 'cluster', objects: [], project: null };
+
+/** Describes and administers the cluster. Each change returns the description of the cluster after it. */
 export class ClusterService {
   readonly #parts: ClusterServiceDependencies;
 
@@ -37,5 +47,46 @@ export class ClusterService {
     const others = [...voters, ...learners, ...learnersNext].filter((id) => id !== self);
     const [report, positions] = await Promise.all([inquiry.report().catch(() => null), inquiry.positions(others)]);
     return describeCluster({ ...local, ...times(), report, positions });
+  }
+
+  /** `voter` promotes a learner, `learner` demotes a voter permanently, `automatic` lets the leader decide again. */
+  async setRole(
+    identity: Identity,
+    id: NodeId,
+    role: 'voter' | 'learner' | 'automatic',
+    mode: ChangeMode,
+  ): Promise<ClusterView> {
+    await this.#parts.members.setRole(identity, id, role, mode);
+    return this.view('linearizable');
+  }
+
+  async remove(identity: Identity, id: NodeId, mode: ChangeMode): Promise<ClusterView> {
+    await this.#parts.members.remove(identity, id, mode);
+    return id === this.#parts.self ? withoutSelf(await this.view('stale')) : await this.view('linearizable');
+  }
+
+  async transfer(identity: Identity, to: NodeId): Promise<ClusterView> {
+    const { access, members } = this.#parts;
+    await access.record(identity.principal, {
+      action: 'transferLeadership',
+      kind: 'member',
+      objects: [to],
+      project: null,
+    });
+    await members.transfer(identity, to);
+    return this.view('linearizable');
+  }
+
+  /** Raises the level to that of the members' version. Older versions can no longer join. */
+  async upgrade(identity: Identity): Promise<ClusterView> {
+    await this.#parts.access.record(identity.principal, { action: 'upgradeCluster', ...WHOLE_CLUSTER });
+    await this.#parts.upgrade(identity);
+    return this.view('linearizable');
+  }
+
+  /** The whole replicated state, in the format of backup-codec.ts. @throws as `BackupService.make` */
+  async backup({ principal }: Identity): Promise<AsyncIterable<Uint8Array>> {
+    await this.#parts.access.record(principal, { action: 'makeBackup', ...WHOLE_CLUSTER });
+    return this.#parts.backups.make();
   }
 }

@@ -6,11 +6,13 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
 import type { MemberReport } from '../../p2p/member-messages.ts';
-import type { ChangeMode } from '../core.ts';
 import { marginAfter } from '../../cluster/quorum-margin.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+
+/** `safely`: a change that would leave no majority of live voters is refused. */
+export type ChangeMode = 'safely' | 'force';
 
 export interface MemberServiceTimes {
   /** How long to wait for a change before the caller gets `timedOut`, after which it may still happen. */

@@ -1,8 +1,9 @@
 import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import type { Consistency, StateView } from '../core.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { StateView, StateAccess } from '../../replica/state-access.ts';
 import type { CapacityView } from './capacity.ts';
 import { throwIfRefused } from '../../replica/throw-if-refused.ts';
 
@@ -11,8 +12,7 @@ export interface StateServiceDependencies {
   readonly capacity: Pick<CapacityView, 'loadOf'>;
 }
 
-/** Reads and changes the replicated state for all that needs nothing else of the node. */
-export class StateService {
+export class StateService implements StateAccess {
   readonly #parts: StateServiceDependencies;
 
   constructor(dependencies: StateServiceDependencies) {

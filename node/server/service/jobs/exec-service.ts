@@ -35,7 +35,10 @@ export class ExecService {
     this.#parts = dependencies;
   }
 
-  /** See `Core.exec`. */
+  /**
+   * Starts a process in a running job. It ends when the channel is closed.
+   * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`; later errors come from the channel
+   */
   async open(identity: Identity, id: JobId, wanted: ExecCommand, signal: AbortSignal): Promise<ProcessChannel> {
     const { self, replica, jobs, network, here, access } = this.#parts;
     await replica.barrier();

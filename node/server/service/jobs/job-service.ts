@@ -1,29 +1,59 @@
 import { allowsIn } from '../../../../src/access/grants.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { v7 as uuidv7 } from 'uuid';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { toExplanationView } from '../../../../src/api/views/explanation-view.ts';
 import { toJobView } from '../../../../src/api/views/job-view.ts';
 import type { ExplanationView, JobView, Page } from '../../../../src/api/views/views.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { batchBase, type JobId, type NodeId } from '../../../../src/base/ids.ts';
+import type { Refusal } from '../../../../src/base/refusal.ts';
 import { type FinalState, isFinal, type Job, type JobState, type Placement } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { LoadOf } from '../../../../src/scheduling/measured-load.ts';
 import { placeOne } from '../../../../src/scheduling/place.ts';
-import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
+import type { Command, CommandResult, BatchKey, Idempotency } from '../../../../src/state/proposal.ts';
 import { idempotencyKey } from '../../../../src/state/jobs/idempotency.ts';
 import { withoutPools } from '../../../../src/state/jobs/limited-jobs.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
-import type { Consistency, FollowedJob, ListQuery, SubmitItem, SubmitResult } from '../core.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
-import type { JobStore } from './job-store.ts';
+import type { JobStore, ListQuery } from './job-store.ts';
 import type { JobWatch } from './job-watch.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import { retryJob } from './retry-job.ts';
 import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+
+/** A job as returned to callers that wait for its changes. */
+export interface FollowedJob extends JobView {
+  /** Its last attempt wrote nothing. Absent: it did, or that is unknown. */
+  readonly isSilent?: true;
+  /** It was submitted with a `shareKey`, which clients of the HTTP API cannot set. */
+  readonly isShared?: true;
+}
+
+export type SubmitResult =
+  | {
+      readonly ok: true;
+      readonly id: JobId;
+      /** An earlier submission under the same key. */ readonly existed: boolean;
+    }
+  | Refusal;
+
+export interface SubmitItem {
+  /** Set by callers that refer to the job before it exists. It must never have been used for another job. */
+  readonly id?: JobId;
+  readonly spec: JobSpec;
+  readonly idempotency: Idempotency | null;
+  /** The key of `idempotency` belongs to the group of the job. Absent: to the caller. */
+  readonly keyScope?: 'group';
+  /** Replaces `idempotency` for a line of a batch that is sent under a key. */
+  readonly batch?: BatchKey;
+  /** Identifies equal work: if a job with the same key is not final, it is used instead and gets one more holder. */
+  readonly shareKey?: string;
+}
 
 /** Characters of JSON in the submissions that are proposed together. */
 const PROPOSAL_CHARACTERS = 1024 * 1024;
@@ -62,6 +92,7 @@ export class JobService {
     this.#inquiry = dependencies.inquiry;
   }
 
+  /** Resolves with the results in order, once a quorum has all items. Jobs that a job submits become its children. */
   async submit(identity: Identity, given: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
     this.#room.expectRoom();
     const parent = identity.principal.job?.id;
@@ -81,6 +112,7 @@ export class JobService {
     }
   }
 
+  /** The id from which the ids of the lines of a batch with this idempotency key are derived. */
   async batchBase({ principal }: Identity, key: string): Promise<JobId> {
     await this.#replica.barrier();
     const { state } = this.#replica;
@@ -179,6 +211,7 @@ export class JobService {
     return ends;
   }
 
+  /** Why a job is in its current state. @throws Rejection `notFound` */
   async explain(id: JobId, consistency: Consistency): Promise<ExplanationView> {
     await this.#settle(consistency);
     const explanation = toExplanationView(this.#replica.state, await this.#jobs.get(id));
@@ -190,6 +223,7 @@ export class JobService {
     return waitsFor === null ? explanation : { ...explanation, waitsFor };
   }
 
+  /** @throws Rejection `notFound` */
   async get(id: JobId, consistency: Consistency): Promise<JobView> {
     await this.#settle(consistency);
     return toJobView(await this.#jobs.get(id));
@@ -201,6 +235,7 @@ export class JobService {
     return { items: jobs.map(toJobView), nextCursor };
   }
 
+  /** Returns the job once it is final, or its current state after the timeout. */
   async wait(id: JobId, timeoutMs: number, signal: AbortSignal): Promise<JobView> {
     const over = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
     await this.#replica.barrier();
@@ -236,10 +271,12 @@ export class JobService {
     }
   }
 
+  /** Adds a submission that waits for a shared job. @throws Rejection `alreadyFinal`, `wrongState` */
   async addWaiter(identity: Identity, id: JobId): Promise<void> {
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'addWaiter', job: id }]));
   }
 
+  /** The job is cancelled when no submission waits for it any longer. @throws as `addWaiter` */
   async removeWaiter(identity: Identity, id: JobId): Promise<void> {
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'removeWaiter', job: id }]));
   }
@@ -253,6 +290,7 @@ export class JobService {
     return toJobView(await this.#jobs.get(id));
   }
 
+  /** Gives another attempt to a job that is final and did not succeed. */
   async retry(identity: Identity, id: JobId): Promise<JobView> {
     await retryJob({ replica: this.#replica, jobs: this.#jobs }, identity.principal, id);
     return toJobView(await this.#jobs.get(id));

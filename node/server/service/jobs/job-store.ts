@@ -1,4 +1,5 @@
 import TinyQueue from 'tinyqueue';
+import type { Sees } from '../../../../src/access/grants.ts';
 import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
@@ -8,9 +9,17 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { copiedLogKey, logKey } from '../../../../src/state/jobs/log-key.ts';
 import type { LogRecord } from '../../../../src/state/tables/records.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
-import type { ListQuery } from '../core.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { StateStore } from '../../storage/ports.ts';
+
+export interface ListQuery {
+  readonly filter: JobFilter;
+  /** Absent: all projects. */
+  readonly sees?: Sees;
+  readonly limit: number;
+  /** Opaque; from the previous page. */
+  readonly cursor: string | null;
+}
 
 /** Finds jobs in memory, where all live ones are, or in the database. */
 export class JobStore {

@@ -1,4 +1,6 @@
 import { v7 as uuidv7 } from 'uuid';
+import type { Sees } from '../../../../src/access/grants.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import {
   type FiringView,
   type ScheduleView,
@@ -13,11 +15,18 @@ import type { Schedule, ScheduleSettings } from '../../../../src/schedules/sched
 import type { Command, CommandResult, Idempotency } from '../../../../src/state/proposal.ts';
 import { projectOfSpec } from '../../../../src/state/access/projects.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
-import type { Consistency, ScheduleQuery } from '../core.ts';
 import type { CronLines } from '../../cron/cron-line.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
 import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+
+export interface ScheduleQuery {
+  /** Absent: all projects. */
+  readonly sees?: Sees;
+  readonly limit: number;
+  /** The page starts after this name, the last one of the previous page. */
+  readonly cursor: string | null;
+}
 
 export interface ScheduleServiceDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose' | 'barrier'>;
@@ -36,6 +45,7 @@ export class ScheduleService {
     this.#parts = dependencies;
   }
 
+  /** `existed`: there is an equal one. @throws Rejection `conflict` for a different one of this name */
   async create(
     identity: Identity,
     name: string,
@@ -48,11 +58,13 @@ export class ScheduleService {
     return { schedule: this.#view(name, TIMES_TOLD), existed: result.ok && result.existed === true };
   }
 
+  /** @throws Rejection `unknownSchedule`, as do the other methods */
   async get(name: string, consistency: Consistency): Promise<ScheduleView> {
     await this.#settle(consistency);
     return this.#view(name, TIMES_TOLD);
   }
 
+  /** Sorted by name. */
   async list({ limit, cursor, sees }: ScheduleQuery, consistency: Consistency): Promise<Page<ScheduleView>> {
     await this.#settle(consistency);
     const names = [...this.#parts.replica.state.schedules]
@@ -66,6 +78,7 @@ export class ScheduleService {
     };
   }
 
+  /** Omitted settings keep their values. */
   async set(identity: Identity, name: string, change: Partial<ScheduleSettings>): Promise<ScheduleView> {
     const { replica, lines, now } = this.#parts;
     if (change.cron !== undefined || change.timeZone !== undefined) {
@@ -77,6 +90,7 @@ export class ScheduleService {
     return this.#view(name, TIMES_TOLD);
   }
 
+  /** Fires it at once. @throws Rejection `schedulePaused`, `scheduleBusy`, or why its job was refused */
   async trigger(identity: Identity, name: string, idempotency: Idempotency | null): Promise<FiringView> {
     this.#parts.room.expectRoom();
     const id = uuidv7() as JobId;

@@ -1,10 +1,9 @@
-import type { LogEvent } from '../../../../src/api/views/views.ts';
+import type { LogEvent, LogPosition } from '../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { type EndedAttempt, isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
-import type { BlobStore } from '../../../blobs/port/port.ts';
+import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import type { LogOffsets, LogReader } from '../../../runner/protocol/ports.ts';
-import type { LogQuery } from '../core.ts';
 import { ArchivedLogs } from '../../logs/archived-logs.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -13,6 +12,18 @@ import type { JobWatch } from '../jobs/job-watch.ts';
 import { LogSources } from './log-sources.ts';
 import { type LogName, SharedLogs } from './shared-logs.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
+
+export interface LogQuery {
+  readonly stream: 'stdout' | 'stderr' | 'both';
+  /** Continues until the attempt has ended. */
+  readonly follow: boolean;
+  /** Only the last lines; null for all. */
+  readonly tail: number | null;
+  /** Null for the last one. */
+  readonly attempt: number | null;
+  /** Continues there and ignores `tail`. */
+  readonly from?: LogPosition;
+}
 
 export interface LogServiceDependencies {
   readonly self: NodeId;
@@ -48,7 +59,10 @@ export class LogService {
     this.#shared = new SharedLogs({ open: (name, range, signal) => this.#sources.open(name, range, signal) });
   }
 
-  /** See `Core.logs`. Without an attempt, following continues through retries until the job is final. */
+  /**
+   * Rejects before the first event if possible, so that the error can still be answered with a status. Without an
+   * attempt, following continues through retries until the job is final.
+   */
   async read(id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> {
     await this.#parts.replica.barrier();
     const job = await this.#parts.jobs.get(id);

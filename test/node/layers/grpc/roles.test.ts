@@ -25,8 +25,8 @@ const services = (
   })
 ).map((one) => limitToProjects({ ...one, handlers: handlersThatNote(one) }, calls));
 const guard = createCallGuard(services, {
-  authenticate: (bearer) => core.authenticate(bearer),
-  noteRefusal: (request) => core.noteRefusal(request),
+  authenticate: (bearer) => core.tokens.authenticate(bearer),
+  noteRefusal: (request) => core.accessNotes.refused(request),
 });
 
 function handlersThatNote({ service }: ServiceRegistration): ServiceRegistration['handlers'] {
@@ -81,7 +81,7 @@ const METHODS = services.flatMap((registration) =>
   registration.service.methods.map((method) => ({ registration, method })),
 );
 
-it('every method allows each role what its scope says, in its own project and in another', async () => {
+it('every method authorises each role by its scope, in its own project and in another', async () => {
   const [expected, actual] = [new Map<string, string>(), new Map<string, string>()];
   for (const { registration, method } of METHODS) {
     const scope = registration.scopes[method.localName]!;
@@ -106,7 +106,7 @@ it('every method allows each role what its scope says, in its own project and in
   expect(Object.fromEntries(actual)).toEqual(Object.fromEntries(expected));
 });
 
-it('a request without a project is for the only one of its token', async () => {
+it('a request without a project defaults to the only project of its token', async () => {
   for (const { registration, method } of METHODS) {
     const field = registration.projects?.[method.localName];
     if (typeof field !== 'string') continue;
@@ -115,7 +115,7 @@ it('a request without a project is for the only one of its token', async () => {
   }
 });
 
-it('what a handler refuses to a token for some projects is noted for the audit log', async () => {
+it('a denial of a project-scoped token by a handler is recorded in the audit log', async () => {
   const [execution] = services.filter(({ service }) => service.typeName.endsWith('.Execution'));
   const method = execution?.service.method['execute'];
   if (execution === undefined || method === undefined) throw new Error('there is no method Execute');

@@ -12,7 +12,7 @@ import { ServerReflection } from '../../../../node/layers/grpc/protocol/gen/grpc
 import { ServerReflection as AlphaReflection } from '../../../../node/layers/grpc/protocol/gen/grpc/reflection/v1alpha/reflection_pb.js';
 import { type GrpcServer, startGrpcServer } from '../../../../node/layers/grpc/server.ts';
 import { registration } from '../../../../node/layers/grpc/service-registration.ts';
-import type { RefusedRequest } from '../../../../node/server/service/core.ts';
+import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { codeOf, GrpcClient } from '../../../support/grpc-client.ts';
 
@@ -70,7 +70,7 @@ it('an error that repeats a long text of the client fits into the headers', asyn
   expect([code, details.length]).toEqual([status.NOT_FOUND, GRPC_LIMITS.detailChars]);
 });
 
-it('a watch of the health lasts until the client or the server ends it', async () => {
+it('a health watch lasts until the client or the server ends it', async () => {
   const other = await start();
   const watcher = new GrpcClient(`127.0.0.1:${other.port}`);
   const { watch } = watcher.service(Health);

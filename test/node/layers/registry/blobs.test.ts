@@ -27,16 +27,16 @@ describe('blobs in the registry', () => {
     expect([elsewhere.status, codesOf(elsewhere)]).toEqual([404, ['BLOB_UNKNOWN']]);
   });
 
-  it('are looked for at the leader if this node does not know them yet', async () => {
+  it('are looked up at the leader if this node does not know them yet', async () => {
     const { ask, pushBlob, core } = await serveRegistry();
     const digest = await pushBlob('team/app', BYTES);
-    const read = core.read.bind(core);
-    core.read = async (consistency, view) =>
+    const read = core.state.read.bind(core);
+    core.state.read = async (consistency, view) =>
       await read(consistency, consistency === 'stale' ? () => null as never : view);
     expect((await ask('HEAD', `/v2/team/app/blobs/${digest}`)).status).toBe(200);
   });
 
-  it('are uploaded again while the members that have them are away', async () => {
+  it('are uploaded again while the members that have them are unreachable', async () => {
     const { ask, pushBlob, blobs } = await serveRegistry();
     const digest = await pushBlob('app', BYTES);
     blobs.stat = async () => {

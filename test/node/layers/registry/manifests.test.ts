@@ -49,7 +49,7 @@ describe('manifests in the registry', () => {
     expect(found.filter((name) => name.endsWith(':1'))).toEqual(['default app:1', 'team sub/app:1']);
   });
 
-  it('are refused while the repository lacks what they list', async () => {
+  it('are refused while the repository lacks the blobs that they reference', async () => {
     const { pushBlob, putManifest, blobs, core } = await serveRegistry();
     await pushBlob('team/app', '{}');
     await pushBlob('other', 'layer');
@@ -66,7 +66,7 @@ describe('manifests in the registry', () => {
     expect([...core.replica.state.names.values()].filter(({ space }) => space === 'image')).toEqual([]);
   });
 
-  it('may list layers that clients find elsewhere', async () => {
+  it('may list foreign layers', async () => {
     const { pushBlob, putManifest } = await serveRegistry();
     await pushBlob('app', '{}');
     const urls = ['https://layers.example/1'];
@@ -74,7 +74,7 @@ describe('manifests in the registry', () => {
     expect((await putManifest('app', '1', imageOf('', { layers }))).status).toBe(201);
   });
 
-  it('of Docker and of unknown types are accepted, if they show what they need', async () => {
+  it('of Docker and of unknown types are accepted, if their references can be determined', async () => {
     const { ask, pushImage, pushBlob, putManifest } = await serveRegistry();
     await pushImage('app', 'oci', 'layer');
     for (const type of [DOCKER, 'application/vnd.example.thing+json']) {
@@ -183,9 +183,9 @@ describe('manifests in the registry', () => {
   it('are not listed by an index if they are deleted while it is pushed', async () => {
     const { ask, pushImage, putManifest, core } = await serveRegistry();
     const child = await pushImage('app', '1');
-    const propose = core.propose.bind(core);
-    core.propose = async (who, command, view) => {
-      core.propose = propose;
+    const propose = core.state.propose.bind(core);
+    core.state.propose = async (who, command, view) => {
+      core.state.propose = propose;
       expect((await ask('DELETE', `/v2/app/manifests/${child}`)).status).toBe(202);
       return await propose(who, command, view);
     };
@@ -194,12 +194,12 @@ describe('manifests in the registry', () => {
     expect((await ask('HEAD', '/v2/app/manifests/index')).status).toBe(404);
   });
 
-  it('do not take tags with them that name another manifest by then', async () => {
+  it('are deleted without the tags that have moved to another manifest meanwhile', async () => {
     const { ask, pushImage, core } = await serveRegistry();
     const old = await pushImage('app', 'latest', 'old');
-    const propose = core.propose.bind(core);
-    core.propose = async (who, command, view) => {
-      core.propose = propose;
+    const propose = core.state.propose.bind(core);
+    core.state.propose = async (who, command, view) => {
+      core.state.propose = propose;
       // Another client tags the old manifest again, and moves the tag, just before the manifest is deleted.
       await pushImage('app', 'again', 'old');
       await pushImage('app', 'latest', 'new');

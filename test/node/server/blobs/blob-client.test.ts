@@ -2,8 +2,8 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { BulkSettings } from '../../../../node/blobs/network/start-network.ts';
 import { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
-import type { BulkSettings } from '../../../../node/blobs/port/port.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -33,6 +33,7 @@ async function start(folder: string): Promise<BlobClient> {
 async function open(folder: string): Promise<BlobClient> {
   return await BlobClient.start(
     {
+      entry: new URL('../../../../node/layers/blob-thread.ts', import.meta.url),
       logger: pino({ level: 'silent' }),
       onFatal: (error) => {
         throw error;

@@ -21,7 +21,7 @@ function setUp(used: readonly (readonly [name: string, bytes: number, digest?: s
     const { capacityBytes, free = Infinity, members = 1 } = space;
     const trimmer = new CacheTrimmer(
       {
-        core,
+        state: core.state,
         blobs: { figures: async () => ({ bytes: 50, capacityBytes }) },
         members: () => members,
         room: () => ({ free, total: Infinity }),

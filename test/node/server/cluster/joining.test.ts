@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { answerStranger, requestStanding, join } from '../../../../node/server/cluster/joining.ts';
-import type { RefusedRequest } from '../../../../node/server/service/core.ts';
+import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
@@ -45,7 +45,7 @@ function setUp(asker: NodeId, onPropose: () => unknown = () => undefined) {
     replica,
     network: here,
     members: () => new Map(),
-    noteRefusal: (request: RefusedRequest) => void refusals.push(request),
+    accessNotes: { refused: (request: RefusedRequest) => void refusals.push(request) },
   };
   const network = {
     join: (_addresses: readonly string[], body: Uint8Array) => answerStranger(parts, asker, body),

@@ -1,23 +1,18 @@
 import { HostedRunners } from '../../../../node/server/hosted/hosted-runners.ts';
+import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import { JobIdentities } from '../../../../node/server/identity/job-identities.ts';
-import type {
-  Core,
-  EventQuery,
-  ListQuery,
-  LogQuery,
-  InProject,
-  Named,
-  RefusedRequest,
-  ScheduleQuery,
-  StateView,
-  SubmitItem,
-  SubmitResult,
-} from '../../../../node/server/service/core.ts';
+import type { StateView } from '../../../../node/server/replica/state-access.ts';
+import type { Named } from '../../../../node/server/service/access/job-token-access.ts';
+import type { InProject } from '../../../../node/server/service/access/project-access.ts';
+import type { Core } from '../../../../node/server/service/core.ts';
 import type { AuditQuery } from '../../../../node/server/service/access/audit-log.ts';
+import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/job-service.ts';
+import type { ListQuery } from '../../../../node/server/service/jobs/job-store.ts';
+import type { ScheduleQuery } from '../../../../node/server/service/jobs/schedule-service.ts';
+import type { LogQuery } from '../../../../node/server/service/logs/log-service.ts';
 import type { AuditPageView } from '../../../../src/api/views/audit-view.ts';
 import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
-import type { FeedItem } from '../../../../src/api/views/event-view.ts';
 import { toGroupView } from '../../../../src/api/views/group-view.ts';
 import {
   type FiringView,
@@ -50,8 +45,11 @@ import { queuedExplanation } from '../../../support/command-line/fake-api.ts';
 export const BASE = '018f0000-0000-7000-8000-0123456789ab' as JobId;
 export const GROUP = '00000000-0000-7000-9000-000000000001' as GroupId;
 
+type Mutable<Service> = { -readonly [Method in keyof Service]: Service[Method] };
+type ServiceMethod = { [Service in keyof Core]: `${Service}.${keyof Core[Service] & string}` }[keyof Core];
+
 export interface Call {
-  readonly method: keyof Core;
+  readonly method: ServiceMethod;
   readonly arguments: readonly unknown[];
 }
 
@@ -66,10 +64,7 @@ export class FakeCore implements Core {
   anonymous: Identity | null = identity('local', ['admin']);
   ready: Readiness = { ready: true, missing: [] };
   logEvents: (query: LogQuery, signal: AbortSignal) => AsyncIterable<LogEvent> = async function* () {};
-  feed: Core['events'] = async function* () {};
-  exec: Core['exec'] = async () => {
-    throw new Rejection('wrongState', 'the job has not started yet: it is queued');
-  };
+  feed: Core['events']['follow'] = async function* () {};
   readonly #keys = new Map<string, { readonly id: JobId; readonly bodyHash: string }>();
   /** What is answered from the replicated state comes from here. */
   replica = TestReplica.founded();
@@ -85,40 +80,235 @@ export class FakeCore implements Core {
     return job;
   }
 
-  async authenticate(bearer: string | null): Promise<Identity> {
-    const found = bearer === null ? this.anonymous : this.tokensByText.get(bearer);
-    if (found === null || found === undefined) throw new Rejection('unauthenticated', 'the token is not known');
-    return found;
-  }
+  readonly tokens: Mutable<Core['tokens']> = {
+    authenticate: async (bearer: string | null): Promise<Identity> => {
+      const found = bearer === null ? this.anonymous : this.tokensByText.get(bearer);
+      if (found === null || found === undefined) throw new Rejection('unauthenticated', 'the token is not known');
+      return found;
+    },
+    create: async (who: Identity, request: { name: string; scopes: readonly Scope[]; ttlMs: number | null }) => {
+      this.calls.push({ method: 'tokens.create', arguments: [who, request] });
+      return { id: 'token-2', name: request.name, scopes: request.scopes, expiresAt: null, token: 'secret-text' };
+    },
+    createJoinToken: async (who: Identity, request: { uses: number; ttlMs: number }) => {
+      this.calls.push({ method: 'tokens.createJoinToken', arguments: [who, request] });
+      return { token: 'join-text', uses: request.uses, expiresAt: NOW };
+    },
+  };
 
-  /** The fake knows of no job's children: such a token is good for its own job alone. */
-  async checkOwn({ principal }: Identity, named: Named | null): Promise<void> {
-    this.calls.push({ method: 'checkOwn', arguments: [principal, named] });
-    if (principal.job === undefined || named?.kind === 'new') return;
-    if (named?.kind !== 'job' || named.id !== principal.job.id) throw new Rejection('forbidden', 'not its own');
-  }
+  readonly jobTokenAccess: Mutable<Core['jobTokenAccess']> = {
+    /** The fake knows of no job's children: such a token is good for its own job alone. */
+    check: async ({ principal }: Identity, named: Named | null): Promise<void> => {
+      this.calls.push({ method: 'jobTokenAccess.check', arguments: [principal, named] });
+      if (principal.job === undefined || named?.kind === 'new') return;
+      if (named?.kind !== 'job' || named.id !== principal.job.id) throw new Rejection('forbidden', 'not its own');
+    },
+  };
 
-  /** The fake has jobs of the project `default` only. */
-  countRequest(): void {}
-  async checkProject(who: Identity, scope: Scope, thing: InProject): Promise<void> {
-    this.calls.push({ method: 'checkProject', arguments: [who.principal, thing] });
-    if (!allowsIn(who, scope, 'default')) throw new Rejection('forbidden', 'not in this project');
-  }
+  readonly projectAccess: Mutable<Core['projectAccess']> = {
+    check: async (who: Identity, scope: Scope, thing: InProject): Promise<void> => {
+      this.calls.push({ method: 'projectAccess.check', arguments: [who.principal, thing] });
+      if (!allowsIn(who, scope, 'default')) throw new Rejection('forbidden', 'not in this project');
+    },
+  };
 
-  async read<Value>(consistency: string, view: StateView<Value>): Promise<Value> {
-    this.calls.push({ method: 'read', arguments: [consistency] });
-    return view(this.replica.state, { index: 42, loadOf: () => null, result: { ok: true }, sees: () => true });
-  }
+  readonly rates: Mutable<Core['rates']> = {
+    /** The fake has jobs of the project `default` only. */
+    count: (): void => {},
+  };
 
-  async propose<Value>(who: Identity, command: Command, view: StateView<Value>): Promise<Value> {
-    this.calls.push({ method: 'propose', arguments: [who, command] });
-    return view(this.replica.state, {
-      index: 42,
-      loadOf: () => null,
-      result: this.#change(who, command),
-      sees: () => true,
-    });
-  }
+  readonly state: Mutable<Core['state']> = {
+    read: async <Value>(consistency: string, view: StateView<Value>): Promise<Value> => {
+      this.calls.push({ method: 'state.read', arguments: [consistency] });
+      return view(this.replica.state, { index: 42, loadOf: () => null, result: { ok: true }, sees: () => true });
+    },
+    propose: async <Value>(who: Identity, command: Command, view: StateView<Value>): Promise<Value> => {
+      this.calls.push({ method: 'state.propose', arguments: [who, command] });
+      return view(this.replica.state, {
+        index: 42,
+        loadOf: () => null,
+        result: this.#change(who, command),
+        sees: () => true,
+      });
+    },
+  };
+
+  readonly jobs: Mutable<Core['jobs']> = {
+    batchBase: async (who: Identity, key: string): Promise<JobId> => {
+      this.calls.push({ method: 'jobs.batchBase', arguments: [who, key] });
+      return BASE;
+    },
+    submit: async (who: Identity, items: readonly SubmitItem[]): Promise<readonly SubmitResult[]> => {
+      this.calls.push({ method: 'jobs.submit', arguments: [who, items] });
+      return items.map((item) => this.#submitOne(item));
+    },
+    get: async (id: JobId, consistency: string): Promise<JobView> => {
+      this.calls.push({ method: 'jobs.get', arguments: [id, consistency] });
+      const found = this.stored.get(id);
+      if (found === undefined) throw new Rejection('notFound', 'there is no such job');
+      return found;
+    },
+    list: async (query: ListQuery, consistency: string) => {
+      this.calls.push({ method: 'jobs.list', arguments: [query, consistency] });
+      const { sees = () => true, limit } = query;
+      return {
+        items: [...this.stored.values()].filter(({ project }) => sees(project)).slice(0, limit),
+        nextCursor: 'next',
+      };
+    },
+    wait: async (id: JobId, timeoutMs: number, signal: AbortSignal): Promise<JobView> => {
+      this.calls.push({ method: 'jobs.wait', arguments: [id, timeoutMs, signal] });
+      return await this.jobs.get(id, 'stale');
+    },
+    changed: async (id: JobId): Promise<JobView> => {
+      return await this.jobs.get(id, 'stale');
+    },
+    addWaiter: async (who: Identity, id: JobId): Promise<void> => {
+      this.calls.push({ method: 'jobs.addWaiter', arguments: [who, id] });
+    },
+    removeWaiter: async (who: Identity, id: JobId): Promise<void> => {
+      this.calls.push({ method: 'jobs.removeWaiter', arguments: [who, id] });
+    },
+    cancel: async (who: Identity, id: JobId, mode: 'any' | 'queued'): Promise<JobView> => {
+      this.calls.push({ method: 'jobs.cancel', arguments: [who, id, mode] });
+      const job = await this.jobs.get(id, 'stale');
+      if (job.finalAt !== null) throw new Rejection('alreadyFinal', 'the job is final');
+      return { ...job, state: 'cancelled', finalAt: NOW };
+    },
+    retry: async (who: Identity, id: JobId): Promise<JobView> => {
+      this.calls.push({ method: 'jobs.retry', arguments: [who, id] });
+      return await this.jobs.get(id, 'stale');
+    },
+    explain: async (id: JobId, consistency: string): Promise<ExplanationView> => {
+      this.calls.push({ method: 'jobs.explain', arguments: [id, consistency] });
+      const { state } = await this.jobs.get(id, 'stale');
+      return state === 'queued' ? queuedExplanation({ runners: 1, able: 1 }) : ({ state } as never);
+    },
+  };
+
+  readonly groups: Mutable<Core['groups']> = {
+    wait: async (id: GroupId, timeoutMs: number, signal: AbortSignal): Promise<GroupView> => {
+      this.calls.push({ method: 'groups.wait', arguments: [id, timeoutMs, signal] });
+      return toGroupView(findGroup(this.replica.state, id));
+    },
+  };
+
+  readonly schedules: Mutable<Core['schedules']> = {
+    create: async (who: Identity, name: string, settings: ScheduleSettings) => {
+      this.calls.push({ method: 'schedules.create', arguments: [who, name, settings] });
+      const { existed = false } = this.#change(who, { kind: 'createSchedule', name, settings });
+      return { schedule: await this.schedules.get(name, 'stale'), existed };
+    },
+    get: async (name: string): Promise<ScheduleView> => {
+      const found = this.replica.state.schedules.get(name);
+      if (found === undefined) throw new Rejection('unknownSchedule', 'there is no such schedule');
+      return toScheduleView(found, [Date.parse(NOW)], 0);
+    },
+    list: async (query: ScheduleQuery, consistency: string) => {
+      this.calls.push({ method: 'schedules.list', arguments: [query, consistency] });
+      const { sees = () => true } = query;
+      const seen = this.replica.state.schedules.values().filter(({ spec }) => sees(projectOfSpec(spec)));
+      const items = await Promise.all(seen.map(({ name }) => this.schedules.get(name, 'stale')));
+      return { items, nextCursor: null };
+    },
+    set: async (who: Identity, name: string, change: Partial<ScheduleSettings>): Promise<ScheduleView> => {
+      this.calls.push({ method: 'schedules.set', arguments: [who, name, change] });
+      this.#change(who, { kind: 'setSchedule', name, change });
+      return this.schedules.get(name, 'stale');
+    },
+    trigger: async (who: Identity, name: string, idempotency: Idempotency | null): Promise<FiringView> => {
+      this.calls.push({ method: 'schedules.trigger', arguments: [who, name, idempotency] });
+      await this.schedules.get(name, 'stale');
+      return toFiringView({ due: null, at: Date.parse(NOW), outcome: 'fired', job: this.#nextId() });
+    },
+  };
+
+  readonly logs: Mutable<Core['logs']> = {
+    read: async (id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> => {
+      this.calls.push({ method: 'logs.read', arguments: [id, query, signal] });
+      await this.jobs.get(id, 'stale');
+      return this.logEvents(query, signal);
+    },
+  };
+
+  readonly events: Mutable<Core['events']> = {
+    follow: (after, filter, signal) => {
+      this.calls.push({ method: 'events.follow', arguments: [{ after, filter }, signal] });
+      return this.feed(after, filter, signal);
+    },
+  };
+
+  readonly audit: Mutable<Core['audit']> = {
+    list: async (query: AuditQuery, consistency: string): Promise<AuditPageView> => {
+      this.calls.push({ method: 'audit.list', arguments: [query, consistency] });
+      return { items: [], nextCursor: null, ends: NO_AUDIT };
+    },
+    follow: (...given) => {
+      this.calls.push({ method: 'audit.follow', arguments: given });
+      return (async function* () {
+        yield [{ entry: null, id: '1.2.3.4.5' }];
+      })();
+    },
+  };
+
+  readonly accessNotes: Mutable<Core['accessNotes']> = {
+    refused: (request: RefusedRequest): void => {
+      this.refusals.push(request);
+    },
+  };
+
+  readonly cluster: Mutable<Core['cluster']> = {
+    view: async (): Promise<ClusterView> => {
+      return clusterView();
+    },
+    setRole: async (who: Identity, id: string, role: string, mode: string): Promise<ClusterView> => {
+      this.calls.push({ method: 'cluster.setRole', arguments: [who, id, role, mode] });
+      return clusterView();
+    },
+    remove: async (who: Identity, id: string, mode: string): Promise<ClusterView> => {
+      this.calls.push({ method: 'cluster.remove', arguments: [who, id, mode] });
+      return clusterView();
+    },
+    transfer: async (who: Identity, to: string): Promise<ClusterView> => {
+      this.calls.push({ method: 'cluster.transfer', arguments: [who, to] });
+      return clusterView();
+    },
+    upgrade: async (who: Identity): Promise<ClusterView> => {
+      this.calls.push({ method: 'cluster.upgrade', arguments: [who] });
+      return clusterView();
+    },
+    backup: async (): Promise<AsyncIterable<Uint8Array>> => {
+      async function* pieces(): AsyncGenerator<Uint8Array, void> {
+        yield Buffer.from('a backup');
+      }
+      return pieces();
+    },
+  };
+
+  readonly tokenRecovery: Mutable<Core['tokenRecovery']> = {
+    recover: async (_who: Identity, request: object): Promise<void> => {
+      this.calls.push({ method: 'tokenRecovery.recover', arguments: [request] });
+    },
+  };
+
+  readonly tokenExchanges: Mutable<Core['tokenExchanges']> = {
+    exchange: async (_who: Identity, identityToken: string) => {
+      this.calls.push({ method: 'tokenExchanges.exchange', arguments: [identityToken] });
+      return { id: 'token-3', name: 'gitlab:me', scopes: [], expiresAt: NOW, token: 'secret-text' };
+    },
+  };
+
+  readonly sealer: Mutable<Core['sealer']> = {
+    seal: ({ project, name }: Pick<Secret, 'project' | 'name'>, value: string): string => {
+      return `sealed ${project} ${name} ${value.length}`;
+    },
+  };
+
+  readonly exec: Mutable<Core['exec']> = {
+    open: async () => {
+      throw new Rejection('wrongState', 'the job has not started yet: it is queued');
+    },
+  };
 
   #change({ principal }: Identity, command: Command): StateMoment['result'] {
     const [result] = this.replica.propose(principal, [command]);
@@ -128,17 +318,7 @@ export class FakeCore implements Core {
 
   /** The commands that endpoints proposed by their definition. */
   get proposed(): readonly Command[] {
-    return this.called('propose').map(([, command]) => command as Command);
-  }
-
-  async batchBase(who: Identity, key: string): Promise<JobId> {
-    this.calls.push({ method: 'batchBase', arguments: [who, key] });
-    return BASE;
-  }
-
-  async submit(who: Identity, items: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
-    this.calls.push({ method: 'submit', arguments: [who, items] });
-    return items.map((item) => this.#submitOne(item));
+    return this.called('state.propose').map(([, command]) => command as Command);
   }
 
   #submitOne(item: SubmitItem): SubmitResult {
@@ -156,155 +336,6 @@ export class FakeCore implements Core {
   #nextId(): JobId {
     this.#count += 1;
     return `00000000-0000-7000-8000-${this.#count.toString(16).padStart(12, '0')}` as JobId;
-  }
-
-  async job(id: JobId, consistency: string): Promise<JobView> {
-    this.calls.push({ method: 'job', arguments: [id, consistency] });
-    const found = this.stored.get(id);
-    if (found === undefined) throw new Rejection('notFound', 'there is no such job');
-    return found;
-  }
-
-  async jobs(query: ListQuery, consistency: string) {
-    this.calls.push({ method: 'jobs', arguments: [query, consistency] });
-    const { sees = () => true, limit } = query;
-    return {
-      items: [...this.stored.values()].filter(({ project }) => sees(project)).slice(0, limit),
-      nextCursor: 'next',
-    };
-  }
-
-  events(query: EventQuery, signal: AbortSignal): AsyncIterable<readonly FeedItem[]> {
-    this.calls.push({ method: 'events', arguments: [query, signal] });
-    return this.feed(query, signal);
-  }
-
-  async waitForJob(id: JobId, timeoutMs: number, signal: AbortSignal): Promise<JobView> {
-    this.calls.push({ method: 'waitForJob', arguments: [id, timeoutMs, signal] });
-    return await this.job(id, 'stale');
-  }
-
-  async cancelJob(who: Identity, id: JobId, mode: 'any' | 'queued'): Promise<JobView> {
-    this.calls.push({ method: 'cancelJob', arguments: [who, id, mode] });
-    const job = await this.job(id, 'stale');
-    if (job.finalAt !== null) throw new Rejection('alreadyFinal', 'the job is final');
-    return { ...job, state: 'cancelled', finalAt: NOW };
-  }
-
-  async changedJob(id: JobId): Promise<JobView> {
-    return await this.job(id, 'stale');
-  }
-
-  async addWaiter(who: Identity, id: JobId): Promise<void> {
-    this.calls.push({ method: 'addWaiter', arguments: [who, id] });
-  }
-
-  async removeWaiter(who: Identity, id: JobId): Promise<void> {
-    this.calls.push({ method: 'removeWaiter', arguments: [who, id] });
-  }
-
-  async retryJob(who: Identity, id: JobId): Promise<JobView> {
-    this.calls.push({ method: 'retryJob', arguments: [who, id] });
-    return await this.job(id, 'stale');
-  }
-
-  async explainJob(id: JobId, consistency: string): Promise<ExplanationView> {
-    this.calls.push({ method: 'explainJob', arguments: [id, consistency] });
-    const { state } = await this.job(id, 'stale');
-    return state === 'queued' ? queuedExplanation({ runners: 1, able: 1 }) : ({ state } as never);
-  }
-
-  async waitForGroup(id: GroupId, timeoutMs: number, signal: AbortSignal): Promise<GroupView> {
-    this.calls.push({ method: 'waitForGroup', arguments: [id, timeoutMs, signal] });
-    return toGroupView(findGroup(this.replica.state, id));
-  }
-
-  async createSchedule(who: Identity, name: string, settings: ScheduleSettings) {
-    this.calls.push({ method: 'createSchedule', arguments: [who, name, settings] });
-    const { existed = false } = this.#change(who, { kind: 'createSchedule', name, settings });
-    return { schedule: await this.schedule(name), existed };
-  }
-
-  async schedule(name: string): Promise<ScheduleView> {
-    const found = this.replica.state.schedules.get(name);
-    if (found === undefined) throw new Rejection('unknownSchedule', 'there is no such schedule');
-    return toScheduleView(found, [Date.parse(NOW)], 0);
-  }
-
-  async schedules(query: ScheduleQuery, consistency: string) {
-    this.calls.push({ method: 'schedules', arguments: [query, consistency] });
-    const { sees = () => true } = query;
-    const seen = this.replica.state.schedules.values().filter(({ spec }) => sees(projectOfSpec(spec)));
-    const items = await Promise.all(seen.map(({ name }) => this.schedule(name)));
-    return { items, nextCursor: null };
-  }
-
-  async setSchedule(who: Identity, name: string, change: Partial<ScheduleSettings>): Promise<ScheduleView> {
-    this.calls.push({ method: 'setSchedule', arguments: [who, name, change] });
-    this.#change(who, { kind: 'setSchedule', name, change });
-    return this.schedule(name);
-  }
-
-  async triggerSchedule(who: Identity, name: string, idempotency: Idempotency | null): Promise<FiringView> {
-    this.calls.push({ method: 'triggerSchedule', arguments: [who, name, idempotency] });
-    await this.schedule(name);
-    return toFiringView({ due: null, at: Date.parse(NOW), outcome: 'fired', job: this.#nextId() });
-  }
-
-  async logs(id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> {
-    this.calls.push({ method: 'logs', arguments: [id, query, signal] });
-    await this.job(id, 'stale');
-    return this.logEvents(query, signal);
-  }
-
-  async cluster(): Promise<ClusterView> {
-    return clusterView();
-  }
-
-  async setMemberRole(who: Identity, id: string, role: string, mode: string): Promise<ClusterView> {
-    this.calls.push({ method: 'setMemberRole', arguments: [who, id, role, mode] });
-    return clusterView();
-  }
-
-  async removeMember(who: Identity, id: string, mode: string): Promise<ClusterView> {
-    this.calls.push({ method: 'removeMember', arguments: [who, id, mode] });
-    return clusterView();
-  }
-
-  async transferLeadership(who: Identity, to: string): Promise<ClusterView> {
-    this.calls.push({ method: 'transferLeadership', arguments: [who, to] });
-    return clusterView();
-  }
-
-  async upgradeCluster(who: Identity): Promise<ClusterView> {
-    this.calls.push({ method: 'upgradeCluster', arguments: [who] });
-    return clusterView();
-  }
-
-  async audit(query: AuditQuery, consistency: string): Promise<AuditPageView> {
-    this.calls.push({ method: 'audit', arguments: [query, consistency] });
-    return { items: [], nextCursor: null, ends: NO_AUDIT };
-  }
-
-  async *followAudit(...given: Parameters<Core['followAudit']>): ReturnType<Core['followAudit']> {
-    this.calls.push({ method: 'followAudit', arguments: given });
-    yield [{ entry: null, id: '1.2.3.4.5' }];
-  }
-
-  noteRefusal(request: RefusedRequest): void {
-    this.refusals.push(request);
-  }
-
-  async backup(): Promise<AsyncIterable<Uint8Array>> {
-    async function* pieces(): AsyncGenerator<Uint8Array, void> {
-      yield Buffer.from('a backup');
-    }
-    return pieces();
-  }
-
-  async createToken(who: Identity, request: { name: string; scopes: readonly Scope[]; ttlMs: number | null }) {
-    this.calls.push({ method: 'createToken', arguments: [who, request] });
-    return { id: 'token-2', name: request.name, scopes: request.scopes, expiresAt: null, token: 'secret-text' };
   }
 
   readonly identities = new JobIdentities(
@@ -327,24 +358,6 @@ export class FakeCore implements Core {
     now: () => this.replica.at,
   });
 
-  async recoverToken(_who: Identity, request: object): Promise<void> {
-    this.calls.push({ method: 'recoverToken', arguments: [request] });
-  }
-
-  async exchangeToken(_who: Identity, identityToken: string) {
-    this.calls.push({ method: 'exchangeToken', arguments: [identityToken] });
-    return { id: 'token-3', name: 'gitlab:me', scopes: [], expiresAt: NOW, token: 'secret-text' };
-  }
-
-  async createJoinToken(who: Identity, request: { uses: number; ttlMs: number }) {
-    this.calls.push({ method: 'createJoinToken', arguments: [who, request] });
-    return { token: 'join-text', uses: request.uses, expiresAt: NOW };
-  }
-
-  seal({ project, name }: Pick<Secret, 'project' | 'name'>, value: string): string {
-    return `sealed ${project} ${name} ${value.length}`;
-  }
-
   readiness(): Readiness {
     return this.ready;
   }
@@ -353,7 +366,7 @@ export class FakeCore implements Core {
     return 42;
   }
 
-  called(method: keyof Core): readonly (readonly unknown[])[] {
+  called(method: ServiceMethod): readonly (readonly unknown[])[] {
     return this.calls.filter((call) => call.method === method).map((call) => call.arguments);
   }
 }

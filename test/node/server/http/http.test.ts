@@ -121,8 +121,8 @@ describe('what is not HTTP', () => {
     const core = new FakeCore();
     const release = Promise.withResolvers<void>();
     const asked = Promise.withResolvers<void>();
-    const list = core.jobs.bind(core);
-    core.jobs = async (query, consistency) => {
+    const list = core.jobs.list.bind(core);
+    core.jobs.list = async (query, consistency) => {
       asked.resolve();
       await release.promise;
       return await list(query, consistency);
@@ -163,8 +163,8 @@ describe('requests under way', () => {
     const release = Promise.withResolvers<void>();
     let waiting = 0;
     let state: 'held' | 'released' = 'held';
-    const list = core.jobs.bind(core);
-    core.jobs = async (query, consistency) => {
+    const list = core.jobs.list.bind(core);
+    core.jobs.list = async (query, consistency) => {
       waiting += 1;
       if (waiting === LIMITS.httpInflight + 1 && state === 'held') throw new Error('one too many came through');
       await release.promise;

@@ -1,7 +1,9 @@
 import { JobTokenAccess } from '../../../../node/server/service/access/job-token-access.ts';
+import type { Named } from '../../../../node/server/service/access/job-token-access.ts';
 import { ProjectAccess } from '../../../../node/server/service/access/project-access.ts';
 import { jobIdentity } from '../../../../node/server/identity/token-service.ts';
-import type { InProject, Named, SubmitItem, SubmitResult } from '../../../../node/server/service/core.ts';
+import type { InProject } from '../../../../node/server/service/access/project-access.ts';
+import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/job-service.ts';
 import { type Identity, jobPrincipal, type Scope } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
@@ -37,6 +39,9 @@ export class RoleCore extends FakeCore {
   constructor() {
     super();
     for (const role of Object.keys(TOKENS)) this.tokensByText.set(role, tokenIdentity(role));
+    this.jobTokenAccess.check = (...request) => this.#checkOwn(...request);
+    this.projectAccess.check = (...request) => this.#checkProject(...request);
+    this.jobs.submit = (...request) => this.#submit(...request);
     this.reset();
   }
 
@@ -51,12 +56,12 @@ export class RoleCore extends FakeCore {
     }
   }
 
-  override async checkOwn(who: Identity, named: Named | null): Promise<void> {
+  async #checkOwn(who: Identity, named: Named | null): Promise<void> {
     const find = async (id: JobId) => this.replica.state.jobs.get(id) ?? null;
     await new JobTokenAccess({ replica: this.replica, jobs: { find } }).check(who, named);
   }
 
-  override async checkProject(who: Identity, scope: Scope, thing: InProject): Promise<void> {
+  async #checkProject(who: Identity, scope: Scope, thing: InProject): Promise<void> {
     const get = async (id: JobId) => {
       const job = this.replica.state.jobs.get(id);
       if (job === undefined) throw new Rejection('notFound', `no job has the id ${id}`);
@@ -66,7 +71,7 @@ export class RoleCore extends FakeCore {
     await new ProjectAccess({ replica, jobs: { get } }).check(who, scope, thing);
   }
 
-  override async submit(who: Identity, items: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
+  async #submit(who: Identity, items: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
     const parent = who.principal.job?.id;
     const commands = items.map(({ spec }, at): Command => {
       const child = parent === undefined ? spec : { parent, ...spec };

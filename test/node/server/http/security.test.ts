@@ -117,7 +117,7 @@ describe('authentication', async () => {
     for (const query of ['', `?parent=${GROUP}`, `?group=${GROUP}`, '?name=x']) {
       expect((await ask('GET', `/v1/jobs${query}`, { headers })).problem()).toMatchObject({ status: 403 });
     }
-    const asked = core.calls.filter(({ method }) => method === 'checkOwn').map((call) => call.arguments[1]);
+    const asked = core.calls.filter(({ method }) => method === 'jobTokenAccess.check').map((call) => call.arguments[1]);
     expect(asked).toContainEqual({ kind: 'jobsOfGroup', id: GROUP });
   });
 
@@ -146,7 +146,7 @@ describe('authentication', async () => {
   it('writes no token to the log, whatever becomes of the request', async () => {
     const { ask, core, logged } = await serve();
     core.addToken('CANARY-TOKEN', ['jobs:read']);
-    core.jobs = async () => {
+    core.jobs.list = async () => {
       throw new Error('broken');
     };
     const headers = { authorization: 'Bearer CANARY-TOKEN' };
@@ -249,7 +249,7 @@ describe('the guard against other sites', async () => {
     }
     const named = await ask('POST', '/v1/jobs', { body, headers: { ...form, origin: 'https://evil.example' } });
     expect(named.status).toBe(403);
-    expect(core.called('submit')).toEqual([]);
+    expect(core.called('jobs.submit')).toEqual([]);
   });
 
   it('lets a page of an origin that the operator named ask, write and read, and no other', async () => {
@@ -275,7 +275,7 @@ describe('the guard against other sites', async () => {
       expect(answers.map(({ headers }) => headers['access-control-allow-origin'])).toEqual(Array(3).fill(undefined));
       expect(answers[1]?.status).toBe(403);
     }
-    expect(core.called('submit')).toHaveLength(1);
+    expect(core.called('jobs.submit')).toHaveLength(1);
   });
 
   it('takes writes from a page of its own origin', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { RefusedRequest } from '../../../../node/server/service/core.ts';
+import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { AccessNotes } from '../../../../node/server/identity/access-notes.ts';
 import { TestReplica } from '../../../src/builders.ts';

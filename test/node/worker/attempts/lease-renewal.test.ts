@@ -5,6 +5,8 @@ import {
   type DispatchAnswer,
   encodeDispatchAnswer,
 } from '../../../../node/server/p2p/dispatch-messages.ts';
+import { leaseAtLeader } from '../../../../node/server/replica-control.ts';
+import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { LeaseRenewal } from '../../../../node/worker/attempts/lease-renewal.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -29,13 +31,27 @@ function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among other
       return encodeDispatchAnswer(situation.answer);
     },
   } as unknown as PeerNetwork;
+  const replica = {
+    get leader() {
+      return situation.leader;
+    },
+    get consensus() {
+      return {
+        configuration: { voters: situation.alone === 'alone' ? [SELF] : [SELF, LEADER], outgoing: [], learners: [] },
+      };
+    },
+  } as unknown as Replica;
+  const lease = leaseAtLeader({
+    self: SELF,
+    replica,
+    network,
+    logger: pino({ level: 'silent' }),
+    renewHere: () => (situation.answer instanceof Fault ? 'notLeader' : situation.answer),
+  });
   const renewal = new LeaseRenewal(
-    { self: SELF, network, logger: pino({ level: 'silent' }) },
-    { leaseMs: 100 },
+    { lease },
     {
-      leader: () => situation.leader,
-      isAlone: () => situation.alone === 'alone',
-      renewHere: () => (situation.answer instanceof Fault ? 'notLeader' : situation.answer),
+      leaseMs: 100,
       renewed: (forMs) => void told.push(forMs),
       unknown: () => void told.push('unknown'),
     },

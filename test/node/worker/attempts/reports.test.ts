@@ -2,6 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
+import { assignmentsOf, reportsTo } from '../../../../node/server/replica-control.ts';
 import { Reports } from '../../../../node/worker/attempts/reports.ts';
 import type { RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -43,6 +44,7 @@ function setUp() {
   const settled = ({ job, attempt }: AttemptKey) => void forgotten.push({ job, attempt });
   const replica = {
     state: new ClusterState(),
+    barrier: async () => undefined,
     propose: (_by: unknown, commands: readonly Command[]) => {
       proposed.push([...commands]);
       return behaviour.answer(commands);
@@ -53,7 +55,12 @@ function setUp() {
     const record = { id: RUNNER, incarnation: INCARNATION, total: NOTHING, labels: {}, state: 'alive' } as never;
     replica.state.allocations.set(RUNNER, { record, tieBreaker: 0, free: NOTHING, jobs });
   };
-  const reports = new Reports({ runner: RUNNER, replica, settled, logger: pino({ level: 'silent' }) });
+  const reports = new Reports({
+    assignments: assignmentsOf(replica, RUNNER),
+    reports: reportsTo(replica, RUNNER),
+    settled,
+    logger: pino({ level: 'silent' }),
+  });
   open.push(reports);
   return { reports, proposed, forgotten, behaviour, atWork };
 }

@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assignmentsOf, leaseAtLeader, reportsTo } from '../../../../node/server/replica-control.ts';
 import { RunnerHost, type RunnerHostDependencies } from '../../../../node/worker/attempts/runner-host.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
@@ -104,16 +105,16 @@ function setUp(
   const host = new RunnerHost(
     {
       self: SELF,
-      replica,
+      assignments: assignmentsOf(replica, SELF),
+      reports: reportsTo(replica, SELF),
+      lease: leaseAtLeader({ self: SELF, replica, network: {} as PeerNetwork, logger, renewHere: () => 'renewed' }),
       supervisor,
-      network: {} as PeerNetwork,
       files,
       images: NO_IMAGES,
       commandLine: { prepare: async () => null },
-      sealer: { open: () => '' },
+      secrets: { reveal: () => ({ kind: 'ready', value: '' }), apiEnvironment: () => ({}) },
       logs: { ended: () => undefined },
       logger,
-      renewHere: () => 'renewed',
     },
     {
       total: { cpuMilli: 1000, memoryBytes: 0, gpu: 0, diskBytes: 0, custom: {} },
@@ -122,7 +123,6 @@ function setUp(
       jobUser,
       devices: [],
       leaseMs: LEASE_MS,
-      jobEnv: () => ({}),
     },
   );
   open.push(host);

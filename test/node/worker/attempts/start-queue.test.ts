@@ -1,12 +1,23 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { assignmentsOf, reportsTo } from '../../../../node/server/replica-control.ts';
 import { StartQueue } from '../../../../node/worker/attempts/start-queue.ts';
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { FinalJob, LiveJob } from '../../../../src/jobs/job.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
-import { assign, assignSuccessor, ended, FAILED, jobId, started, submit, TestReplica } from '../../../src/builders.ts';
+import {
+  assign,
+  assignSuccessor,
+  ended,
+  FAILED,
+  jobId,
+  R1,
+  started,
+  submit,
+  TestReplica,
+} from '../../../src/builders.ts';
 
 const HALF = { resources: { cpu: 2 } };
 const PATIENCE_MS = 50;
@@ -29,13 +40,16 @@ class Bed {
 
   newSuccessions(): StartQueue {
     const replica = this.replica;
-    return new StartQueue({
-      replica: {
-        get state() {
-          return replica.state;
-        },
-        propose: (_by, commands) => this.#propose(commands),
+    const access = {
+      get state() {
+        return replica.state;
       },
+      propose: (_by: unknown, commands: readonly Command[]) => this.#propose(commands),
+      barrier: async () => undefined,
+    };
+    return new StartQueue({
+      assignments: assignmentsOf(access, R1),
+      reports: reportsTo(access, R1),
       logger: pino({ level: 'silent' }),
       begin: ({ id }) => void this.begun.push(id),
     });

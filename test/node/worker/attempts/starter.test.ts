@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { assignmentsOf } from '../../../../node/server/replica-control.ts';
+import { revealSecret } from '../../../../node/server/secrets/reveal-secret.ts';
 import { isolationLabels } from '../../../../node/worker/machine/isolation-here.ts';
 import type { PreparedImages } from '../../../../node/worker/images/images.ts';
 import type { Prepared } from '../../../../node/worker/files/job-files.ts';
-import type { InputSharing } from '../../../../node/blobs/port/trees-port.ts';
+import type { InputSharing } from '../../../../node/blobs/api/job-trees.ts';
 import { inputSharingOf } from '../../../../node/worker/files/input-sharing.ts';
 import { Starter } from '../../../../node/worker/attempts/starter.ts';
 import type { Assignment, RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
@@ -38,8 +40,15 @@ function setUp(spec: object = { inputs }) {
   const session = { incarnation: I1 as Incarnation | null };
   const starter = new Starter(
     {
-      replica,
-      sealer: { open: ({ name }, sealed) => `${sealed} of ${name}` },
+      assignments: assignmentsOf({ state: replica.state, barrier: async () => undefined }, R1),
+      secrets: {
+        reveal: (secret) =>
+          revealSecret(
+            { state: replica.state, sealer: { open: ({ name }, sealed) => `${sealed} of ${name}` } },
+            secret,
+          ),
+        apiEnvironment: () => ({ A: '1' }),
+      },
       supervisor: { start: (assignment) => void started.push(assignment) },
       files: {
         prepare(_job, sharing = 'shared') {
@@ -53,7 +62,6 @@ function setUp(spec: object = { inputs }) {
       images: { prepare: () => pulled.promise, stop: () => void stopped.push('images'), ended: () => undefined },
     },
     {
-      env: () => ({ A: '1' }),
       isolation: ({ isolation }) => (isolation === 'sandbox' ? 'sandbox' : 'process'),
       jobUser: 'ci',
       devices: [],

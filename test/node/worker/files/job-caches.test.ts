@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
-import type { TreeBlobs } from '../../../../node/blobs/port/trees-port.ts';
+import type { TreeBlobs } from '../../../../node/blobs/api/job-trees.ts';
 import { readDirectory } from '../../../../node/blobs/trees/read-directory.ts';
+import { cacheNamesIn } from '../../../../node/server/replica-control.ts';
 import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -43,7 +44,7 @@ async function openCaches() {
   core.replica.system({ kind: 'raiseLevel', level: 2 });
   const lines: string[] = [];
   const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
-  const caches = new JobCaches({ trees, blobs: fake, core, logger });
+  const caches = new JobCaches({ trees, blobs: fake, names: cacheNamesIn(core.state, logger), logger });
   /** An empty work folder. */
   const makeWork = async (name: string): Promise<string> => {
     await mkdir(join(folder, name));
@@ -205,9 +206,9 @@ describe('a job runs without a cache', () => {
       await mkdir(join(work, path));
       await writeFile(join(work, path, 'file'), path);
     }
-    const { propose } = core;
-    core.propose = async (...request) => {
-      core.propose = propose;
+    const { propose } = core.state;
+    core.state.propose = async (...request) => {
+      core.state.propose = propose;
       throw new Fault('noLeader', `no leader for ${request.length} arguments`);
     };
     const problem = await caches.store(jobWith(['a', 'b'].map((path) => ({ key: path, path }))), work, 'succeeded');
@@ -259,6 +260,6 @@ describe('the spec of a job', () => {
 
   it('cannot have two caches at one path', () => {
     const caches = ['a', './a/'].map((path) => ({ key: path, path }));
-    expect(() => checkJobSpec({ command: ['true'], caches })).toThrow('names a path twice');
+    expect(() => checkJobSpec({ command: ['true'], caches })).toThrow('must not list a path twice');
   });
 });

@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { imageNamesIn } from '../../../../node/server/replica-control.ts';
 import { ClusterImages } from '../../../../node/worker/images/cluster-images.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { NO_MIRROR } from '../../layers/registry/serve-registry.ts';
@@ -16,7 +17,7 @@ export function clusterWith(image: string, manifest: Buffer, blobs: Map<string, 
   const stored = new Map([...blobs, [digest, manifest]]);
   const read = (key: string) => blobs.get(key) ?? stored.get(key) ?? Buffer.alloc(0);
   return new ClusterImages({
-    state: () => ({ names }),
+    names: imageNamesIn({ state: { names } }),
     mirror: NO_MIRROR,
     blobs: {
       async open(wanted) {

@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assignmentsOf } from '../../../../node/server/replica-control.ts';
 import { MachineCheck } from '../../../../node/worker/machine/machine-check.ts';
 import type { Assignment, RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
@@ -21,8 +22,7 @@ function setUp() {
   const disk = { works: true };
   const check = new MachineCheck(
     {
-      self: R1,
-      replica,
+      assignments: assignmentsOf({ state: replica.state, barrier: async () => undefined }, R1),
       supervisor: { start: (assignment) => void asked.push(assignment), forget: () => undefined },
       logger: pino({ level: 'silent' }),
     },
@@ -57,8 +57,8 @@ describe('the check of a machine that could not start a job', () => {
     expect(asked.length).toBeLessThan(30);
     const [first, second] = asked as [Assignment, Assignment];
     expect(first.job).not.toBe(second.job);
-    expect([check.takes(endOf(first, UNABLE)), resumed]).toEqual([true, []]);
-    expect([check.takes(endOf(second, ending())), resumed]).toEqual([true, [I1]]);
+    expect([check.handles(endOf(first, UNABLE)), resumed]).toEqual([true, []]);
+    expect([check.handles(endOf(second, ending())), resumed]).toEqual([true, [I1]]);
     setPaused(false);
     const { length } = asked;
     await vi.advanceTimersByTimeAsync(LONG_MS);
@@ -78,6 +78,6 @@ describe('the check of a machine that could not start a job', () => {
 
   it('leaves the events of jobs to others', () => {
     const { check, resumed } = setUp();
-    expect([check.takes(endOf({ job: jobId(1), attempt: 1 }, ending())), resumed]).toEqual([false, []]);
+    expect([check.handles(endOf({ job: jobId(1), attempt: 1 }, ending())), resumed]).toEqual([false, []]);
   });
 });

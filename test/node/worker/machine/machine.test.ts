@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import type { NodeConfig, RunnerConfig } from '../../../../node/server/config/config.ts';
+import type { NodeConfig } from '../../../../node/server/config/config.ts';
 import { hasRootJobs } from '../../../../node/worker/machine/machine.ts';
+import type { RunnerConfig } from '../../../../node/worker/machine/machine.ts';
 
 it('jobs run as root only where nobody chose another user, a sandbox or `quorate dev`', () => {
   const runner: RunnerConfig = {

@@ -4,6 +4,7 @@ import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import type { AttemptView, JobView } from '../../../../../src/api/views/views.ts';
 import type { DigestFunction } from '../../../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
+import type { FollowedJob } from '../../../../server/service/jobs/job-service.ts';
 import { outputPathsOf } from '../../translation/action-spec.ts';
 import { messageOf } from '../../translation/digests.ts';
 import {
@@ -13,7 +14,6 @@ import {
   type ExecutedActionMetadata,
   ExecutedActionMetadataSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import type { FollowedJob } from '../../../../server/service/core.ts';
 import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
 import type { CoreCalls } from '../../../grpc/core-calls.ts';
 import { GRPC_LIMITS } from '../../../grpc/limits.ts';

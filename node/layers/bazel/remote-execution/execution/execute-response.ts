@@ -1,11 +1,11 @@
 import { create } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import type { JobView } from '../../../../../src/api/views/views.ts';
+import type { FollowedJob } from '../../../../server/service/jobs/job-service.ts';
 import {
   type ExecuteResponse,
   ExecuteResponseSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import type { FollowedJob } from '../../../../server/service/core.ts';
 import { type ResultParts, resultOf } from './action-result.ts';
 import { missingOf, MissingInputs } from '../cas/missing-inputs.ts';
 import { failedResponse } from './operation.ts';
@@ -33,7 +33,7 @@ export async function responseOf(parts: ResultParts, action: KnownAction, job: F
 }
 
 /**
- * Why an action with an image cannot be started for now; null if it can, or has not been tried twice. The cluster goes on
+ * Why an action with an image cannot be started for now; null if it can, or has not been tried twice. The cluster keeps
  * trying for about an hour, as for any job, but the name of the registry may be wrong, and a build would wait without
  * saying anything.
  */

@@ -6,6 +6,7 @@ import { isFinalView } from '../../../../../src/api/views/views.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
+import type { FollowedJob } from '../../../../server/service/jobs/job-service.ts';
 import { specOfAction } from '../../translation/action-spec.ts';
 import { digestOf, functionOf } from '../../translation/digests.ts';
 import {
@@ -16,7 +17,6 @@ import {
   RequestMetadataSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
-import type { FollowedJob } from '../../../../server/service/core.ts';
 import type { Call } from '../../../grpc/call.ts';
 import type { CoreCalls, SharedJob } from '../../../grpc/core-calls.ts';
 import { CallStatus } from '../../../grpc/status.ts';
@@ -90,7 +90,7 @@ export class Executions {
   async get(id: JobId): Promise<MessageInitShape<typeof OperationSchema>> {
     const { core } = this.#parts;
     const job = await core.job(id);
-    // A final job does not change any more.
+    // A final job never changes.
     const followed = isFinalView(job) ? await core.changedJob(id, null, new AbortController().signal) : null;
     return operationOfJob(job, actionOfJob(job), followed && (await this.#respond(followed, null)));
   }

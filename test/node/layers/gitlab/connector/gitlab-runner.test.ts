@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
 import { GitlabRunner } from '../../../../../node/layers/gitlab/connector/gitlab-runner.ts';
 import type { GitlabTimes } from '../../../../../node/layers/gitlab/connector/times.ts';
-import type { WorkContext } from '../../../../../node/layers/layers.ts';
+import type { WorkContext } from '../../../../../node/server/layer-port.ts';
 import { SecretSealer } from '../../../../../node/server/secrets/sealer.ts';
 import { Fault } from '../../../../../src/base/errors.ts';
 import { toJobView } from '../../../../../src/api/views/job-view.ts';
@@ -92,12 +92,14 @@ class Cluster {
         },
       },
       core: {
-        job: async (id) => toJobView(this.#find(id)),
-        waitForJob: async (id) => {
-          await pause(1);
-          return toJobView(this.#find(id));
+        jobs: {
+          get: async (id) => toJobView(this.#find(id)),
+          wait: async (id) => {
+            await pause(1);
+            return toJobView(this.#find(id));
+          },
         },
-        logs: async (id, { attempt }) => this.#follow(id, attempt ?? 1),
+        logs: { read: async (id, { attempt }) => this.#follow(id, attempt ?? 1) },
       },
       sealer: this.#sealer,
       logger: pino({ level: 'silent' }),
@@ -210,7 +212,7 @@ it.each([false, true])(
   },
 );
 
-it('cancels a job that was cancelled at GitLab, also one that GitLab wants to hear no more of', async () => {
+it('cancels a job that was cancelled at GitLab, even if GitLab accepts no further updates', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   const jobs = [gitlab.add(['true']), gitlab.add(['true'])] as const;
@@ -242,16 +244,16 @@ it('does not run a job that was cancelled at GitLab before its submission', asyn
 it.each([
   [FAILED, { failure_reason: 'script_failure', exit_code: 1 }],
   [ending({ outcome: 'timedOut', exitCode: null }), { failure_reason: 'job_execution_timeout' }],
-])('reports why a job failed', async (end, told) => {
+])('reports why a job failed', async (end, expected) => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   const job = gitlab.add(['false']);
   cluster.lead();
   cluster.end(await cluster.begin(), end);
-  expect(await reported(job)).toMatchObject({ state: 'failed', ...told });
+  expect(await reported(job)).toMatchObject({ state: 'failed', ...expected });
 });
 
-it('gives up a result that the server never accepts', async () => {
+it('gives up on a result that the server never accepts', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   const refusals = Array<number>(100_000).fill(202);
@@ -278,7 +280,7 @@ it('fails a job at GitLab that it cannot store', async () => {
   expect(late.log.toString()).toContain('there is no connection gitlab');
 });
 
-it('stores a received job also if there is no leader at the moment', async () => {
+it('stores a received job even if there is temporarily no leader', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   cluster.lostProposals = 3;
@@ -301,7 +303,7 @@ it('runs other jobs while one waits for artifacts', async () => {
   expect(slow.end).toBeNull();
 });
 
-it('asks for no job while it cannot reach the other members', async () => {
+it('requests no job while it cannot reach the other members', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   cluster.lead();
@@ -313,7 +315,7 @@ it('asks for no job while it cannot reach the other members', async () => {
   expect(gitlab.requests).toBe(requests);
 });
 
-it('repeats the result until the server has accepted it', async () => {
+it('resends the result until the server has accepted it', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   const job = gitlab.add(['true'], {}, [302, 400, 401, 409]);
@@ -339,7 +341,7 @@ it('fails a job that the cluster cannot run, with the reason in its log', async 
   expect(cluster.replica.state.secrets.size).toBe(0);
 });
 
-it('shows why a server gives it no jobs, and takes them again later, each only once', async () => {
+it('reports why a server provides no jobs, and later accepts each job once', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   const answers = [
@@ -350,9 +352,9 @@ it('shows why a server gives it no jobs, and takes them again later, each only o
   ] satisfies [RegExp, GitlabServer['trouble']][];
   gitlab.trouble = answers[0]?.[1] ?? null;
   cluster.lead();
-  for (const [told, trouble] of answers) {
+  for (const [expected, trouble] of answers) {
     gitlab.trouble = trouble;
-    await waitUntil(String(told), () => (told.test(cluster.problem ?? '') ? true : null), { everyMs: 1 });
+    await waitUntil(String(expected), () => (expected.test(cluster.problem ?? '') ? true : null), { everyMs: 1 });
   }
   gitlab.trouble = null;
   const job = gitlab.add(['true']);
@@ -365,7 +367,7 @@ it('shows why a server gives it no jobs, and takes them again later, each only o
   expect(await reported(job)).toMatchObject({ state: 'success' });
 });
 
-it('takes no job while the token that connected the server is not valid', async () => {
+it('accepts no job while the token that connected the server is not valid', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   cluster.replica.system(createToken('ci', ['admin']));

@@ -13,7 +13,12 @@ const TERMS: RunnerTerms = { protocol: 'gitlab', labels: { linux: 'yes' }, maxJo
 
 /** A core whose jobs, runners and tokens are those of a replicated state. */
 class RunnerCore extends FakeCore {
-  override async job(id: JobId): Promise<JobView> {
+  constructor() {
+    super();
+    this.jobs.get = (id) => this.#get(id);
+  }
+
+  async #get(id: JobId): Promise<JobView> {
     const found = this.replica.state.jobs.get(id) ?? this.replica.disk.get(`job ${id}`)?.value;
     if (found === undefined || found === null) throw new Rejection('notFound', 'there is no such job');
     return toJobView(found as Parameters<typeof toJobView>[0]);
@@ -26,7 +31,7 @@ export interface GivenJob {
   readonly [field: string]: unknown;
 }
 
-/** A cluster with a token for runners; `restart` begins to serve it anew, as another node would. */
+/** A cluster with a token for runners; `restart` serves it again, as another node would. */
 export async function serveRunners(limits?: { readonly archiveBytes: number }) {
   const core = new RunnerCore();
   const apply = core.replica.apply.bind(core.replica);

@@ -1,11 +1,10 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { describe, expect, it, vi } from 'vitest';
-import type { SubmitItem, SubmitResult } from '../../../../../node/server/service/core.ts';
 import { runBatch } from '../../../../../node/server/http/batch/batch-run.ts';
 import { LineNames, NameBudget } from '../../../../../node/server/http/batch/line-names.ts';
 import { AnswerMemory } from '../../../../../node/server/http/batch/unread-answers.ts';
+import type { SubmitItem, SubmitResult } from '../../../../../node/server/service/jobs/job-service.ts';
 import type { BatchLine } from '../../../../../src/api/views/views.ts';
-import type { Identity } from '../../../../../src/access/auth.ts';
 import { Fault } from '../../../../../src/base/errors.ts';
 import { type JobId, lineId } from '../../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
@@ -43,9 +42,9 @@ function outcomes(core: FakeCore, lines: readonly BatchLine[]): readonly (string
 describe('a batch of lines', () => {
   it('is answered in order, across many chunks that are answered out of order', async () => {
     const core = new FakeCore();
-    const submit = core.submit.bind(core);
+    const submit = core.jobs.submit.bind(core);
     let chunks = 0;
-    core.submit = async (who, items) => {
+    core.jobs.submit = async (who, items) => {
       const results = await submit(who, items);
       chunks += 1;
       await new Promise((resolve) => setTimeout(resolve, chunks % 2 === 0 ? 1 : 10));
@@ -55,15 +54,15 @@ describe('a batch of lines', () => {
     const names = Array.from({ length: 5_000 }, (_, index) => `job-${index}`);
     const lines = await post(served, specs(5_000).join('\n'));
     expect(outcomes(core, lines)).toEqual(names);
-    const sizes = core.called('submit').map((call) => (call[1] as SubmitItem[]).length);
+    const sizes = core.called('jobs.submit').map((call) => (call[1] as SubmitItem[]).length);
     expect(Math.max(...sizes)).toBe(LIMITS.batchChunkJobs);
   });
 
   it('shares a limited number of jobs in flight with other batches, so that single submissions wait less', async () => {
     const core = new FakeCore();
-    const submit = core.submit.bind(core);
+    const submit = core.jobs.submit.bind(core);
     let [inFlight, most] = [0, 0];
-    core.submit = async (who, items) => {
+    core.jobs.submit = async (who, items) => {
       most = Math.max(most, (inFlight += items.length));
       await new Promise((resolve) => setTimeout(resolve, 5));
       inFlight -= items.length;
@@ -131,7 +130,7 @@ describe('a batch of lines', () => {
 
   it('tells in its line what the core refused', async () => {
     const core = new FakeCore();
-    core.submit = async (_who, items) =>
+    core.jobs.submit = async (_who, items) =>
       items.map((item): SubmitResult =>
         item.spec.name === 'refused'
           ? { ok: false, code: 'queueFull', message: 'no room', field: 'queue' }
@@ -145,7 +144,7 @@ describe('a batch of lines', () => {
 
   it('notes for the audit log what the client may not submit', async () => {
     const core = new FakeCore();
-    core.submit = async (_who, items) =>
+    core.jobs.submit = async (_who, items) =>
       items.map(({ spec: { name } }) => ({
         ok: false,
         code: name === 'job-0' ? 'queueFull' : 'forbidden',
@@ -158,9 +157,9 @@ describe('a batch of lines', () => {
 
   it('tells in every line of a chunk that it failed, and goes on with the next', async () => {
     const core = new FakeCore();
-    const submit = core.submit.bind(core);
+    const submit = core.jobs.submit.bind(core);
     let calls = 0;
-    core.submit = async (who, items) => {
+    core.jobs.submit = async (who, items) => {
       calls += 1;
       if (calls === 2) throw new Fault('noLeader', 'no leader is known');
       return await submit(who, items);
@@ -178,7 +177,7 @@ describe('a batch of lines', () => {
 
   it('hides what went wrong inside and logs it', async () => {
     const core = new FakeCore();
-    core.submit = async () => {
+    core.jobs.submit = async () => {
       throw new TypeError('SECRET internals');
     };
     const served = await serve(core);
@@ -382,10 +381,14 @@ describe('a batch whose client reads nothing before it has sent everything', () 
 
 /** A core that refuses what depends on a job that it has not taken, as apply does, and jobs named `bad`. */
 class OrderlyCore extends FakeCore {
-  override async submit(who: Identity, items: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
-    const results: SubmitResult[] = [];
-    for (const item of items) results.push(this.#refusalOf(item) ?? (await super.submit(who, [item]))[0]!);
-    return results;
+  constructor() {
+    super();
+    const { submit } = this.jobs;
+    this.jobs.submit = async (who, items) => {
+      const results: SubmitResult[] = [];
+      for (const item of items) results.push(this.#refusalOf(item) ?? (await submit(who, [item]))[0]!);
+      return results;
+    };
   }
 
   #refusalOf({ spec: { name, dependsOn = [] } }: SubmitItem): SubmitResult | null {
@@ -424,9 +427,9 @@ describe('lines that name others', () => {
 
   it('are taken across chunks that are decided in another order', async () => {
     const core = new OrderlyCore();
-    const submit = core.submit.bind(core);
+    const submit = core.jobs.submit.bind(core);
     let chunks = 0;
-    core.submit = async (who, items) => {
+    core.jobs.submit = async (who, items) => {
       chunks += 1;
       // The first chunks come last.
       if (chunks <= 3) await new Promise((resolve) => setTimeout(resolve, 40 - 10 * chunks));
@@ -443,8 +446,8 @@ describe('lines that name others', () => {
   it('go by the job that an earlier submission made of the line', async () => {
     const core = new OrderlyCore();
     const known = core.addJob().id as JobId;
-    const submit = core.submit.bind(core);
-    core.submit = async (who, items) => {
+    const submit = core.jobs.submit.bind(core);
+    core.jobs.submit = async (who, items) => {
       const results = await submit(
         who,
         items.filter(({ spec }) => spec.name !== 'a'),
@@ -471,18 +474,18 @@ describe('lines that name others', () => {
       error: {
         status: 422,
         field: 'dependsOn[0].ref',
-        detail: expect.stringContaining(`"bad" was not taken (${code})`),
+        detail: expect.stringContaining(`"bad" was not accepted (${code})`),
       },
     });
     expect(lines[2]).toMatchObject({
-      error: { detail: expect.stringContaining('"b" was not taken (dependencyRefused)') },
+      error: { detail: expect.stringContaining('"b" was not accepted (dependencyRefused)') },
     });
   });
 
   it('are refused with one whose fate nobody knows', async () => {
     const core = new OrderlyCore();
-    const submit = core.submit.bind(core);
-    core.submit = async (who, items) => {
+    const submit = core.jobs.submit.bind(core);
+    core.jobs.submit = async (who, items) => {
       if (items.some(({ spec }) => spec.name === 'lost')) throw new Fault('timedOut', 'no result came in time');
       return await submit(who, items);
     };
@@ -537,7 +540,7 @@ describe('a batch under a key', () => {
     const body = [spec('a'), 'bad', '', spec('b')].join('\n');
     const headers = { ...NDJSON, 'idempotency-key': 'k' };
     await ask('POST', `${PATH}?from=100`, { body, headers });
-    const items = core.called('submit').flatMap((call) => call[1] as SubmitItem[]);
+    const items = core.called('jobs.submit').flatMap((call) => call[1] as SubmitItem[]);
     expect(items.map(({ id, batch }) => [id, batch])).toEqual([
       [lineId(BASE, 100), { key: 'k', line: 100, base: BASE }],
       [lineId(BASE, 102), { key: 'k', line: 102, base: BASE }],
@@ -569,7 +572,7 @@ describe('what a batch does not take', () => {
     const { ask, core } = await serve();
     const answer = await ask('POST', path, { body: spec('a'), headers: { ...NDJSON, 'idempotency-key': key } });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest', field });
-    expect(core.called('submit')).toEqual([]);
+    expect(core.called('jobs.submit')).toEqual([]);
   });
 });
 
@@ -586,10 +589,10 @@ async function startBatch(
 /** A core whose submissions wait until they are released. */
 function heldCore() {
   const core = new FakeCore();
-  const submit = core.submit.bind(core);
+  const submit = core.jobs.submit.bind(core);
   const gate = Promise.withResolvers<void>();
   let count = 0;
-  core.submit = async (who, items) => {
+  core.jobs.submit = async (who, items) => {
     count += 1;
     await gate.promise;
     return await submit(who, items);

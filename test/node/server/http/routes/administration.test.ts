@@ -33,15 +33,15 @@ describe('the cluster', () => {
     await ask('DELETE', '/v1/cluster/members/node-3');
     await ask('DELETE', '/v1/cluster/members/node-3?force=true');
     await ask('POST', '/v1/cluster/transfer', { json: { to: 'node-2' } });
-    expect(core.called('setMemberRole').map((call) => call.slice(1))).toEqual([
+    expect(core.called('cluster.setRole').map((call) => call.slice(1))).toEqual([
       ['node-2', 'voter', 'safely'],
       ['node-2', 'learner', 'force'],
     ]);
-    expect(core.called('removeMember').map((call) => call.slice(1))).toEqual([
+    expect(core.called('cluster.remove').map((call) => call.slice(1))).toEqual([
       ['node-3', 'safely'],
       ['node-3', 'force'],
     ]);
-    expect(core.called('transferLeadership')[0]?.slice(1)).toEqual(['node-2']);
+    expect(core.called('cluster.transfer')[0]?.slice(1)).toEqual(['node-2']);
   });
 
   it('invites a machine with a token for one use and the command to run there', async () => {
@@ -49,7 +49,7 @@ describe('the cluster', () => {
     const answer = await ask('POST', '/v1/cluster/members', { json: { ttl: '10m' } });
     expect(answer.status).toBe(201);
     expect(answer.json()).toMatchObject({ token: 'join-text', uses: 1, command: 'quorate up --join join-text' });
-    expect(core.called('createJoinToken')[0]?.[1]).toEqual({ uses: 1, ttlMs: 600_000 });
+    expect(core.called('tokens.createJoinToken')[0]?.[1]).toEqual({ uses: 1, ttlMs: 600_000 });
   });
 
   it('has its settings changed, each by itself', async () => {
@@ -105,7 +105,7 @@ describe('tokens', () => {
     const made = await ask('POST', '/v1/tokens', { json: { name: 'ci', scopes: ['jobs:write'], ttl: '2h' } });
     expect(made.status).toBe(201);
     expect(made.json()).toMatchObject({ token: 'secret-text' });
-    expect(core.called('createToken')[0]?.[1]).toEqual({
+    expect(core.called('tokens.create')[0]?.[1]).toEqual({
       name: 'ci',
       scopes: ['jobs:write'],
       grants: [],
@@ -126,7 +126,7 @@ describe('tokens', () => {
     }
     const answer = await ask('POST', '/v1/tokens', { json: { name: 'n', scopes: ['jobs:read'] }, headers });
     expect(answer.status).toBe(201);
-    expect(core.called('createToken')).toHaveLength(1);
+    expect(core.called('tokens.create')).toHaveLength(1);
   });
 
   it.each([
@@ -146,7 +146,7 @@ describe('tokens', () => {
     const { ask, core } = await serve();
     expect((await ask('POST', '/v1/tokens/join', { json: {} })).json()).toMatchObject({ token: 'join-text', uses: 1 });
     await ask('POST', '/v1/tokens/join', { json: { uses: 3, ttl: '10m' } });
-    expect(core.called('createJoinToken').map((call) => call[1])).toEqual([
+    expect(core.called('tokens.createJoinToken').map((call) => call[1])).toEqual([
       { uses: 1, ttlMs: 3_600_000 },
       { uses: 3, ttlMs: 600_000 },
     ]);

@@ -7,7 +7,7 @@ it('lists the audit log with its filters', async () => {
   const answer = await ask('GET', '/v1/audit?principal=ci&since=2026-01-02T03:04:05Z&cursor=3.4.5.6.7&limit=7');
   expect(answer.status).toBe(200);
   const filter = { principal: 'ci', since: Date.UTC(2026, 0, 2, 3, 4, 5) };
-  expect(core.called('audit')).toEqual([
+  expect(core.called('audit.list')).toEqual([
     [{ filter, limit: 7, cursor: { settings: 3, access: 4, secrets: 5, activity: 6, refused: 7 } }, 'linearizable'],
   ]);
   expect((await ask('GET', '/v1/audit?cursor=x')).problem()).toMatchObject({ code: 'invalidRequest', field: 'cursor' });
@@ -24,7 +24,7 @@ it('streams it, on after the last entry that the client has', async () => {
     expect(String(chunk)).toBe('id: 1.2.3.4.5\nevent: alive\ndata: {}\n\n');
     break;
   }
-  expect(core.called('followAudit')[0]?.slice(0, 2)).toEqual([
+  expect(core.called('audit.follow')[0]?.slice(0, 2)).toEqual([
     { settings: 1, access: 2, secrets: 3, activity: 4, refused: 5 },
     { outcome: 'refused' },
   ]);

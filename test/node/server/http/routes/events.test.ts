@@ -21,14 +21,14 @@ async function asked(query: string, given: Given = {}) {
   const served = await serve();
   served.core.addToken('jobs', ['jobs:read']);
   const answer = await served.ask('GET', `/v1/events${query}`, given).catch(() => null);
-  return { answer, query: served.core.called('events')[0]?.[0] };
+  return { answer, query: served.core.called('events.follow')[0]?.[0] };
 }
 
 describe('GET /v1/events', () => {
   it('sends each item with its id, until its reader leaves', async () => {
     const core = new FakeCore();
     const left = Promise.withResolvers<void>();
-    core.feed = async function* (_query, signal) {
+    core.feed = async function* (_after, _filter, signal) {
       yield [{ kind: 'alive', id: '6' }, EVENT];
       yield [{ kind: 'gap', gap: { after: '7.0', resumed: '9' } }];
       signal.addEventListener('abort', () => left.resolve());
@@ -114,7 +114,7 @@ describe('GET /v1/events', () => {
     expect((await ask('GET', '/v1/events')).problem()).toMatchObject({ code: 'forbidden' });
     expect((await ask('GET', `/v1/events?group=${GROUP}`)).problem()).toMatchObject({ code: 'forbidden' });
     await ask('GET', `/v1/events?parent=${JOB}`).catch(() => undefined);
-    expect(core.called('events')).toHaveLength(1);
+    expect(core.called('events.follow')).toHaveLength(1);
   });
 
   it('ends with a problem when the node cannot go on', async () => {

@@ -46,7 +46,7 @@ async function open(start: object = START, options: ClientOptions = {}, protocol
   const core = new FakeCore();
   const channel = new FakeChannel();
   const asked: unknown[] = [];
-  core.exec = async (identity, id, command) => {
+  core.exec.open = async (identity, id, command) => {
     asked.push([identity.principal.id, id, command]);
     return channel;
   };

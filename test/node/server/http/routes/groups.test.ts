@@ -54,7 +54,7 @@ describe('groups', () => {
     expect((await ask('POST', `/v1/groups/${GROUP}/close`)).json()).toMatchObject({ state: 'closed' });
     expect((await ask('POST', `/v1/groups/${GROUP}/cancel`)).json()).toMatchObject({ cancelledBy: 'local' });
     expect((await ask('GET', `/v1/groups/${GROUP}/wait?timeout=5ms`)).status).toBe(200);
-    expect(core.called('waitForGroup')[0]?.slice(0, 2)).toEqual([GROUP, 5]);
+    expect(core.called('groups.wait')[0]?.slice(0, 2)).toEqual([GROUP, 5]);
   });
 
   it('that nobody made, or nobody can have made, are not found', async () => {
@@ -82,7 +82,7 @@ describe('groups', () => {
     const answer = await ask('POST', `/v1/groups/${GROUP}/jobs`, { json: { command: ['true'] } });
     expect(answer.status).toBe(201);
     expect(jobView.parse(answer.json())).toEqual(answer.json());
-    expect(core.called('submit')[0]?.[1]).toMatchObject([{ spec: { command: ['true'], group: GROUP } }]);
+    expect(core.called('jobs.submit')[0]?.[1]).toMatchObject([{ spec: { command: ['true'], group: GROUP } }]);
     const another = await ask('POST', `/v1/groups/${GROUP}/jobs`, { json: { command: ['true'], group: OTHER } });
     expect(another.problem()).toMatchObject({ status: 400, field: 'group' });
   });
@@ -98,7 +98,7 @@ describe('a job', () => {
   it('is found by its group and by its parent', async () => {
     const { ask, core } = await serve();
     await ask('GET', `/v1/jobs?group=${GROUP}&parent=${OTHER}`);
-    expect(core.called('jobs')[0]?.[0]).toMatchObject({ filter: { group: GROUP, parent: OTHER } });
+    expect(core.called('jobs.list')[0]?.[0]).toMatchObject({ filter: { group: GROUP, parent: OTHER } });
     expect((await ask('GET', '/v1/jobs?parent=x')).status).toBe(404);
   });
 

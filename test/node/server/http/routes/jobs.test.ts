@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { SubmitItem } from '../../../../../node/server/service/core.ts';
+import type { SubmitItem } from '../../../../../node/server/service/jobs/job-service.ts';
 import type { JobView, Page } from '../../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { FaultCode } from '../../../../../src/base/errors.ts';
@@ -36,7 +36,7 @@ describe('POST /v1/jobs', () => {
       expect(answer.status).toBe(415);
       expect(answer.headers['content-type']).toBe('application/problem+json');
       expect(answer.problem().code).toBe('unsupportedMediaType');
-      expect(core.called('submit')).toEqual([]);
+      expect(core.called('jobs.submit')).toEqual([]);
     },
   );
 
@@ -105,13 +105,13 @@ describe('POST /v1/jobs', () => {
     const { ask, core } = await serve();
     core.addToken('writer', ['jobs:write']);
     await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers: { authorization: 'Bearer writer' } });
-    expect(core.called('submit')[0]?.[0]).toMatchObject({ principal: { id: 'token:writer' } });
+    expect(core.called('jobs.submit')[0]?.[0]).toMatchObject({ principal: { id: 'token:writer' } });
   });
 
   it('answers what the core refused with its code', async () => {
     const core = new FakeCore();
     const limit = { name: 'queued', value: 3 };
-    core.submit = async () => [{ ok: false, code: 'queueFull', message: 'full', field: 'queue', limit }];
+    core.jobs.submit = async () => [{ ok: false, code: 'queueFull', message: 'full', field: 'queue', limit }];
     const { ask } = await serve(core);
     const answer = await ask('POST', '/v1/jobs', { json: { command: ['a'] } });
     expect(answer.problem()).toMatchObject({ status: 429, code: 'queueFull', detail: 'full', field: 'queue', limit });
@@ -120,8 +120,8 @@ describe('POST /v1/jobs', () => {
 
   it('asks the cluster when the own replica does not hold the job', async () => {
     const core = new FakeCore();
-    const read = core.job.bind(core);
-    core.job = async (id, consistency) => {
+    const read = core.jobs.get.bind(core);
+    core.jobs.get = async (id, consistency) => {
       if (consistency === 'stale') throw new Rejection('notFound', 'not here yet');
       return await read(id, consistency);
     };
@@ -164,7 +164,7 @@ describe('Idempotency-Key', () => {
     const { ask, core } = await serve();
     await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers });
     await ask('POST', '/v1/jobs', { json: { command: ['a'] } });
-    const [keyed, plain] = core.called('submit').map((call) => (call[1] as SubmitItem[])[0]);
+    const [keyed, plain] = core.called('jobs.submit').map((call) => (call[1] as SubmitItem[])[0]);
     expect(keyed?.idempotency?.key).toBe('deploy-17');
     expect(keyed?.idempotency?.bodyHash).toMatch(/^[0-9a-f]{64}$/);
     expect(plain?.idempotency).toBeNull();
@@ -174,7 +174,7 @@ describe('Idempotency-Key', () => {
     const { ask, core } = await serve();
     const answer = await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers: { 'idempotency-key': key } });
     expect(answer.problem()).toMatchObject({ status: 400, field: 'Idempotency-Key' });
-    expect(core.called('submit')).toEqual([]);
+    expect(core.called('jobs.submit')).toEqual([]);
   });
 });
 
@@ -184,7 +184,7 @@ describe('reading jobs', () => {
     const job = core.addJob('succeeded');
     expect((await ask('GET', `/v1/jobs/${job.id}`)).json()).toEqual(job);
     await ask('GET', `/v1/jobs/${job.id}?consistency=stale`);
-    expect(core.called('job').map((call) => call[1])).toEqual(['linearizable', 'stale']);
+    expect(core.called('jobs.get').map((call) => call[1])).toEqual(['linearizable', 'stale']);
   });
 
   it.each([UNKNOWN, 'nonsense', '%00', 'a'.repeat(300)])('answers 404 to the id %#', async (id) => {
@@ -202,7 +202,7 @@ describe('reading jobs', () => {
     const page = (await ask('GET', `/v1/jobs?${query}`)).json<Page<JobView>>();
     expect(page.items).toHaveLength(1);
     expect(page.nextCursor).toBe('next');
-    expect(core.called('jobs')[0]).toEqual([
+    expect(core.called('jobs.list')[0]).toEqual([
       {
         filter: { state: 'queued', queue: 'q', project: 'p', name: 'n', label: { a: '1', b: 'x=y' } },
         limit: 5,
@@ -215,7 +215,7 @@ describe('reading jobs', () => {
   it('lists a hundred from the start when nothing is asked', async () => {
     const { ask, core } = await serve();
     await ask('GET', '/v1/jobs');
-    expect(core.called('jobs')[0]).toEqual([{ filter: {}, limit: 100, cursor: null }, 'linearizable']);
+    expect(core.called('jobs.list')[0]).toEqual([{ filter: {}, limit: 100, cursor: null }, 'linearizable']);
   });
 
   it.each([
@@ -249,7 +249,7 @@ describe('waiting for a job', () => {
     const { ask, core } = await serve();
     const job = core.addJob('succeeded');
     expect((await ask('GET', `/v1/jobs/${job.id}/wait${query}`)).json()).toEqual(job);
-    expect(core.called('waitForJob')[0]?.[1]).toBe(timeoutMs);
+    expect(core.called('jobs.wait')[0]?.[1]).toBe(timeoutMs);
   });
 
   it('answers 400 to a timeout that is none', async () => {
@@ -282,7 +282,7 @@ describe('waiting for a job', () => {
 function waitForAbort(core: FakeCore): { readonly started: Promise<void>; readonly aborted: Promise<void> } {
   const started = Promise.withResolvers<void>();
   const aborted = Promise.withResolvers<void>();
-  core.waitForJob = (_id, _timeoutMs, signal) =>
+  core.jobs.wait = (_id, _timeoutMs, signal) =>
     new Promise((_resolve, reject) => {
       started.resolve();
       signal.addEventListener('abort', () => {
@@ -299,7 +299,7 @@ describe('cancelling and retrying', () => {
     const { id } = core.addJob();
     expect((await ask('POST', `/v1/jobs/${id}/cancel`)).json()).toMatchObject({ state: 'cancelled' });
     expect((await ask('POST', `/v1/jobs/${id}/cancel?mode=queued`, { json: {} })).status).toBe(200);
-    expect(core.called('cancelJob').map((call) => call[2])).toEqual(['any', 'queued']);
+    expect(core.called('jobs.cancel').map((call) => call[2])).toEqual(['any', 'queued']);
   });
 
   it('answers 409 when the job is final', async () => {
@@ -312,7 +312,7 @@ describe('cancelling and retrying', () => {
     const { ask, core } = await serve();
     const { id } = core.addJob('failed');
     expect((await ask('POST', `/v1/jobs/${id}/retry`)).status).toBe(200);
-    expect(core.called('retryJob')[0]?.[1]).toBe(id);
+    expect(core.called('jobs.retry')[0]?.[1]).toBe(id);
   });
 
   it('refuses a body where none is taken', async () => {
@@ -320,7 +320,7 @@ describe('cancelling and retrying', () => {
     const { id } = core.addJob();
     expect((await ask('POST', `/v1/jobs/${id}/cancel`, { json: { mode: 'queued' } })).status).toBe(400);
     expect((await ask('POST', `/v1/jobs/${id}/cancel`, { body: 'x'.repeat(LIMITS.bodyBytes + 1) })).status).toBe(413);
-    expect(core.called('cancelJob')).toEqual([]);
+    expect(core.called('jobs.cancel')).toEqual([]);
   });
 });
 
@@ -331,7 +331,7 @@ describe('trouble', () => {
     'answers 503 to %s and says when to come back',
     async (code) => {
       const core = new FakeCore();
-      core.jobs = async () => {
+      core.jobs.list = async () => {
         throw new Fault(code, 'words for people');
       };
       const { ask } = await serve(core);
@@ -345,7 +345,7 @@ describe('trouble', () => {
     'keeps paths in the message of %s to itself',
     async (code) => {
       const core = new FakeCore();
-      core.jobs = async () => {
+      core.jobs.list = async () => {
         throw new Fault(code, 'cannot write /secret/path');
       };
       const { ask } = await serve(core);
@@ -357,7 +357,7 @@ describe('trouble', () => {
 
   it('answers 500 to a bug with nothing of it but the id under which it is logged', async () => {
     const core = new FakeCore();
-    core.jobs = async () => {
+    core.jobs.list = async () => {
       throw new TypeError('SECRET internals');
     };
     const { ask, logged } = await serve(core);

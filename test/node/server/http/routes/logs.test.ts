@@ -74,7 +74,7 @@ describe('the log as text', () => {
   ])('asks the core for %j', async (query, wanted) => {
     const { ask, path, core } = await serveLogs(() => items());
     expect((await ask('GET', path + query)).status).toBe(200);
-    expect(core.called('logs')[0]?.[1]).toEqual(wanted);
+    expect(core.called('logs.read')[0]?.[1]).toEqual(wanted);
   });
 
   it.each(['stream=all', 'tail=-1', 'tail=x', 'attempt=0', 'follow=maybe', 'since=1h'])(
@@ -87,7 +87,7 @@ describe('the log as text', () => {
 
   it('answers with a status what fails before the first byte', async () => {
     const core = new FakeCore();
-    core.logs = async () => {
+    core.logs.read = async () => {
       throw new Fault('logUnavailable', 'the machine that has it is gone');
     };
     const { ask } = await serve(core);
@@ -285,7 +285,7 @@ describe('a log that is read on after a cut', () => {
     const { ask, path, core } = await serveLogs(() => items());
     const headers = { ...EVENTS, 'last-event-id': '2.7.3' };
     expect((await ask('GET', path, { headers })).status).toBe(200);
-    expect(core.called('logs')[0]?.[1]).toMatchObject({ from: next });
+    expect(core.called('logs.read')[0]?.[1]).toMatchObject({ from: next });
     expect((await ask('GET', path, { headers: { ...EVENTS, 'last-event-id': '4711.0' } })).status).toBe(400);
   });
 });

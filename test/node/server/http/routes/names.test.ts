@@ -95,7 +95,7 @@ describe('names for content', () => {
     const { client, core, logged } = await serveNames();
     core.replica.local(changeNames(['cache', 'default', 'old'], { ttlMs: DAY }));
     useTime(START + DAY / 5);
-    core.propose = async () => {
+    core.state.propose = async () => {
       throw new Error('no leader');
     };
     expect((await client.names.find({ space: 'cache', name: 'old' })).name).toBe('old');

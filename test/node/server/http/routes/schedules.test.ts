@@ -13,7 +13,7 @@ describe('schedules', () => {
     expect(made.headers['location']).toBe('/v1/schedules/nightly');
     expect(scheduleView.parse(made.json())).toEqual(made.json());
     expect(made.json()).toMatchObject({ ...NIGHTLY, timeZone: 'UTC', overlap: 'skip', catchUp: '1h', paused: false });
-    expect(core.called('createSchedule')[0]?.slice(1)).toEqual([
+    expect(core.called('schedules.create')[0]?.slice(1)).toEqual([
       'nightly',
       { cron: '0 2 * * *', timeZone: 'UTC', spec: SPEC, overlap: 'skip', catchUpMs: 3_600_000, mode: 'active' },
     ]);
@@ -25,11 +25,11 @@ describe('schedules', () => {
     const json = { ...NIGHTLY, timeZone: 'Asia/Tokyo', overlap: 'bufferOne', catchUp: '5m', paused: true };
     await ask('POST', '/v1/schedules', { json });
     expect((await ask('GET', '/v1/schedules?limit=5&cursor=a')).json()).toMatchObject({ items: [json] });
-    expect(core.called('schedules')[0]?.[0]).toEqual({ limit: 5, cursor: 'a' });
+    expect(core.called('schedules.list')[0]?.[0]).toEqual({ limit: 5, cursor: 'a' });
     expect((await ask('GET', '/v1/schedules/nightly')).json()).toMatchObject({ state: 'paused' });
     const changed = await ask('PUT', '/v1/schedules/nightly', { json: { paused: false, catchUp: '1s' } });
     expect(changed.json()).toMatchObject({ ...json, paused: false, catchUp: '1s' });
-    expect(core.called('setSchedule')[0]?.slice(1)).toEqual(['nightly', { mode: 'active', catchUpMs: 1000 }]);
+    expect(core.called('schedules.set')[0]?.slice(1)).toEqual(['nightly', { mode: 'active', catchUpMs: 1000 }]);
     expect((await ask('DELETE', '/v1/schedules/nightly')).status).toBe(204);
     for (const [method, path] of [
       ['GET', ''],
@@ -48,7 +48,7 @@ describe('schedules', () => {
     expect(firingView.parse(firing)).toEqual(firing);
     expect(firing).toMatchObject({ outcome: 'fired', due: null, job: expect.any(String) });
     await ask('POST', '/v1/schedules/nightly/trigger', { headers: { 'idempotency-key': 'once' } });
-    expect(core.called('triggerSchedule').map((given) => given[2])).toEqual([
+    expect(core.called('schedules.trigger').map((given) => given[2])).toEqual([
       null,
       { key: 'once', bodyHash: expect.any(String) },
     ]);
@@ -74,7 +74,7 @@ describe('schedules', () => {
     const { status, ...problem } = (await ask('POST', '/v1/schedules', { json: { ...NIGHTLY, ...some } })).problem();
     expect([status, problem.code, problem.field]).toEqual([400, code, field]);
     expect(problem.detail).toContain(field);
-    expect(core.called('createSchedule')).toEqual([]);
+    expect(core.called('schedules.create')).toEqual([]);
   });
 
   it('are seen by who sees jobs, made by who submits them, and not for the token of a job', async () => {
@@ -105,6 +105,6 @@ describe('schedules', () => {
   it('narrow a list of jobs', async () => {
     const { ask, core } = await serve();
     await ask('GET', '/v1/jobs?schedule=nightly');
-    expect(core.called('jobs')[0]?.[0]).toMatchObject({ filter: { schedule: 'nightly' } });
+    expect(core.called('jobs.list')[0]?.[0]).toMatchObject({ filter: { schedule: 'nightly' } });
   });
 });

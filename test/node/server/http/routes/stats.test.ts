@@ -18,7 +18,7 @@ describe('the stats', () => {
       index: 42,
     });
     await ask('GET', '/v1/stats?consistency=stale');
-    expect(core.called('read')).toEqual([['linearizable'], ['stale']]);
+    expect(core.called('state.read')).toEqual([['linearizable'], ['stale']]);
   });
 
   it('take the scope jobs:read', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Named } from '../../../../../node/server/service/core.ts';
 import { JobTokenAccess } from '../../../../../node/server/service/access/job-token-access.ts';
+import type { Named } from '../../../../../node/server/service/access/job-token-access.ts';
 import { type Identity, JOB_SCOPES, jobPrincipal } from '../../../../../src/access/auth.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import { assign, createGroup, ended, groupId, jobId, LOCAL, submit, TestReplica } from '../../../../src/builders.ts';

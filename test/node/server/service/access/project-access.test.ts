@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { InProject } from '../../../../../node/server/service/core.ts';
 import { ProjectAccess } from '../../../../../node/server/service/access/project-access.ts';
+import type { InProject } from '../../../../../node/server/service/access/project-access.ts';
 import type { Identity } from '../../../../../src/access/auth.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { Grant } from '../../../../../src/access/grants.ts';

@@ -1,6 +1,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
+import type { FollowedJob } from '../../../../../../node/server/service/jobs/job-service.ts';
 import type { JobView } from '../../../../../../src/api/views/views.ts';
 import { formatName } from '../../../../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../../../../src/base/ids.ts';
@@ -14,7 +15,6 @@ import {
   CommandSchema,
   DirectorySchema,
 } from '../../../../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import type { FollowedJob } from '../../../../../../node/server/service/core.ts';
 import type { Call } from '../../../../../../node/layers/grpc/call.ts';
 import { responseIn } from '../../../../../conformance/remote-execution/client.ts';
 import { MemoryStore } from '../memory-store.ts';

@@ -1,6 +1,6 @@
 import type { Identity } from '../../../src/access/auth.ts';
 import { type ContentName, nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
-import type { Core } from './core.ts';
+import type { StateAccess } from './state-access.ts';
 
 interface DebugLogger {
   debug(fields: object, message: string): void;
@@ -8,13 +8,13 @@ interface DebugLogger {
 
 /** Records that names are used, so that they expire later. */
 export class NameUses {
-  readonly #core: Pick<Core, 'propose'>;
+  readonly #state: Pick<StateAccess, 'propose'>;
   readonly #logger: DebugLogger;
   /** Many jobs may begin with the same cache at once. */
   readonly #recording = new Set<string>();
 
-  constructor(core: Pick<Core, 'propose'>, logger: DebugLogger) {
-    this.#core = core;
+  constructor(state: Pick<StateAccess, 'propose'>, logger: DebugLogger) {
+    this.#state = state;
     this.#logger = logger;
   }
 
@@ -24,7 +24,7 @@ export class NameUses {
     if (this.#recording.has(key) || !needsRenewal(name, Date.now())) return;
     this.#recording.add(key);
     const { space, project } = name;
-    this.#core
+    this.#state
       .propose(identity, { kind: 'useName', space, project, name: name.name }, () => undefined)
       .catch((err: unknown) => this.#logger.debug({ err, name: key }, 'the use of a name could not be recorded'))
       .finally(() => this.#recording.delete(key));

@@ -1,0 +1,9 @@
+import { runBlobThread } from '../blobs/blob-thread.ts';
+import { layerServices } from './layers.ts';
+
+/** The entry file of the blob thread. The gRPC services run there, next to the bytes that they serve. */
+runBlobThread(async (dependencies, port, options) => {
+  // Loaded later, so that the blob store opens without waiting for gRPC.
+  const { startGrpcEdge } = await import('./grpc/start-edge.ts');
+  return await startGrpcEdge({ ...dependencies, layerServices }, port, options);
+});

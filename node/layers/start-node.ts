@@ -1,0 +1,15 @@
+import type { Logger } from 'pino';
+import type { NodeConfig } from '../server/config/config.ts';
+import { type RunningNode, startNode } from '../server/node.ts';
+import { openGrpcEdge } from './grpc/open-edge.ts';
+import { layerRoutes, startLayerWork } from './layers.ts';
+
+/** @throws as `startNode` */
+export function startNodeWithLayers(config: NodeConfig, logger: Logger): Promise<RunningNode> {
+  return startNode(config, logger, {
+    blobThread: new URL('./blob-thread.ts', import.meta.url),
+    httpRoutes: layerRoutes,
+    serveGrpc: openGrpcEdge,
+    startWork: startLayerWork,
+  });
+}

@@ -1,0 +1,52 @@
+import type { Logger } from 'pino';
+import type { NodeId } from '../../src/base/ids.ts';
+import type { BlobStore } from '../blobs/api/blob-store.ts';
+import type { GrpcEdgeOptions } from '../blobs/thread-messages.ts';
+import type { Address } from '../platform/net/address.ts';
+import type { BlobClient } from './blobs/blob-client.ts';
+import type { MirroredImages } from './blobs/mirrored-images.ts';
+import type { Route } from './http/requests/route.ts';
+import type { Replica } from './replica/replica.ts';
+import type { SecretSealer } from './secrets/sealer.ts';
+import type { Core } from './service/core.ts';
+
+/** How a node starts the layers, the APIs of other systems, without knowing any of them. */
+export interface LayerPort {
+  /** The entry file of the blob thread, which also runs the gRPC services. */
+  readonly blobThread: URL;
+  httpRoutes(context: HttpContext): Promise<readonly Route[]>;
+  /** @returns the bound address */
+  serveGrpc(dependencies: GrpcEdgeDependencies, options: GrpcOptions): Promise<Address>;
+  /** Starts what the layers do without a request. @returns a function that stops it */
+  startWork(context: WorkContext): Promise<() => void>;
+}
+
+/** The context of a layer's HTTP routes, which the node itself serves next to the job API. */
+export interface HttpContext {
+  readonly core: Core;
+  readonly blobs: BlobStore;
+  readonly mirror: MirroredImages;
+  readonly logger: Logger;
+}
+
+/** The context of what a layer does on its own, without a request. */
+export interface WorkContext {
+  readonly self: NodeId;
+  readonly core: { readonly jobs: Pick<Core['jobs'], 'get' | 'wait'>; readonly logs: Core['logs'] };
+  readonly blobs: Pick<BlobStore, 'open' | 'put'>;
+  readonly replica: Pick<Replica, 'isLeader' | 'state' | 'propose' | 'barrier'>;
+  readonly sealer: Pick<SecretSealer, 'seal' | 'open'>;
+  readonly logger: Logger;
+  /** For files that are needed only while it runs. */
+  readonly folder: string;
+}
+
+export interface GrpcEdgeDependencies {
+  readonly core: Core;
+  readonly blobs: Pick<BlobClient, 'serveGrpc'>;
+  readonly logger: Pick<Logger, 'warn'>;
+}
+
+export interface GrpcOptions extends GrpcEdgeOptions {
+  readonly auth: 'required' | 'loopbackOpen';
+}

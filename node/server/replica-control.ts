@@ -1,0 +1,124 @@
+import type { Logger } from 'pino';
+import { type Identity, jobPrincipalId, SYSTEM } from '../../src/access/auth.ts';
+import { assert } from '../../src/base/errors.ts';
+import type { Incarnation, NodeId } from '../../src/base/ids.ts';
+import { parseName } from '../../src/content/cas/digest.ts';
+import { nameOfImage, prefixesOf } from '../../src/content/images/repository.ts';
+import { CACHE_SPACE, IMAGE_SPACE, nameKey } from '../../src/content/names/content-name.ts';
+import { findName } from '../../src/content/names/find-name.ts';
+import { followOn } from '../../src/scheduling/follow-on.ts';
+import { endOf } from '../../src/state/commands/ended.ts';
+import { memoryRuleOf } from '../../src/state/placement/memory-rule.ts';
+import type { Command } from '../../src/state/proposal.ts';
+import { levelOf } from '../../src/state/tables/cluster-level.ts';
+import { jobsOnRunner } from '../../src/state/tables/queries.ts';
+import { type ClusterState, isLive } from '../../src/state/tables/state.ts';
+import type { Assignments, CacheNames, EndedEvent, ImageNames, Lease, ReportSink } from '../worker/control/control.ts';
+import type { DispatchAnswer } from './p2p/dispatch-messages.ts';
+import type { PeerNetwork } from './p2p/network.ts';
+import { renewAtLeader } from './p2p/renew-at-leader.ts';
+import { NameUses } from './replica/name-uses.ts';
+import type { Replica } from './replica/replica.ts';
+import type { StateAccess } from './replica/state-access.ts';
+
+/** The parts of `Control` for the worker of a member, which reads the replica and proposes to it. */
+
+const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
+
+export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runner: NodeId): Assignments {
+  return {
+    list: () =>
+      [...jobsOnRunner(replica.state, runner)].flatMap((id) => {
+        const job = replica.state.jobs.get(id);
+        return job !== undefined && isLive(job) ? [job] : [];
+      }),
+    count: () => replica.state.allocations.get(runner)?.jobs.size ?? 0,
+    job: (id) => replica.state.jobs.get(id),
+    successorOf: (id) => replica.state.successors.get(id),
+    pauseReason: () => replica.state.runners.get(runner)?.paused?.reason ?? null,
+    memoryRule: (queue) => memoryRuleOf(replica.state, queue),
+    level: () => levelOf(replica.state),
+    catchUp: () => replica.barrier(),
+  };
+}
+
+export function reportsTo(replica: Pick<Replica, 'state' | 'propose'>, runner: NodeId): ReportSink {
+  const propose = (commands: readonly Command[]) => replica.propose(SYSTEM, commands);
+  return {
+    async register({ ended, ...offer }) {
+      const [result] = await propose([
+        { kind: 'registerRunner', runner, ...offer, ...(ended.length > 0 && { ended }) },
+      ]);
+      assert(result !== undefined, 'each command has a result');
+      return result;
+    },
+    started: (starts) =>
+      propose(starts.map(({ job, attempt, incarnation, at }) => ({ kind: 'started', job, attempt, incarnation, at }))),
+    // With placements on the free capacity, so that a busy runner does not wait for the leader between two jobs.
+    ended(ends, ahead) {
+      const jobs = ends.map(({ job }) => job);
+      const placements = followOn(replica.state, runner, jobs, { random: Math.random, ahead });
+      return propose([...ends.map((end) => endCommand(end, levelOf(replica.state))), ...placements]);
+    },
+    async handBack(jobs) {
+      await propose(jobs.map(({ id, index }) => ({ kind: 'handBack', job: id, index })));
+    },
+  };
+}
+
+function endCommand({ job, attempt, incarnation, startedAt, endedAt, end }: EndedEvent, level: number): Command {
+  return { kind: 'ended', job, attempt, incarnation, startedAt, endedAt, end: endOf(end, level) };
+}
+
+export interface LeaseDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'leader' | 'consensus'>;
+  readonly network: Pick<PeerNetwork, 'request'>;
+  readonly logger: Logger;
+  /** Renews the lease while this node is the leader. */
+  readonly renewHere: (incarnation: Incarnation) => DispatchAnswer;
+}
+
+export function leaseAtLeader({ replica, renewHere, ...access }: LeaseDependencies): Lease {
+  const { self } = access;
+  return {
+    async renew(incarnation, timeoutMs) {
+      const leader = { ...access, leader: replica.leader, renewHere: () => renewHere(incarnation) };
+      const answer = await renewAtLeader(leader, { runner: self, incarnation }, { timeoutMs });
+      return answer === 'notLeader' ? 'unreachable' : answer;
+    },
+    // A removed node is not alone, because the others may give its jobs to another runner.
+    canExpire() {
+      const { voters, outgoing, learners } = replica.consensus.configuration;
+      return voters.length !== 1 || voters[0] !== self || outgoing.length > 0 || learners.length > 0;
+    },
+  };
+}
+
+export function cacheNamesIn(state: StateAccess, logger: Logger): CacheNames {
+  const uses = new NameUses(state, logger);
+  return {
+    // A job is assigned after the jobs before it have stored their caches, so this replica has them.
+    find: (project, wanted) => state.read('stale', ({ names }) => findName(names.in(CACHE_SPACE, project), wanted)),
+    set(cache, job) {
+      const set = [{ space: CACHE_SPACE, ...cache, content: 'tree', parts: [], attributes: {} } as const];
+      const command = { kind: 'changeNames', set, deleted: [], owner: jobPrincipalId(job) } as const;
+      return state.propose(CLUSTER, command, () => undefined);
+    },
+    recordUse: (cache) => uses.record(CLUSTER, cache),
+  };
+}
+
+export function imageNamesIn(replica: { readonly state: Pick<ClusterState, 'names'> }): ImageNames {
+  return {
+    find(repository, reference) {
+      const found = replica.state.names.get(nameKey(nameOfImage(repository, reference)));
+      return found === undefined ? null : parseName(found.digest);
+    },
+    hasRepository(repository) {
+      const { tags, manifests } = prefixesOf(repository);
+      const names = replica.state.names.in(IMAGE_SPACE, repository.project).keys();
+      return names.some((name) => name.startsWith(tags) || name.startsWith(manifests));
+    },
+  };
+}

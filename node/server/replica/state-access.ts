@@ -1,0 +1,18 @@
+import type { Identity } from '../../../src/access/auth.ts';
+import type { StateMoment } from '../../../src/api/endpoints/endpoint.ts';
+import type { Consistency } from '../../../src/api/fields/fields.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+
+export type StateView<Value> = (state: ClusterState, moment: StateMoment) => Value;
+
+/** Reads and changes the replicated state, for requests that need nothing else of the node. */
+export interface StateAccess {
+  /** @throws what `view` throws */
+  read<Value>(consistency: Consistency, view: StateView<Value>): Promise<Value>;
+  /**
+   * Proposes a command, and reads the state once it is applied here.
+   * @throws Rejection if `apply` refuses the command; what `view` throws
+   */
+  propose<Value>(identity: Identity, command: Command, view: StateView<Value>): Promise<Value>;
+}

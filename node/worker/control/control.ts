@@ -1,0 +1,130 @@
+import type { JobAttempt } from '../../../src/access/auth.ts';
+import type { Secret } from '../../../src/access/secrets/secret.ts';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
+import type { Manifest } from '../../../src/content/images/manifest.ts';
+import type { Repository } from '../../../src/content/images/repository.ts';
+import type { ContentName } from '../../../src/content/names/content-name.ts';
+import type { WantedName } from '../../../src/content/names/find-name.ts';
+import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
+import type { LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
+import type { Refusal } from '../../../src/base/refusal.ts';
+import type { Resources } from '../../../src/resources/resources.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import type { RunnerEvent } from '../../runner/protocol/ports.ts';
+
+/**
+ * Everything that a worker needs from the cluster, except the bytes of blobs. A member implements it with its replica.
+ * Synchronous methods answer from what this machine already knows about its own jobs, and never wait.
+ */
+export interface Control {
+  /** The id of this machine as a runner. */
+  readonly self: NodeId;
+  readonly assignments: Assignments;
+  readonly reports: ReportSink;
+  readonly lease: Lease;
+  readonly secrets: Secrets;
+  readonly caches: CacheNames;
+  readonly images: ImageNames;
+  readonly mirror: ImageMirror;
+  readonly logs: { ended(attempt: AttemptKey): void };
+}
+
+/** What the cluster has decided for this machine. It may be older than the latest decision. */
+export interface Assignments {
+  /** The jobs that are assigned to this machine or run on it. */
+  list(): readonly LiveJob[];
+  count(): number;
+  /** A job that is or was assigned here; undefined once it is final. */
+  job(id: JobId): UnfinishedJob | undefined;
+  /** The job that takes over the capacity of this one when it ends. */
+  successorOf(id: JobId): JobId | undefined;
+  /** Why the cluster assigns no jobs to this machine until it registers again; null if it does. */
+  pauseReason(): string | null;
+  memoryRule(queue: string): NonNullable<QueueSettings['memory']>;
+  /** The level of the cluster. */
+  level(): number;
+  /** Resolves once the answers include every decision from before the call. @throws Fault */
+  catchUp(): Promise<void>;
+}
+
+export type EndedEvent = Extract<RunnerEvent, { kind: 'ended' }>;
+
+export interface AttemptStart extends AttemptKey {
+  readonly incarnation: Incarnation;
+  readonly at: number;
+}
+
+export interface Registration {
+  readonly incarnation: Incarnation;
+  readonly total: Resources;
+  readonly labels: Readonly<Record<string, string>>;
+  /** Jobs whose attempts have ended here and are not reported yet. The registration does not declare them lost. */
+  readonly ended: readonly JobId[];
+}
+
+export type ReportResult = { readonly ok: true } | Refusal;
+
+/**
+ * Each method resolves once a quorum has stored the reports, with a result for each of them. It throws a `Fault` if
+ * the outcome is unknown; all reports are safe to repeat.
+ */
+export interface ReportSink {
+  register(registration: Registration): Promise<ReportResult>;
+  started(starts: readonly AttemptStart[]): Promise<readonly ReportResult[]>;
+  /**
+   * The cluster may assign the next jobs in the same step.
+   * @param ahead `some`: also jobs for which there is no capacity yet
+   */
+  ended(ends: readonly EndedEvent[], ahead: 'some' | 'none'): Promise<readonly ReportResult[]>;
+  /** Returns jobs that have not started to the queue, in this order, unless they have changed. */
+  handBack(jobs: readonly LiveJob[]): Promise<void>;
+}
+
+export interface Lease {
+  /** `unknown`: the cluster does not consider this incarnation alive. It never throws. */
+  renew(incarnation: Incarnation, timeoutMs: number): Promise<'renewed' | 'unknown' | 'unreachable'>;
+  /** False if this machine is the whole cluster, so that no other could declare it lost. */
+  canExpire(): boolean;
+}
+
+export type RevealedSecret =
+  { readonly kind: 'ready'; readonly value: string } | { readonly kind: 'missing'; readonly reason: string };
+
+export interface Secrets {
+  /** The current value, also if it was changed after the job was submitted. */
+  reveal(secret: Pick<Secret, 'project' | 'name'>): RevealedSecret;
+  /** The environment variables with which an attempt reaches the API. */
+  apiEnvironment(attempt: JobAttempt): Readonly<Record<string, string>>;
+}
+
+export type StoredCache = Pick<ContentName, 'project' | 'name' | 'digest' | 'bytes' | 'ttlMs'>;
+
+export interface CacheNames {
+  /** Finds at least the caches that were stored before the jobs of this machine were assigned. */
+  find(project: string, wanted: WantedName): Promise<ContentName | null>;
+  /** @throws Rejection; Fault */
+  set(cache: StoredCache, job: JobId): Promise<void>;
+  /** Delays the expiry of a cache. It returns at once and never fails. */
+  recordUse(cache: ContentName): void;
+}
+
+/** The registry of the cluster. */
+export interface ImageNames {
+  /** The manifest with this tag or digest. */
+  find(repository: Repository, reference: string): BlobName | null;
+  hasRepository(repository: Repository): boolean;
+}
+
+/** Images of other registries, which the cluster fetches and keeps as blobs. */
+export interface ImageMirror {
+  has(registry: string): boolean;
+  /** @param reference a tag or a digest */
+  manifest(
+    repository: MirroredRepository,
+    reference: string,
+  ): Promise<{ readonly name: BlobName; readonly bytes: Uint8Array; readonly manifest: Manifest }>;
+  /** Resolves once the cluster has the content. */
+  provide(repository: MirroredRepository, kind: 'manifest' | 'blob', name: BlobName): Promise<void>;
+}

@@ -1,0 +1,63 @@
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import { roomNow } from '../platform/fs/disk-room.ts';
+import { RunnerHost } from './attempts/runner-host.ts';
+import type { Control } from './control/control.ts';
+import { installCommandLine } from './files/install-command-line.ts';
+import { JobCaches, type JobCachesDependencies } from './files/job-caches.ts';
+import { JobCommandLine } from './files/job-command-line.ts';
+import { JobFiles, type JobFilesDependencies } from './files/job-files.ts';
+import { ClusterImages, type ClusterImagesDependencies } from './images/cluster-images.ts';
+import { JobImages } from './images/images.ts';
+import { openImageEngine } from './images/open-image-engine.ts';
+import { machineLabels, machineResources, type RunnerConfig } from './machine/machine.ts';
+import { createRunnerSupervisor } from './supervisor/supervisor.ts';
+
+/** How often it is checked whether images must be removed. */
+const IMAGE_WATCH_MS = 10_000;
+
+export interface WorkerDependencies extends Pick<JobFilesDependencies, 'findJob' | 'waits'> {
+  readonly control: Control;
+  readonly blobs: JobFilesDependencies['trees'] & JobCachesDependencies['blobs'] & ClusterImagesDependencies['blobs'];
+  readonly logger: Logger;
+  readonly registry: Registry;
+}
+
+export interface WorkerOptions extends RunnerConfig {
+  readonly dataDir: string;
+  readonly leaseMs: number;
+}
+
+/** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */
+export async function openWorker(
+  { control, blobs, findJob, waits, logger, registry }: WorkerDependencies,
+  options: WorkerOptions,
+  shutdown: AsyncDisposableStack,
+): Promise<RunnerHost> {
+  const { dataDir } = options;
+  const { level } = control.assignments;
+  const caches = new JobCaches({ trees: blobs, blobs, names: control.caches, logger });
+  const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, logger }, dataDir);
+  const images = new JobImages(
+    {
+      openEngine: openImageEngine,
+      registry: new ClusterImages({ names: control.images, mirror: control.mirror, blobs }),
+      secret: control.secrets.reveal,
+      waits,
+      room: roomNow,
+      logger,
+    },
+    options,
+  );
+  shutdown.adopt(
+    setInterval(() => void images.look(), IMAGE_WATCH_MS),
+    clearInterval,
+  );
+  const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir });
+  const commandLine = new JobCommandLine({ install: installCommandLine, logger }, options);
+  const host = new RunnerHost(
+    { ...control, supervisor, files, images, commandLine, logger },
+    { ...options, total: await machineResources(options, dataDir), labels: machineLabels(options) },
+  );
+  return shutdown.adopt(host, () => host.stop('keep'));
+}
