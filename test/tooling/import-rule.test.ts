@@ -14,17 +14,6 @@ interface Finding {
   readonly filename: string;
 }
 
-/** For each folder of `node/`, the others that it must not import. */
-const FORBIDDEN: Readonly<Record<string, readonly string[]>> = {
-  platform: ['runner', 'blobs', 'server', 'layers', 'cli'],
-  runner: ['blobs', 'server', 'layers', 'cli'],
-  blobs: ['runner', 'server', 'layers', 'cli'],
-  server: ['layers', 'cli'],
-  layers: ['cli'],
-  cli: ['layers'],
-};
-const PROGRAMS = Object.keys(FORBIDDEN);
-
 /** Path, source, and the rule that must object (null: none may). */
 const PLANTED: readonly (readonly [string, string, string | null])[] = [
   ['raft/ok.ts', `import { value } from './value.ts';\nexport const ok = value;\n`, null],
@@ -148,20 +137,11 @@ const PLANTED: readonly (readonly [string, string, string | null])[] = [
     'switch-exhaustiveness-check',
   ],
 
-  ...Object.entries(FORBIDDEN).flatMap(([importer, forbidden]) =>
-    PROGRAMS.filter((program) => program !== importer).flatMap((program) => {
-      const rule = forbidden.includes(program) ? 'no-restricted-imports' : null;
-      const source = `import type { Value } from '../${program}/value.ts';\nexport type Used = Value;\n`;
-      const lazy = `export const used = () => import('../../${program}/value.ts');\n`;
-      return [
-        [`node/${importer}/uses-${program}.ts`, source, rule] as const,
-        [`node/${importer}/inner/uses-${program}.ts`, lazy, rule] as const,
-      ];
-    }),
-  ),
-  ...PROGRAMS.map((name) => [`node/${name}/value.ts`, 'export type Value = number;\n', null] as const),
-  ['node/server/node.ts', `export const layers = () => import('../layers/value.ts');\n`, null],
-  ['node/blobs/blob-thread.ts', `export const layers = () => import('../layers/value.ts');\n`, null],
+  ['node/server/value.ts', 'export type Value = number;\n', null],
+  ['node/server/sleeps.ts', `export { setTimeout } from 'node:timers/promises';\n`, 'no-restricted-imports'],
+  ['node/pipelines/prints.ts', `export const bad = () => process.stdout.write('a');\n`, 'no-restricted-properties'],
+  ['node/test-runs/prints.ts', `export const bad = () => console.log('a');\n`, 'no-console'],
+  ['node/client/exits.ts', `export const bad = () => process.exit(1);\n`, 'no-restricted-properties'],
   [
     'node/layers/other/translation/reads.ts',
     `import { readFileSync } from 'node:fs';\nexport const bad = readFileSync;\n`,
@@ -210,11 +190,11 @@ describe('the import rule', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it.each(PLANTED.filter(([, , rule]) => rule !== null))('objects to %s', (path, _source, rule) => {
+  it.each(PLANTED.filter(([, , rule]) => rule !== null))('reports %s', (path, _source, rule) => {
     expect((found.get(path) ?? []).filter((code) => code.includes(rule ?? ''))).not.toEqual([]);
   });
 
-  it.each(PLANTED.filter(([, , rule]) => rule === null))('has nothing against %s', (path) => {
+  it.each(PLANTED.filter(([, , rule]) => rule === null))('allows %s', (path) => {
     expect(found.get(path) ?? []).toEqual([]);
   });
 });

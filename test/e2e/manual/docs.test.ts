@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { cleanEnvironment, NodeProcess } from '../../support/nodes/node-process.ts';
 import { killAllOf } from '../../support/processes.ts';
@@ -142,7 +142,7 @@ afterAll(async () => {
 async function follow(page: string, env: Readonly<Record<string, string>> = {}): Promise<void> {
   const { before = '', replace = {}, fails = [], prints = [] } = READERS[page] ?? {};
   const { http } = await node.requireFile();
-  const folder = join(temp.path, page.replace('docs/', ''));
+  const folder = join(temp.path, basename(page));
   await mkdir(join(folder, 'scripts'), { recursive: true });
   await writeFile(join(folder, 'scripts/quorate'), QUORATE_OF_READER);
   await chmod(join(folder, 'scripts/quorate'), 0o755);

@@ -63,7 +63,7 @@ async function setUp(shared: ConnectedNode | null = null) {
 }
 
 describe('the folder of an attempt without output', () => {
-  test('is reused for a later one, which finds it like new', async () => {
+  test('is reused for a later one, which finds it clean', async () => {
     const { node, spares, run, forget, read } = await setUp();
     const silent = await run({ command: ['sh', '-c', 'cat; sleep 0.1'], stdin: '' });
     expect(spares()).toHaveLength(1);
@@ -305,7 +305,7 @@ describe('the list of attempts without output', () => {
     const path = join(tempDataDir(), 'silent');
     const script = `
       import { execFileSync } from 'node:child_process';
-      import { openSilentList } from '${import.meta.resolve('../../../node/runner/silent-list.ts')}';
+      import { openSilentList } from '${import.meta.resolve('../../../../node/runner/folders/silent-list.ts')}';
       const list = openSilentList('${path}', { linesMax: 100 });
       const refused = [];
       for (const [at, name] of ${JSON.stringify([1, 2, 3, 4].map(name))}.entries()) {

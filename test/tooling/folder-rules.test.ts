@@ -1,0 +1,70 @@
+import { globSync, readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { crowdedFolders, folderCycles, forbiddenImports } from './folder-rules.ts';
+
+const ROOT = join(import.meta.dirname, '../..');
+const RELATIVE_IMPORT = /(?:from|import|import\(|new URL\()\s*'(\.[^']*\.[jt]s)'/g;
+
+const files = globSync('{raft,src,node,test,scripts,docs,deploy}/**', { cwd: ROOT, withFileTypes: true })
+  .filter((entry) => entry.isFile())
+  .map((entry) => relative(ROOT, join(entry.parentPath, entry.name)));
+const sources = files.filter((file) => /^(raft|src|node)\/.*\.ts$/.test(file) && !file.includes('/gen/'));
+const imports = new Map(sources.map((file) => [file, importsOf(file)]));
+
+function importsOf(file: string): string[] {
+  const text = readFileSync(join(ROOT, file), 'utf8');
+  return [...text.matchAll(RELATIVE_IMPORT)].map(([, target]) => join(dirname(file), target!));
+}
+
+describe('the project', () => {
+  it('is read with its static, lazy and type imports', () => {
+    expect(imports.get('node/layers/layers.ts')).toEqual(
+      expect.arrayContaining(['node/server/layer-port.ts', 'node/layers/registry/http-routes.ts']),
+    );
+  });
+
+  it('has only allowed imports', () => expect(forbiddenImports(imports)).toEqual([]));
+  it('has no folders that import each other', () => expect(folderCycles(imports)).toEqual([]));
+  it('has no folder with too many files', () => expect(crowdedFolders(files)).toEqual([]));
+});
+
+describe('the rules', () => {
+  it.each([
+    ['node/worker/attempts/a.ts', 'node/server/replica/b.ts'],
+    ['node/server/node.ts', 'node/layers/b.ts'],
+    ['node/server/node.ts', 'node/pipelines/b.ts'],
+    ['node/server/p2p/a.ts', 'node/server/replica/b.ts'],
+    ['node/server/http/a.ts', 'node/server/node.ts'],
+    ['node/server/http/a.ts', 'node/server/unlisted/b.ts'],
+    ['node/pipelines/a.ts', 'node/cli/b.ts'],
+    ['node/pipelines/a.ts', 'node/test-runs/b.ts'],
+    ['node/test-runs/a.ts', 'node/blobs/local/b.ts'],
+    ['node/client/a.ts', 'node/cli/b.ts'],
+    ['node/runner/a.ts', 'node/blobs/b.ts'],
+    ['node/blobs/a.ts', 'node/layers/b.ts'],
+    ['node/platform/a.ts', 'node/worker/b.ts'],
+    ['node/layers/a.ts', 'node/cli/b.ts'],
+    ['src/jobs/a.ts', 'src/state/b.ts'],
+    ['src/state/a.ts', 'raft/b.ts'],
+  ])('forbid %s to import %s', (file, target) => {
+    expect(forbiddenImports(new Map([[file, [target]]]))).toEqual([`${file} imports ${target}`]);
+  });
+
+  it('refuse a new part until it has a rule', () => {
+    expect(forbiddenImports(new Map([['node/new/a.ts', []]]))).toEqual(['node/new/a.ts is in no known part']);
+  });
+
+  it.each([
+    [{ 'p/a/1.ts': ['p/b/1.ts'], 'p/b/deep/2.ts': ['p/a/2.ts'] }, 'p/a → p/b → p/a'],
+    [{ 'p/1.ts': ['p/a/1.ts'], 'p/a/1.ts': ['p/2.ts'] }, 'p/. → p/a → p/.'],
+    [{ 'a/1.ts': ['b/1.ts'], 'b/2.ts': ['c/1.ts'], 'c/2.ts': ['a/2.ts'] }, 'a → b → c → a'],
+  ])('find the cycle in %j', (graph, cycle) => {
+    expect(folderCycles(new Map(Object.entries(graph)))).toEqual([cycle]);
+  });
+
+  it('allow 25 files in a folder', () => {
+    const names = Array.from({ length: 26 }, (_, at) => `src/jobs/${at}.ts`);
+    expect([crowdedFolders(names.slice(1)), crowdedFolders(names)]).toEqual([[], ['src/jobs has 26 files']]);
+  });
+});
