@@ -101,7 +101,7 @@ async function* filesOf(blobs: Blobs, entries: readonly TreeEntry[], format: str
   for (const entry of entries) {
     if (entry.kind !== 'file') continue;
     const stream = await readFile(blobs, entry.digest);
-    yield* (format === 'gzip' ? stream.pipe(createGzip()) : stream) as AsyncIterable<Uint8Array>;
+    yield* (format === 'gzip' ? stream.compose(createGzip()) : stream) as AsyncIterable<Uint8Array>;
   }
 }
 

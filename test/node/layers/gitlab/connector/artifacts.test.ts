@@ -152,3 +152,17 @@ it('a dependent job receives the contents of an archive, and equal files produce
   await expect(fetchFor('token')).rejects.toMatchObject({ code: 'invalidRequest' });
   await expect(fetchFor('other')).rejects.toMatchObject({ code: 'notFound' });
 });
+
+it.each(['zip', 'gzip', 'raw'])('an upload as %s fails if a blob cannot be read to its end', async (format) => {
+  const { blobs, root } = await outputs(LEFT);
+  const plan = { ...PLAN, format, paths: ['junit.xml'] };
+  const entries = await entriesOf(blobs, root, plan);
+  blobs.open = async () => ({
+    size: 4,
+    stream: (async function* () {
+      yield Buffer.from('<x');
+      throw new Error('the holder is gone');
+    })(),
+  });
+  await expect(buffer(uploadOf(blobs, entries, plan).body)).rejects.toThrow('the holder is gone');
+});
