@@ -12,12 +12,12 @@ import { roomNow } from '../platform/fs/disk-room.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { expectNotRemoved } from './cluster/removal.ts';
 import { expectNotWrong } from './recovery/wrong-state.ts';
+import { SYSTEM_RUNTIME } from './replica/runtime.ts';
 import { type DataFolder, openDataFolder } from './storage/data-folder.ts';
 import { removeInterrupted } from '../runner/attempts/recover.ts';
 import { removeFolder } from '../worker/images/own-user-namespace.ts';
 import { LogRoom } from './storage/log-room.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
-import { SYSTEM_RUNTIME } from './replica/system-runtime.ts';
 import { Reactions } from './reactions.ts';
 
 /** What every part of a running node stands on. */

@@ -7,7 +7,7 @@ import { formatAddress } from '../platform/net/address.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { LayerPort } from './layer-port.ts';
-import type { LevelRequest } from './p2p/member-messages.ts';
+import { decodeDispatchRequest, encodeDispatchAnswer } from './p2p/dispatch-messages.ts';
 import { createCluster, type CreatedTokens } from './cluster/founding.ts';
 import { handOver } from './cluster/hand-over.ts';
 import { createHttpServer, type HttpServer } from './http/server.ts';
@@ -124,10 +124,11 @@ async function compose(
 
 function answerPeers(foundation: Foundation, replica: Replica, services: Services): void {
   const { network, config } = foundation;
-  const { membership, duties, reader, execHere, blobs, upgrades, waits, comparison } = services;
-  const prepareLevel = (level: number, mode: LevelRequest): Promise<string | null> => upgrades.prepareHere(level, mode);
-  const answering = { replica, duties, blobs, waits, prepareLevel, comparison, rootJobs: hasRootJobs(config) };
-  network.handle('dispatch', (from, body) => answerDispatch(answering, from, body));
+  const { membership, reader, execHere } = services;
+  const answering = { ...services, replica, rootJobs: hasRootJobs(config) };
+  network.handle('dispatch', async (from, body) =>
+    encodeDispatchAnswer(await answerDispatch(answering, from, decodeDispatchRequest(body))),
+  );
   network.handleOpen((_from, body, signal) => answerOpen({ replica, reader }, body, signal));
   network.handleConnect((_from, body, stream) => execHere.answer(body, stream));
   const { accessNotes } = services.core;

@@ -1,13 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { initialConfiguration } from './cluster/founding.ts';
-import { REPLICA_LIMITS, REPLICA_TIMES } from './replica/limits.ts';
+import { raftOptions, REPLICA_LIMITS, REPLICA_TIMES } from './replica/limits.ts';
 import { registerReplicaMetrics } from './replica/metrics.ts';
-import { raftOptions } from './replica/options.ts';
 import { Replica } from './replica/replica.ts';
+import { SYSTEM_RUNTIME } from './replica/runtime.ts';
 import { openLogStore } from './storage/log-store.ts';
 import { createSnapshotInbox } from './storage/snapshot-inbox.ts';
 import { openStateStore } from './storage/state-store.ts';
-import { SYSTEM_RUNTIME } from './replica/system-runtime.ts';
 import type { Foundation } from './foundation.ts';
 
 export async function openReplica(foundation: Foundation, shutdown: AsyncDisposableStack): Promise<Replica> {

@@ -14,7 +14,7 @@ import { levelOf } from '../../src/state/tables/cluster-level.ts';
 import { jobsOnRunner } from '../../src/state/tables/queries.ts';
 import { type ClusterState, isLive } from '../../src/state/tables/state.ts';
 import type { Assignments, CacheNames, EndedEvent, ImageNames, Lease, ReportSink } from '../worker/control/control.ts';
-import type { DispatchAnswer } from './p2p/dispatch-messages.ts';
+import type { Renewal } from './p2p/dispatch-messages.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { renewAtLeader } from './p2p/renew-at-leader.ts';
 import { NameUses } from './replica/name-uses.ts';
@@ -76,7 +76,7 @@ export interface LeaseDependencies {
   readonly network: Pick<PeerNetwork, 'request'>;
   readonly logger: Logger;
   /** Renews the lease while this node is the leader. */
-  readonly renewHere: (incarnation: Incarnation) => DispatchAnswer;
+  readonly renewHere: (incarnation: Incarnation) => Renewal;
 }
 
 export function leaseAtLeader({ replica, renewHere, ...access }: LeaseDependencies): Lease {

@@ -1,6 +1,6 @@
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { Control } from '../worker/control/control.ts';
-import { imagesFolder } from '../worker/images/images-folder.ts';
+import { imagesFolder } from '../worker/images/image-engine.ts';
 import { removeTemporaryImages } from '../worker/images/open-image-engine.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
 import { openWorker } from '../worker/open-worker.ts';

@@ -1,5 +1,5 @@
 import { type MessagePort, type Transferable, Worker } from 'node:worker_threads';
-import type { Logger } from 'pino';
+import type { Logger, Level } from 'pino';
 import type {
   BlobCall,
   BlobResults,
@@ -42,12 +42,12 @@ const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 /** The main thread's client of the blob store: it starts the blob thread and forwards requests to it. */
 export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror {
   readonly uploads: BlobUploads = {
-    begin: () => this.#ask({ method: 'beginUpload' }).answer,
+    begin: () => this.#call({ method: 'beginUpload' }),
     append: (upload, at, source) => this.#send({ method: 'appendUpload', upload, at }, source),
-    size: (upload) => this.#ask({ method: 'uploadSize', upload }).answer,
+    size: (upload) => this.#call({ method: 'uploadSize', upload }),
     finish: (upload, name, { keepUntil = null } = {}) =>
-      this.#ask({ method: 'finishUpload', upload, name, keepUntil }).answer,
-    drop: async (upload) => void (await this.#ask({ method: 'dropUpload', upload }).answer),
+      this.#call({ method: 'finishUpload', upload, name, keepUntil }),
+    drop: async (upload) => void (await this.#call({ method: 'dropUpload', upload })),
   };
   readonly #worker: Worker;
   readonly #logger: Logger;
@@ -111,11 +111,11 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   }
 
   async putFile(name: BlobName, path: string, { keepUntil }: Pick<PutRequest, 'keepUntil'> = {}): Promise<PutResult> {
-    return await this.#ask({ method: 'putFile', name, path, keepUntil: keepUntil ?? null }).answer;
+    return await this.#call({ method: 'putFile', name, path, keepUntil: keepUntil ?? null });
   }
 
   async open(name: BlobName, range: ByteRange = WHOLE): Promise<Blob> {
-    const { id, answer } = this.#ask({ method: 'open', name, range });
+    const { id, answer } = this.#start({ method: 'open', name, range });
     const stream = this.#streams.receive(id);
     try {
       return { size: (await answer).size, stream };
@@ -126,30 +126,30 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   }
 
   async stat(name: BlobName): Promise<{ readonly size: number } | null> {
-    return await this.#ask({ method: 'stat', name }).answer;
+    return await this.#call({ method: 'stat', name });
   }
 
   async missing(names: readonly WantedBlob[]): Promise<readonly BlobName[]> {
-    return await this.#ask({ method: 'missing', names }).answer;
+    return await this.#call({ method: 'missing', names });
   }
 
   async fetch(names: readonly BlobName[]): Promise<void> {
-    await this.#ask({ method: 'fetch', names }).answer;
+    await this.#call({ method: 'fetch', names });
   }
 
   /** Reports which trees unfinished jobs need. Their blobs are not evicted. */
   async need(change: NeededChange): Promise<void> {
-    await this.#ask({ method: 'need', change }).answer;
+    await this.#call({ method: 'need', change });
   }
 
   /** @param members all but this node */
   async setMembers(members: readonly BlobMember[], selfLeaves: boolean): Promise<void> {
-    await this.#ask({ method: 'members', members, selfLeaves }).answer;
+    await this.#call({ method: 'members', members, selfLeaves });
   }
 
   /** Returns the address at which this node accepts blobs, and starts to listen there. */
   async bulkAddresses(): Promise<BulkAddresses> {
-    return await this.#ask({ method: 'bulkAddresses' }).answer;
+    return await this.#call({ method: 'bulkAddresses' });
   }
 
   /**
@@ -157,7 +157,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
    * remains.
    */
   async handOver(): Promise<HandOver> {
-    return await this.#ask({ method: 'handOver' }).answer;
+    return await this.#call({ method: 'handOver' });
   }
 
   async materialise(
@@ -167,8 +167,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     sharing: InputSharing = 'shared',
   ): Promise<void> {
     signal.throwIfAborted();
-    const { id, answer } = this.#ask({ method: 'materialise', parts, folder, sharing });
-    const abandon = (): void => void this.#ask({ method: 'abandon', call: id }).answer.catch(() => undefined);
+    const { id, answer } = this.#start({ method: 'materialise', parts, folder, sharing });
+    const abandon = (): void => void this.#call({ method: 'abandon', call: id }).catch(() => undefined);
     signal.addEventListener('abort', abandon);
     try {
       await answer;
@@ -178,36 +178,36 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   }
 
   async keep(places: OutputPlaces): Promise<Outputs | null> {
-    return await this.#ask({ method: 'keep', places }).answer;
+    return await this.#call({ method: 'keep', places });
   }
 
   async checkDisk(removable: readonly string[] = []): Promise<number> {
-    return await this.#ask({ method: 'checkDisk', removable }).answer;
+    return await this.#call({ method: 'checkDisk', removable });
   }
 
   /** @param core answers at this side what the edge asks. @throws as `listenError` */
   async serveGrpc(options: GrpcEdgeOptions, core: MessagePort): Promise<{ readonly port: number }> {
-    return await this.#ask({ method: 'serveGrpc', options, core }, [core]).answer;
+    return await this.#call({ method: 'serveGrpc', options, core }, [core]);
   }
 
   async packLogs(folder: string, attempts: readonly AttemptKey[]): Promise<LogPack> {
-    return await this.#ask({ method: 'packLogs', folder, attempts }).answer;
+    return await this.#call({ method: 'packLogs', folder, attempts });
   }
 
   async resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName> {
-    return await this.#ask({ method: 'resolveTag', repository, tag }).answer;
+    return await this.#call({ method: 'resolveTag', repository, tag });
   }
 
   async provide(content: MirroredContent): Promise<void> {
-    await this.#ask({ method: 'provide', content }).answer;
+    await this.#call({ method: 'provide', content });
   }
 
   async figures(): Promise<BlobFigures> {
-    return await this.#ask({ method: 'figures' }).answer;
+    return await this.#call({ method: 'figures' });
   }
 
   async close(): Promise<void> {
-    if (this.#gone === null) await this.#ask({ method: 'close' }).answer;
+    if (this.#gone === null) await this.#call({ method: 'close' });
     // An unfinished stream must not delay the end of the thread.
     await this.#worker.terminate();
     await this.#exited;
@@ -217,7 +217,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     call: Call,
     source: AsyncIterable<Uint8Array>,
   ): Promise<BlobResults[Call['method']]> {
-    const { id, answer } = this.#ask(call);
+    const { id, answer } = this.#start(call);
     let failure: unknown = null;
     void this.#streams.send(id, gathered(source)).then((thrown) => (failure = thrown));
     try {
@@ -231,7 +231,11 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     }
   }
 
-  #ask<Call extends BlobCall>(
+  #call<Call extends BlobCall>(call: Call, transfer: Transferable[] = []): Promise<BlobResults[Call['method']]> {
+    return this.#start(call, transfer).answer;
+  }
+
+  #start<Call extends BlobCall>(
     call: Call,
     transfer: Transferable[] = [],
   ): { readonly id: number; readonly answer: Promise<BlobResults[Call['method']]> } {
@@ -285,15 +289,9 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
 
   #log(line: string): void {
     const { level, time: _time, msg = '', ...fields } = JSON.parse(line) as Record<string, unknown>;
-    const method = LOG_METHODS.get(Number(level)) ?? 'info';
+    const method = LOG_METHODS[Number(level)] ?? 'info';
     this.#logger[method](fields, String(msg));
   }
 }
 
-const LOG_METHODS = new Map<number, 'trace' | 'debug' | 'info' | 'warn' | 'error'>([
-  [10, 'trace'],
-  [20, 'debug'],
-  [30, 'info'],
-  [40, 'warn'],
-  [50, 'error'],
-]);
+const LOG_METHODS: Readonly<Record<number, Level>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };

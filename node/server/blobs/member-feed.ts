@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { decodeBulkAddresses, encodeDispatchRequest } from '../p2p/dispatch-messages.ts';
+import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { KnownMembers } from '../cluster/membership.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { BlobMember } from '../../blobs/peers/holders.ts';
@@ -86,8 +86,7 @@ export class MemberFeed {
   async #askNow(peer: NodeId): Promise<BulkAddresses | null> {
     const { network, logger } = this.#parts;
     try {
-      const question = encodeDispatchRequest({ kind: 'getBulkAddresses' });
-      return decodeBulkAddresses(await network.request(peer, 'dispatch', question, { timeoutMs: ASK_TIMEOUT_MS }));
+      return await dispatch(network, peer, { kind: 'getBulkAddresses' }, ASK_TIMEOUT_MS);
     } catch (error) {
       logger.debug({ peer, err: error }, 'could not fetch the bulk addresses of a member; trying again');
       return null;

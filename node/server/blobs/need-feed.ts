@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import { sleep } from '../../../src/async/sleep.ts';
+import { retry } from '../../../src/async/retry.ts';
 import type { ContentName } from '../../../src/content/names/content-name.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
@@ -51,16 +51,17 @@ export class NeedFeed {
   /** Starts the feed. No blob is evicted before the feed has caught up. */
   async start(): Promise<void> {
     const { replica, logger } = this.#dependencies;
-    while (!this.#stopped) {
-      try {
-        await replica.barrier();
-        this.#count();
-        return;
-      } catch (error) {
-        logger.debug({ err: error }, 'could not determine which blobs are needed; trying again');
-        await sleep(RETRY_MS);
-      }
-    }
+    const catchUp = async (): Promise<void> => {
+      if (this.#stopped) return;
+      await replica.barrier();
+      this.#count();
+    };
+    await retry(catchUp, {
+      delayMs(err) {
+        logger.debug({ err }, 'could not determine which blobs are needed; trying again');
+        return RETRY_MS;
+      },
+    });
   }
 
   stop(): void {

@@ -1,4 +1,5 @@
 import { v7 as uuidv7 } from 'uuid';
+import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Configuration } from '../../../raft/types.ts';
@@ -135,7 +136,7 @@ export async function createCluster(
   auth: 'required' | 'loopbackOpen',
 ): Promise<CreatedTokens | null> {
   const { folder, replica, network, founding } = parts;
-  if (!isOnlyMember(replica.consensus.configuration, network.self)) return null;
+  if ([...membersOf(replica.consensus.configuration)].some((id) => id !== network.self)) return null;
   await replica.barrier();
   if (replica.state.cluster !== null) return null;
   const adminToken = await once(folder, ADMIN_TOKEN, () => formatToken(makeToken()));
@@ -160,10 +161,6 @@ export async function createCluster(
     ]),
   );
   return { adminToken, joinToken };
-}
-
-function isOnlyMember({ voters, outgoing, learners, learnersNext }: Configuration, self: NodeId): boolean {
-  return [...voters, ...outgoing, ...learners, ...learnersNext].every((id) => id === self);
 }
 
 export function formatJoinToken(

@@ -1,7 +1,8 @@
 import { z } from 'zod';
+import { isVoter, membersOf } from '../../../raft/membership.ts';
 import { isDenial } from '../../../src/access/audit/denial.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { sleep } from '../../../src/async/sleep.ts';
+import { retry } from '../../../src/async/retry.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../src/base/ids.ts';
 import { levelOf, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
@@ -15,7 +16,7 @@ import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { hashSecret } from '../identity/token-service.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 
-const CHANGE_TRIES = 50;
+const CHANGE_RETRIES = 49;
 const CHANGE_PAUSE_MS = 200;
 
 const SECRET_MAX = 256;
@@ -130,25 +131,22 @@ async function removeFormer(replica: Replica, former: NodeId): Promise<void> {
 
 /** Retries, because only one membership change can be in progress and another node may be making one. */
 async function changeRole(replica: Replica, node: NodeId, role: 'learner' | 'none'): Promise<void> {
-  for (let tries = 1; ; tries += 1) {
-    try {
-      if (isMember(replica, node) === (role === 'learner')) return;
-      await replica.changeMembership(node, role);
-      return;
-    } catch (error) {
-      const passing = error instanceof Fault || (error instanceof Rejection && error.code === 'changeInProgress');
-      if (!passing || tries === CHANGE_TRIES) throw error;
-      await sleep(CHANGE_PAUSE_MS);
-    }
-  }
+  const change = async (): Promise<void> => {
+    if (isMember(replica, node) !== (role === 'learner')) await replica.changeMembership(node, role);
+  };
+  await retry(change, {
+    delayMs(error, retries) {
+      const isTransient = error instanceof Fault || (error instanceof Rejection && error.code === 'changeInProgress');
+      return isTransient && retries < CHANGE_RETRIES ? CHANGE_PAUSE_MS : null;
+    },
+  });
 }
 
 /**
  * A voter has run before. If its log is gone, it may have forgotten a vote, so it must not return with the same ID.
  */
 function refuseVoter(replica: Replica, node: NodeId): void {
-  const { voters, outgoing } = replica.consensus.configuration;
-  if (![...voters, ...outgoing].includes(node)) return;
+  if (!isVoter(replica.consensus.configuration, node)) return;
   throw new Rejection('joinRefused', 'the cluster has a voter with the key of this node: use an empty data folder');
 }
 
@@ -163,6 +161,5 @@ function refuseOlder(replica: Replica, version: string): void {
 }
 
 function isMember(replica: Replica, node: NodeId): boolean {
-  const { voters, outgoing, learners, learnersNext } = replica.consensus.configuration;
-  return [...voters, ...outgoing, ...learners, ...learnersNext].includes(node);
+  return membersOf(replica.consensus.configuration).has(node);
 }

@@ -3,13 +3,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { InputWaits } from '../../worker/files/input-waits.ts';
 import type { MemberPosition, MemberReport } from '../p2p/member-messages.ts';
-import {
-  decodeAttemptWait,
-  decodeHandOver,
-  decodeMemberPosition,
-  decodeMemberReport,
-  encodeDispatchRequest,
-} from '../p2p/dispatch-messages.ts';
+import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 
@@ -42,13 +36,7 @@ export class MemberInquiry {
     const { leader } = replica;
     if (leader === null) throw new Fault('noLeader', 'no leader is known at this node');
     const report =
-      leader === self
-        ? reportHere()
-        : decodeMemberReport(
-            await network.request(leader, 'dispatch', encodeDispatchRequest({ kind: 'reportMembers' }), {
-              timeoutMs: REPORT_MS,
-            }),
-          );
+      leader === self ? reportHere() : await dispatch(network, leader, { kind: 'reportMembers' }, REPORT_MS);
     if (report === null) throw new Fault('notLeader', 'the leader has only just been elected; try again');
     return report;
   }
@@ -61,8 +49,7 @@ export class MemberInquiry {
     const { network } = this.#parts;
     if (!network.connected().includes(id)) return 0;
     try {
-      const request = encodeDispatchRequest({ kind: 'handOverBlobs' });
-      return decodeHandOver(await network.request(id, 'dispatch', request, { timeoutMs: HAND_OVER_MS })).left;
+      return (await dispatch(network, id, { kind: 'handOverBlobs' }, HAND_OVER_MS)).left;
     } catch (error) {
       if (error instanceof Rejection && error.code === 'invalidRequest') return 0;
       throw error;
@@ -74,10 +61,11 @@ export class MemberInquiry {
     const { self, network, waits } = this.#parts;
     if (runner === self) return waits.reasonOf(attempt);
     if (!network.connected().includes(runner)) return null;
-    const request = encodeDispatchRequest({ kind: 'getAttemptWait', ...attempt });
     // Members of earlier versions answer `invalidRequest`.
-    const answer = await network.request(runner, 'dispatch', request, { timeoutMs: ATTEMPT_MS }).catch(() => null);
-    return answer === null ? null : decodeAttemptWait(answer).reason;
+    const answer = await dispatch(network, runner, { kind: 'getAttemptWait', ...attempt }, ATTEMPT_MS).catch(
+      () => null,
+    );
+    return answer?.reason ?? null;
   }
 
   /** The log positions of the members; those that do not answer soon are left out. */
@@ -85,11 +73,9 @@ export class MemberInquiry {
     const { network } = this.#parts;
     const connected = new Set(network.connected());
     const asked = of.filter((id) => connected.has(id));
-    const request = encodeDispatchRequest({ kind: 'getPosition' });
     const positions = new Map<NodeId, MemberPosition>();
     const ask = async (id: NodeId): Promise<void> => {
-      const answer = await network.request(id, 'dispatch', request, { timeoutMs: POSITION_MS });
-      const { date, rootJobs = false, ...position } = decodeMemberPosition(answer);
+      const { date, rootJobs = false, ...position } = await dispatch(network, id, { kind: 'getPosition' }, POSITION_MS);
       positions.set(id, { ...position, clock: date === undefined ? null : date - performance.now(), rootJobs });
     };
     await Promise.allSettled(asked.map(ask));

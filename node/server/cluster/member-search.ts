@@ -13,15 +13,19 @@ export const MEMBER_SEARCH_TIMES = {
   keptMs: 60_000,
 } as const;
 
+export interface MemberSearchDependencies {
+  readonly replica: Pick<Replica, 'leader' | 'askMembers'>;
+  readonly network: Pick<PeerNetwork, 'connected'>;
+  readonly logger: Logger;
+}
+
 /**
  * Finds the current members for a node that was offline while they changed. Such a node may consider the leader
  * unknown, reject its messages and never receive the change. Without a leader, it therefore asks its connected peers
  * for their members, one peer at a time.
  */
 export class MemberSearch {
-  readonly #replica: Pick<Replica, 'leader' | 'askMembers'>;
-  readonly #network: Pick<PeerNetwork, 'connected'>;
-  readonly #logger: Logger;
+  readonly #parts: MemberSearchDependencies;
   readonly #found: (members: KnownMembers) => void;
   #reported: KnownMembers = new Map();
   #leaderSeenAt = performance.now();
@@ -31,17 +35,8 @@ export class MemberSearch {
   #timer: NodeJS.Timeout | null = null;
 
   /** @param found called with all reported members whenever they change */
-  constructor(
-    dependencies: {
-      readonly replica: Pick<Replica, 'leader' | 'askMembers'>;
-      readonly network: Pick<PeerNetwork, 'connected'>;
-      readonly logger: Logger;
-    },
-    found: (members: KnownMembers) => void,
-  ) {
-    this.#replica = dependencies.replica;
-    this.#network = dependencies.network;
-    this.#logger = dependencies.logger;
+  constructor(dependencies: MemberSearchDependencies, found: (members: KnownMembers) => void) {
+    this.#parts = dependencies;
     this.#found = found;
   }
 
@@ -57,7 +52,7 @@ export class MemberSearch {
 
   #review(): void {
     const now = performance.now();
-    const { leader } = this.#replica;
+    const { leader } = this.#parts.replica;
     if (leader !== null) {
       this.#leaderSeenAt = now;
       if (now - this.#reportedAt > MEMBER_SEARCH_TIMES.keptMs) this.#keepOnly(leader);
@@ -74,27 +69,30 @@ export class MemberSearch {
   }
 
   async #ask(): Promise<void> {
-    const connected = this.#network.connected();
+    const connected = this.#parts.network.connected();
     const peer = connected[this.#asked % connected.length];
     if (peer === undefined || this.#state === 'asking') return;
     this.#asked += 1;
     this.#state = 'asking';
     try {
-      this.#take(peer, await this.#replica.askMembers(peer));
+      this.#take(peer, await this.#parts.replica.askMembers(peer));
     } catch (error) {
-      this.#logger.debug({ peer, err: error }, 'could not fetch the member list from a peer');
+      this.#parts.logger.debug({ peer, err: error }, 'could not fetch the member list from a peer');
     }
     this.#state = 'idle';
   }
 
   #take(peer: NodeId, members: KnownMembers): void {
-    if (this.#timer === null || this.#replica.leader !== null) return;
+    if (this.#timer === null || this.#parts.replica.leader !== null) return;
     this.#reportedAt = performance.now();
     const before = [...this.#reported].filter(([id]) => !members.has(id));
     const all = new Map([...members, ...before].slice(0, LIMITS.members));
     const unknown = [...all.keys()].filter((id) => !this.#reported.has(id));
     if (unknown.length > 0)
-      this.#logger.info({ peer, members: unknown }, 'received unknown members from a peer while no leader is known');
+      this.#parts.logger.info(
+        { peer, members: unknown },
+        'received unknown members from a peer while no leader is known',
+      );
     this.#update(all);
   }
 

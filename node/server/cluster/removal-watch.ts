@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { membersOf } from '../../../raft/membership.ts';
 import type { Configuration } from '../../../raft/types.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { requestStanding } from './joining.ts';
@@ -58,9 +59,8 @@ export class RemovalWatch {
   }
 
   /** @param configuration a committed one */
-  configurationChanged({ voters, outgoing, learners, learnersNext }: Configuration): void {
-    const holdsSelf = [voters, outgoing, learners, learnersNext].some((nodes) => nodes.includes(this.#parts.self));
-    if (holdsSelf) this.#member = 'was';
+  configurationChanged(configuration: Configuration): void {
+    if (membersOf(configuration).has(this.#parts.self)) this.#member = 'was';
     else if (this.#member === 'was') this.#removed();
   }
 

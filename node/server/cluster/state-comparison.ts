@@ -3,7 +3,7 @@ import type { Index } from '../../../raft/types.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { VERSION } from '../../platform/version.ts';
 import { differingTables, type TableDigests } from './compare-digests.ts';
-import { decodeReportedDigest, encodeDispatchRequest } from '../p2p/dispatch-messages.ts';
+import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ReportedDigest } from '../p2p/member-messages.ts';
@@ -52,9 +52,7 @@ export class StateComparison {
     if (member === self) return this.digestHere(index).digest;
     if (!network.connected().includes(member)) return 'none';
     try {
-      const request = encodeDispatchRequest({ kind: 'getStateDigest', index });
-      const answer = await network.request(member, 'dispatch', request, { timeoutMs: REQUEST_MS });
-      const { version, digest } = decodeReportedDigest(answer);
+      const { version, digest } = await dispatch(network, member, { kind: 'getStateDigest', index }, REQUEST_MS);
       return version === VERSION ? digest : 'none';
     } catch (error) {
       logger.debug({ member, err: error }, 'a member did not return the digest of its state');
@@ -67,8 +65,7 @@ export class StateComparison {
     const { self, network, logger } = this.#parts;
     if (member === self) return this.reportHere(index, majority);
     try {
-      const request = encodeDispatchRequest({ kind: 'reportWrongState', index, majority });
-      await network.request(member, 'dispatch', request, { timeoutMs: REQUEST_MS });
+      await dispatch(network, member, { kind: 'reportWrongState', index, majority }, REQUEST_MS);
     } catch (error) {
       logger.warn({ member, err: error }, 'a member with a wrong state was not reached; it is compared again');
     }

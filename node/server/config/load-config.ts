@@ -3,13 +3,13 @@ import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';
 import { DEFAULT_TIMING, type NodeConfig, type TimingConfig } from './config.ts';
 import { readLastStart, resolveAddress, type ServiceName } from './last-start.ts';
-import { readTls } from './read-tls.ts';
-import type { RawSettings, Settings } from './settings.ts';
+import { FLAG_OF, type RawSettings, type Settings } from './settings.ts';
 import { checkEnvironment, checkFile, checkFlags } from './sources.ts';
 
 export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
@@ -115,9 +115,7 @@ function runnerOf(settings: Settings): RunnerConfig | null {
 /** @throws Rejection `invalidRequest` */
 function checkJobUser(user: string): string {
   if (process.getuid?.() !== 0) {
-    throw new Rejection('invalidRequest', 'only a node that runs as root can run jobs as another user', {
-      field: '--job-user',
-    });
+    refuse('--job-user', 'only a node that runs as root can run jobs as another user');
   }
   findJobAccount(user);
   return user;
@@ -171,4 +169,25 @@ function checkTogether(config: NodeConfig): void {
 
 function refuse(field: string, message: string): never {
   throw new Rejection('invalidRequest', message, { field });
+}
+
+/** The settings that name the files of a service. */
+const SETTINGS_OF = {
+  http: { certificateFile: 'httpTlsCert', keyFile: 'httpTlsKey' },
+  grpc: { certificateFile: 'grpcTlsCert', keyFile: 'grpcTlsKey' },
+} as const;
+
+/** @throws Rejection `invalidRequest` if only one file is given, or if they are not a certificate and its key */
+async function readTls(settings: Settings, service: keyof typeof SETTINGS_OF): Promise<TlsConfig | null> {
+  const names = SETTINGS_OF[service];
+  const { [names.certificateFile]: certificateFile, [names.keyFile]: keyFile } = settings;
+  if (certificateFile === undefined && keyFile === undefined) return null;
+  if (certificateFile === undefined || keyFile === undefined) {
+    const flag = FLAG_OF[certificateFile === undefined ? names.certificateFile : names.keyFile];
+    refuse(flag, `${flag}: ${FLAG_OF[names.certificateFile]} and ${FLAG_OF[names.keyFile]} must be set together`);
+  }
+  const reading = await readTlsFiles({ certificateFile, keyFile });
+  if (reading.kind !== 'unusable') return reading.tls;
+  const flag = FLAG_OF[names[reading.file]];
+  return refuse(flag, `${flag}: ${reading.reason}`);
 }

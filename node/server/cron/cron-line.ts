@@ -2,6 +2,7 @@ import { Cron } from 'croner';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { createLru } from '../../platform/lru.ts';
 
 /**
  * What a cron line means: times, in a time zone. It stands outside of the replicated state, since the rules of time zones
@@ -14,26 +15,20 @@ export interface CronLine {
   last(until: Timestamp): Timestamp | null;
 }
 
-/** Lines that are held ready, those used last. */
-const HELD_LINES = 1000;
+const CACHED_LINES = 1000;
 const NICKNAME = /^@[a-z]+$/i;
 const FIELDS_MIN = 5;
 const FIELDS_MAX = 7;
 
-/** Reads cron lines, and holds those ready that it was asked for last. */
+/** Parses cron lines, and caches the most recently used ones. */
 export class CronLines {
-  readonly #held = new Map<string, CronLine>();
+  readonly #cache = createLru<string, CronLine>(CACHED_LINES);
 
   /** @throws Rejection `invalidCron`, `unknownTimeZone` */
   read(cron: string, timeZone: string): CronLine {
     const key = `${timeZone} ${cron}`;
-    const line = this.#held.get(key) ?? readLine(cron, timeZone);
-    this.#held.delete(key);
-    this.#held.set(key, line);
-    for (const oldest of this.#held.keys()) {
-      if (this.#held.size <= HELD_LINES) break;
-      this.#held.delete(oldest);
-    }
+    const line = this.#cache.get(key) ?? readLine(cron, timeZone);
+    this.#cache.set(key, line);
     return line;
   }
 

@@ -1,4 +1,4 @@
-import { type AddressInfo, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { type Address, formatAddress } from '../../platform/net/address.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
@@ -69,8 +69,9 @@ export async function createHttpServer(dependencies: HttpDependencies, options: 
   });
   const bound = app.fastify.server.address();
   assert(bound !== null && typeof bound === 'object', 'a TCP server has an address');
-  app.bind({ host: options.address.host, port: bound.port });
-  const address = addressOf(options.address.host, bound);
+  // The configured name is kept, because other machines may not reach the address that it resolves to.
+  const address = { host: options.address.host, port: bound.port };
+  app.bind(address);
   logger.info({ address }, 'http server listening');
   return {
     address,
@@ -107,9 +108,4 @@ function hostnameOf(url: string): string {
 
 function hostOf(options: HttpOptions): string {
   return `${options.address.host}:${options.address.port}`;
-}
-
-/** The configured name is kept, because other machines may not reach the address that it resolves to. */
-function addressOf(host: string, bound: AddressInfo): Address {
-  return { host, port: bound.port };
 }

@@ -24,6 +24,11 @@ export interface RefusedRequest {
 /** What a client does that changes no state. */
 export type NotedAction = Pick<Access, 'action' | 'kind' | 'objects' | 'project'>;
 
+export interface AccessNotesDependencies {
+  readonly replica: Pick<Replica, 'state' | 'propose'>;
+  readonly logger: Pick<Logger, 'warn'>;
+}
+
 export interface AccessNotesOptions {
   /** How long refusals are collected before they are proposed. */
   readonly gatherMs: number;
@@ -53,13 +58,7 @@ export class AccessNotes {
   #timer: NodeJS.Timeout | null = null;
   #stopped = false;
 
-  constructor(
-    {
-      replica,
-      logger,
-    }: { readonly replica: Pick<Replica, 'state' | 'propose'>; readonly logger: Pick<Logger, 'warn'> },
-    options = OPTIONS,
-  ) {
+  constructor({ replica, logger }: AccessNotesDependencies, options = OPTIONS) {
     this.#replica = replica;
     this.#logger = logger;
     this.#options = options;

@@ -13,7 +13,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
-import type { ClusterState } from '../../../src/state/tables/state.ts';
+import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { JobTokens } from './job-tokens.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
@@ -193,7 +193,7 @@ const LOCAL: Identity['principal'] = { id: 'local', token: null, kind: 'local' }
 
 function isCurrent({ jobs }: Replica['state'], { id, attempt }: JobAttempt): boolean {
   const job = jobs.get(id);
-  return (job?.state === 'assigned' || job?.state === 'running') && job.current.attempt === attempt;
+  return job !== undefined && isLive(job) && job.current.attempt === attempt;
 }
 
 function isSame(a: string, b: string): boolean {

@@ -9,9 +9,10 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { LoadOf } from '../../../src/scheduling/measured-load.ts';
 import { CronLines } from '../cron/cron-line.ts';
-import { Clock } from './clock.ts';
+import { createDeadlineTimer } from './deadline-timer.ts';
 import { decidesAboutQueuedJobs } from './decides-about-queued-jobs.ts';
-import { Firer, type FirerDependencies } from './firer.ts';
+import type { DueTimer } from './due-timer.ts';
+import { createScheduleTimer, type ScheduleTimerDependencies } from './schedule-timer.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import { Leases } from './leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
@@ -33,7 +34,7 @@ export interface LeaderDutiesDependencies {
   readonly compareClocks: () => Promise<void>;
   /** The measured load of machines, which may be higher than the state says. */
   readonly loadOf: LoadOf;
-  readonly room: FirerDependencies['room'];
+  readonly room: ScheduleTimerDependencies['room'];
   readonly prepareLevel: UpgraderDependencies['prepare'];
   readonly comparison: StateComparerDependencies['members'];
 }
@@ -46,9 +47,9 @@ export class LeaderDuties {
   readonly #parts: LeaderDutiesDependencies;
   readonly #replica: Replica;
   readonly #placer: Placer;
-  readonly #clock: Clock;
+  readonly #deadlines: DueTimer;
   readonly #logTime: LogTime;
-  readonly #firer: Firer;
+  readonly #schedules: DueTimer;
   readonly #purger: Purger;
   readonly #voters: Voters;
   readonly upgrader: Upgrader;
@@ -61,9 +62,9 @@ export class LeaderDuties {
     this.#parts = dependencies;
     this.#replica = replica;
     this.#placer = new Placer({ replica, logger, loadOf });
-    this.#clock = new Clock({ replica, clock, logger });
+    this.#deadlines = createDeadlineTimer({ replica, clock, logger });
     this.#logTime = new LogTime({ replica, clock, logger });
-    this.#firer = new Firer({ replica, clock, logger, lines: new CronLines(), room }, LEADER_LIMITS);
+    this.#schedules = createScheduleTimer({ replica, clock, logger, lines: new CronLines(), room }, LEADER_LIMITS);
     this.#purger = new Purger(
       { replica, clock, logger },
       { finalJobs: LIMITS.finalJobs, batch: LEADER_LIMITS.purgesPerRound },
@@ -107,8 +108,8 @@ export class LeaderDuties {
     if (this.#timer === null) return;
     if (events.some(decidesAboutQueuedJobs)) this.#placer.wake();
     if (events.some(({ kind }) => kind === 'node')) void this.#voters.review();
-    this.#clock.review();
-    this.#firer.review();
+    this.#deadlines.review();
+    this.#schedules.review();
     this.#purger.changed(events);
   }
 
@@ -116,7 +117,7 @@ export class LeaderDuties {
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;
     const { leases, upgrader } = this;
-    const timed = [this.#logTime, this.#clock, this.#firer, this.#purger];
+    const timed = [this.#logTime, this.#deadlines, this.#schedules, this.#purger];
     for (const duty of [this.#placer, ...timed, this.#comparer, upgrader, this.#voters, leases]) duty.stop();
   }
 
@@ -135,7 +136,7 @@ export class LeaderDuties {
     if (!clock.isCompared) await compareClocks();
     await this.#logTime.review();
     if (this.#timer !== tenure) return;
-    for (const duty of [this.#clock, this.#firer, this.#purger]) duty.start();
+    for (const duty of [this.#deadlines, this.#schedules, this.#purger]) duty.start();
   }
 
   #review(): void {

@@ -30,7 +30,7 @@ export const LEADER_TIMES = {
    * How often the time is read while something waits for it: it may jump, and timers stop while the machine is
    * suspended.
    */
-  lookAtClockMs: 1_000,
+  clockPollMs: 1_000,
   /** How often a voter compares its clock with those of the others. */
   compareClocksMs: 5_000,
   /** How often a learner does. */

@@ -19,17 +19,13 @@ export interface PlacerDependencies {
  * commands.
  */
 export class Placer {
-  readonly #replica: Pick<Replica, 'propose' | 'state'>;
-  readonly #logger: Logger;
-  readonly #loadOf: LoadOf;
+  readonly #parts: PlacerDependencies;
   #state: 'off' | 'idle' | 'placing' = 'off';
   #changed = false;
   #timer: NodeJS.Timeout | null = null;
 
-  constructor({ replica, logger, loadOf }: PlacerDependencies) {
-    this.#replica = replica;
-    this.#logger = logger;
-    this.#loadOf = loadOf;
+  constructor(dependencies: PlacerDependencies) {
+    this.#parts = dependencies;
   }
 
   start(): void {
@@ -54,10 +50,10 @@ export class Placer {
     this.#state = 'placing';
     while (this.#changed && this.#isOn()) {
       this.#changed = false;
-      const { commands, rest } = scheduleRound(this.#replica.state, {
+      const { commands, rest } = scheduleRound(this.#parts.replica.state, {
         limit: LEADER_LIMITS.placementsPerRound,
         random: Math.random,
-        load: this.#loadOf,
+        load: this.#parts.loadOf,
       });
       if (rest === 'soon') this.#wakeSoon();
       if (commands.length === 0) break;
@@ -81,10 +77,10 @@ export class Placer {
 
   async #propose(commands: readonly Command[]): Promise<void> {
     try {
-      const results = await this.#replica.propose(SYSTEM, commands);
+      const results = await this.#parts.replica.propose(SYSTEM, commands);
       this.#changed ||= results.some((result) => !result.ok);
     } catch (error) {
-      this.#logger.warn({ err: error }, 'placements could not be committed; trying again');
+      this.#parts.logger.warn({ err: error }, 'placements could not be committed; trying again');
       this.#changed = true;
       await sleep(LEADER_TIMES.retryPauseMs);
     }

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
+import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
@@ -144,8 +145,7 @@ export class StateComparer {
   }
 
   #members(): readonly NodeId[] {
-    const { voters, outgoing, learners, learnersNext } = this.#parts.replica.consensus.configuration;
-    return [...new Set([...voters, ...outgoing, ...learners, ...learnersNext])];
+    return [...membersOf(this.#parts.replica.consensus.configuration)];
   }
 }
 

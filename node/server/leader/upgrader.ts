@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
@@ -111,8 +112,7 @@ export class Upgrader {
   }
 
   #members(): readonly NodeId[] {
-    const { voters, outgoing, learners, learnersNext } = this.#parts.replica.consensus.configuration;
-    return [...new Set([...voters, ...outgoing, ...learners, ...learnersNext])];
+    return [...membersOf(this.#parts.replica.consensus.configuration)];
   }
 
   /** The highest level that every member supports. */

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { Command } from '../../../src/state/proposal.ts';
@@ -126,8 +127,8 @@ export class Voters {
   /** Returns the command that records a fulfilled request about a member's role, or null if there is none. */
   #fulfilled(): Command | null {
     const { consensus, state } = this.#parts.replica;
-    const { voters, outgoing, learners, learnersNext } = consensus.configuration;
-    const members = new Set([...voters, ...outgoing, ...learners, ...learnersNext]);
+    const { voters } = consensus.configuration;
+    const members = membersOf(consensus.configuration);
     for (const { id: node, desiredRole: role } of state.nodes.values()) {
       if (role === 'leave' && !members.has(node)) return { kind: 'forgetNode', node };
       if (role === 'voter' && voters.includes(node)) return { kind: 'setDesiredRole', node, role: 'none' };

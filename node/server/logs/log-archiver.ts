@@ -1,10 +1,12 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LOGS_PER_PACK } from '../../../src/state/commands/archive-logs.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
+import { collectedMetrics } from '../observability/collected-metrics.ts';
 import type { Replica } from '../replica/replica.ts';
 import {
   attemptName,
@@ -177,4 +179,18 @@ export class LogArchiver {
 
 function newLane(atOnce: number, { retryMs: minMs, retryMsMax: maxMs }: LogArchiveLimits): Lane {
   return { waiting: new Map(), atOnce, backoff: new Backoff(Math.random, { minMs, maxMs }), state: 'idle' };
+}
+
+export function registerLogMetrics(registry: Registry, archiver: Pick<LogArchiver, 'figures'>): void {
+  const { gauge, counter } = collectedMetrics(registry);
+  gauge(
+    'quorate_logs_waiting',
+    'Ended attempts of this machine whose log is not archived yet.',
+    () => archiver.figures.waiting,
+  );
+  counter(
+    'quorate_logs_archived_total',
+    'Logs of attempts of this machine that were archived.',
+    () => archiver.figures.archived,
+  );
 }

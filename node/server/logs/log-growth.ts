@@ -1,12 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { pack } from 'msgpackr';
 import { z } from 'zod';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { Fault } from '../../../src/base/errors.ts';
 import { count } from '../../platform/messages/message-shapes.ts';
-import { FrameDecoder, joinFrames } from '../../platform/libp2p/framing.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
-import { unpackMessage } from '../../platform/messages/versioned.ts';
+import { decodeLogFrames, encodeLogFrame } from '../p2p/open-messages.ts';
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 
 /** A log that another member copies, and how much of it that member has. */
@@ -16,8 +13,6 @@ export interface GrowingLog extends AttemptKey {
 
 /** Bytes of one log in a response, limited so that a fast log leaves room for others. */
 const LOG_BYTES = 1024 * 1024;
-/** More than a part of a log and its fields ever need. */
-const FRAME_BYTES_MAX = 1024 * 1024;
 
 /** Returns the new output of these logs, in frames. Each frame contains the position of its log in the list. */
 export async function* growthOf(
@@ -45,26 +40,16 @@ export async function* growthOf(
 }
 
 function encodeGrowth(position: number, { stream, at, data, offset }: LogPiece): Uint8Array {
-  return Buffer.concat(joinFrames([pack([position, stream, at, data, offset])]));
+  return encodeLogFrame([position, stream, at, data, offset]);
 }
 
 const growth = z.tuple([count, z.enum(['stdout', 'stderr']), z.string(), z.instanceof(Uint8Array), count]);
 
-/** @throws Fault `peerUnreachable` when the bytes are not whole frames, or one of them is not a part of a log */
+/** @throws as `decodeLogFrames` */
 export async function* decodeGrowth(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<{ readonly position: number; readonly piece: LogPiece }, void> {
-  let frames: Uint8Array[] = [];
-  const decoder = new FrameDecoder((frame) => frames.push(frame), { maxFrameBytes: FRAME_BYTES_MAX });
-  for await (const chunk of chunks) {
-    decoder.push(chunk);
-    const whole = frames;
-    frames = [];
-    for (const frame of whole) {
-      const read = growth.safeParse(unpackMessage(frame));
-      if (!read.success) throw new Fault('peerUnreachable', 'the member sent a part of a log that cannot be read');
-      const [position, stream, at, data, offset] = read.data;
-      yield { position, piece: { stream, at, data, offset } };
-    }
+  for await (const [position, stream, at, data, offset] of decodeLogFrames(growth, chunks)) {
+    yield { position, piece: { stream, at, data, offset } };
   }
 }

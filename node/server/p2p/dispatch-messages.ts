@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import type { MemberReport, ReportedDigest } from './member-messages.ts';
-import type { HandOver, BulkAddresses } from '../../blobs/api/blob-store.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { count, incarnation, jobId, nodeId, text } from '../../platform/messages/message-shapes.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import type { PeerNetwork } from './network.ts';
 
 /** Members of released versions send and expect these names. */
 const SENT_KINDS = { getPosition: 'tellPosition', getBulkAddresses: 'tellWhereabouts' } as const;
@@ -16,35 +16,33 @@ const tableDigests = z.record(text, text).readonly();
 
 /** Requests on the `dispatch` stream between members. */
 const request = z.discriminatedUnion('kind', [
-  /**
-   * To the leader, from a node that runs jobs or has heard from a hosted runner, with the jobs that this one reported
-   * about; answered by a `DispatchAnswer`.
-   */
+  /** To the leader, from a node that runs jobs or serves a hosted runner. `jobs`: those that the latter reported on. */
   z.object({ kind: z.literal('renewLease'), runner: nodeId, incarnation, jobs: z.array(jobId).optional() }),
-  /** To the leader; answered by its `MemberReport`, or null when it does not lead. */
+  /** To the leader. */
   z.object({ kind: z.literal('reportMembers') }),
-  /** To any member; answered by its `MemberPosition`. */
+  /** To any member. */
   z.object({ kind: renamed('getPosition') }),
-  /** To any member: the addresses at which it accepts blobs; answered by its `BulkAddresses`. */
+  /** To any member: the addresses at which it accepts blobs. */
   z.object({ kind: renamed('getBulkAddresses') }),
-  /** To a member that is to be removed: it hands over its blobs; answered by its `HandOver`. */
+  /** To a member that is to be removed: it hands over its blobs. */
   z.object({ kind: z.literal('handOverBlobs') }),
-  /** To any member: whether it can accept data of this level, or to accept it for good; answered by `Prepared`. */
+  /** To any member: checks whether it supports data of this level, or commits it to that level. */
   z.object({ kind: z.literal('prepareLevel'), level: count, mode: z.enum(['check', 'prepare']) }),
-  /** To the member that runs an attempt: what keeps it from starting; answered by its `AttemptWait`. */
+  /** To the member that runs an attempt: what keeps it from starting. */
   z.object({ kind: z.literal('getAttemptWait'), job: text, attempt: count }),
-  /** To the leader: it raises the level of the cluster; answered by null. */
+  /** To the leader: it raises the level of the cluster. */
   z.object({ kind: z.literal('raiseLevel') }),
-  /** To any member: the digest of its state at a log index; answered by its `ReportedDigest`. */
+  /** To any member: the digest of its state at a log index. */
   z.object({ kind: z.literal('getStateDigest'), index: count }),
-  /** To a member whose digests at `index` differ from these, which the majority has; answered by null. */
+  /** To a member whose digests at `index` differ from these, which the majority has. */
   z.object({ kind: z.literal('reportWrongState'), index: count, majority: tableDigests }),
 ]);
 export type DispatchRequest = z.output<typeof request>;
+type RequestKind = DispatchRequest['kind'];
 
-/** `unknown`: the leader's state does not hold this incarnation as alive; it must register again. */
+/** `unknown`: this incarnation is not alive in the leader's state; it must register again. */
 const renewal = z.enum(['renewed', 'notLeader', 'unknown']);
-export type DispatchAnswer = z.output<typeof renewal>;
+export type Renewal = z.output<typeof renewal>;
 
 const position = z.object({
   commitIndex: count,
@@ -54,7 +52,6 @@ const position = z.object({
   /** Whether its jobs run as root without a choice of its operator. Absent in answers of older versions. */
   rootJobs: z.boolean().optional(),
 });
-export type PositionAnswer = z.output<typeof position>;
 
 const reportedMember = z.object({
   id: nodeId,
@@ -82,35 +79,30 @@ const report = z.object({
 });
 
 const BULK_ADDRESSES_MAX = 64;
-/** Why a member does not accept data of a level; null: it does. */
-const prepared = z.object({ obstacle: z.string().nullable() });
-type Prepared = z.output<typeof prepared>;
-const attemptWait = z.object({ reason: z.string().nullable() });
-type AttemptWait = z.output<typeof attemptWait>;
-const handOver = z.object({ left: count });
-const reportedDigest = z.object({
-  version: text,
-  digest: z.union([z.enum(['computing', 'none']), tableDigests]),
-});
-const bulkAddresses = z.object({ addresses: z.array(text).max(BULK_ADDRESSES_MAX).readonly(), store: text });
+/** The answer to each kind of request. */
+const ANSWERS = {
+  renewLease: renewal,
+  /** Null if the member is not the leader. */
+  reportMembers: report.nullable(),
+  getPosition: position,
+  getBulkAddresses: z.object({ addresses: z.array(text).max(BULK_ADDRESSES_MAX).readonly(), store: text }),
+  handOverBlobs: z.object({ left: count }),
+  /** Why the member cannot accept data of the level; null if it can. */
+  prepareLevel: z.object({ obstacle: z.string().nullable() }),
+  getAttemptWait: z.object({ reason: z.string().nullable() }),
+  raiseLevel: z.null(),
+  getStateDigest: z.object({ version: text, digest: z.union([z.enum(['computing', 'none']), tableDigests]) }),
+  reportWrongState: z.null(),
+} satisfies Record<RequestKind, z.ZodType>;
+
+export type DispatchAnswer<Kind extends RequestKind = RequestKind> = z.output<(typeof ANSWERS)[Kind]>;
 
 export function encodeDispatchRequest(request: DispatchRequest): Uint8Array {
   const { kind } = request;
   return encodeVersioned(kind in SENT_KINDS ? { kind: SENT_KINDS[kind as keyof typeof SENT_KINDS] } : request);
 }
 
-export function encodeDispatchAnswer(
-  message:
-    | DispatchAnswer
-    | MemberReport
-    | PositionAnswer
-    | BulkAddresses
-    | HandOver
-    | Prepared
-    | AttemptWait
-    | ReportedDigest
-    | null,
-): Uint8Array {
+export function encodeDispatchAnswer(message: DispatchAnswer): Uint8Array {
   return encodeVersioned(message);
 }
 
@@ -119,35 +111,18 @@ export function decodeDispatchRequest(bytes: Uint8Array): DispatchRequest {
   return decodeRequest(request, bytes);
 }
 
-/** @throws as `decodeAnswer`, and so do the others */
-export function decodeDispatchAnswer(bytes: Uint8Array): DispatchAnswer {
-  return decodeAnswer(renewal, bytes);
+/** @throws as `decodeAnswer` */
+export function decodeDispatchAnswer<Kind extends RequestKind>(kind: Kind, bytes: Uint8Array): DispatchAnswer<Kind> {
+  return decodeAnswer(ANSWERS[kind], bytes) as DispatchAnswer<Kind>;
 }
 
-export function decodeMemberReport(bytes: Uint8Array): MemberReport | null {
-  return decodeAnswer(report.nullable(), bytes);
-}
-
-export function decodeMemberPosition(bytes: Uint8Array): PositionAnswer {
-  return decodeAnswer(position, bytes);
-}
-
-export function decodeBulkAddresses(bytes: Uint8Array): BulkAddresses {
-  return decodeAnswer(bulkAddresses, bytes);
-}
-
-export function decodePrepared(bytes: Uint8Array): Prepared {
-  return decodeAnswer(prepared, bytes);
-}
-
-export function decodeAttemptWait(bytes: Uint8Array): AttemptWait {
-  return decodeAnswer(attemptWait, bytes);
-}
-
-export function decodeReportedDigest(bytes: Uint8Array): ReportedDigest {
-  return decodeAnswer(reportedDigest, bytes);
-}
-
-export function decodeHandOver(bytes: Uint8Array): HandOver {
-  return decodeAnswer(handOver, bytes);
+/** Sends a request to a member and returns its answer. @throws as `PeerNetwork.request` and `decodeAnswer` */
+export async function dispatch<Request extends DispatchRequest>(
+  network: Pick<PeerNetwork, 'request'>,
+  to: NodeId,
+  request: Request,
+  timeoutMs: number,
+): Promise<DispatchAnswer<Request['kind']>> {
+  const bytes = await network.request(to, 'dispatch', encodeDispatchRequest(request), { timeoutMs });
+  return decodeDispatchAnswer<Request['kind']>(request.kind, bytes);
 }

@@ -21,7 +21,7 @@ import { LinkMetrics } from './link-metrics.ts';
 import type { ConnectHandler, NetworkStats, PeerNetwork } from './network.ts';
 import { PeerFinder } from './peer-finder.ts';
 import { PeerLink } from './peer-link.ts';
-import { raftBuffers, rpcBuffers } from './peer-session.ts';
+import { type PeerSession, raftBuffers, rpcBuffers } from './peer-session.ts';
 import { type ClusterProtocols, clusterProtocols, type Channel } from '../../platform/libp2p/protocols.ts';
 import { RpcMetrics, RpcResponder } from '../../platform/libp2p/rpc-channel.ts';
 import { TrafficMeter } from '../../platform/libp2p/traffic.ts';
@@ -78,7 +78,6 @@ class Libp2pNetwork implements PeerNetwork {
   readonly #gossip: CapacityGossip;
   readonly #joins: JoinResponder;
   readonly #links = new Map<NodeId, PeerLink>();
-  readonly #inbound = new Set<FrameStream>();
   readonly #listeners: ((peer: NodeId, state: 'up' | 'down') => void)[] = [];
   readonly #handlers = new Map<Channel, (from: NodeId, body: Uint8Array) => Promise<Uint8Array>>();
   #raftHandler: (from: NodeId, frame: Uint8Array) => void = () => {};
@@ -110,7 +109,8 @@ class Libp2pNetwork implements PeerNetwork {
     this.#linkMetrics = new LinkMetrics(registry, () => this.stats());
     this.#finder = new PeerFinder({ host, logger }, limits);
     this.#bulk = new BulkConnections({ host }, limits);
-    const connections = (): Connection[] => [...this.#sessions()].map((session) => session.connection);
+    const connections = (): Connection[] =>
+      [...this.#links.values()].flatMap(({ session }) => session?.connection ?? []);
     this.#gossip = new CapacityGossip({ host, gate, topic: protocols.capacityTopic, logger, connections }, limits);
     this.#joins = new JoinResponder(this.#joinParts(), limits);
   }
@@ -185,9 +185,7 @@ class Libp2pNetwork implements PeerNetwork {
     body: Uint8Array,
     options: { readonly timeoutMs: number },
   ): Promise<Uint8Array> {
-    const session = this.#links.get(to)?.session ?? null;
-    if (session === null) throw notConnected();
-    return await session.request(channel, body, options.timeoutMs);
+    return await this.#sessionWith(to).request(channel, body, options.timeoutMs);
   }
 
   handle(channel: Channel, handler: (from: NodeId, body: Uint8Array) => Promise<Uint8Array>): void {
@@ -195,9 +193,7 @@ class Libp2pNetwork implements PeerNetwork {
   }
 
   async *open(to: NodeId, body: Uint8Array, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    const session = this.#links.get(to)?.session ?? null;
-    if (session === null) throw notConnected();
-    const { connection: control } = session;
+    const { connection: control } = this.#sessionWith(to);
     const lease = await this.#bulk.lease(control.remotePeer, control, signal);
     try {
       const parts = { connection: lease.connection, protocol: this.#protocols.bytes, meter: this.#meter };
@@ -212,9 +208,7 @@ class Libp2pNetwork implements PeerNetwork {
   }
 
   async connect(to: NodeId, body: Uint8Array, signal: AbortSignal): Promise<Duplex> {
-    const session = this.#links.get(to)?.session ?? null;
-    if (session === null) throw notConnected();
-    const { connection: control } = session;
+    const { connection: control } = this.#sessionWith(to);
     const lease = await this.#bulk.lease(control.remotePeer, control, signal);
     try {
       const stream = await openStream(lease.connection, this.#protocols.duplex, signal, this.#limits);
@@ -343,14 +337,12 @@ class Libp2pNetwork implements PeerNetwork {
         meter: this.#meter,
         onFrame: (frame) => receive(frame) || framed.abort(new Error('a malformed frame')),
         onClose: (error) => {
-          this.#inbound.delete(framed);
           if (error !== null)
             this.#logger.debug({ from, protocol: stream.protocol, reason: error.message }, 'a stream ended');
         },
       },
       buffers,
     );
-    this.#inbound.add(framed);
   }
 
   async #answer(channel: Channel, from: NodeId, body: Uint8Array): Promise<Uint8Array> {
@@ -392,15 +384,13 @@ class Libp2pNetwork implements PeerNetwork {
     };
   }
 
-  *#sessions() {
-    for (const { session } of this.#links.values()) if (session !== null) yield session;
+  #sessionWith(peer: NodeId): PeerSession {
+    const session = this.#links.get(peer)?.session ?? null;
+    if (session === null) throw new Fault('peerUnreachable', 'the peer is not connected');
+    return session;
   }
 }
 
 function isUnsupported(error: unknown): boolean {
   return error instanceof Fault && asError(error.cause).name === 'UnsupportedProtocolError';
-}
-
-function notConnected(): Fault {
-  return new Fault('peerUnreachable', 'the peer is not connected');
 }

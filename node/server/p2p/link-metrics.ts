@@ -1,4 +1,5 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, type Registry } from 'prom-client';
+import { collectedMetrics } from '../observability/collected-metrics.ts';
 import type { NetworkStats } from './network.ts';
 
 /** Metrics of the connected members and of connection changes. */
@@ -8,24 +9,14 @@ export class LinkMetrics {
   constructor(registry: Registry | undefined, stats: () => NetworkStats) {
     this.#changes = null;
     if (registry === undefined) return;
-    const registers = [registry];
-    const gauge = (name: string, help: string, read: () => number): void => {
-      new Gauge({
-        name,
-        help,
-        registers,
-        collect() {
-          this.set(read());
-        },
-      });
-    };
+    const { gauge } = collectedMetrics(registry);
     gauge('quorate_p2p_members', 'Other members that this node keeps a connection to.', () => stats().members);
     gauge('quorate_p2p_connected_members', 'Other members that respond.', () => stats().connected);
     this.#changes = new Counter({
       name: 'quorate_p2p_connectivity_changes_total',
       help: 'Connections to members that came up or went down; more ups than members mean reconnects.',
       labelNames: ['state'],
-      registers,
+      registers: [registry],
     });
   }
 

@@ -61,12 +61,24 @@ const logPiece = z.tuple([z.enum(['stdout', 'stderr']), z.string(), z.instanceof
 
 /** Encodes a part of a log in a frame, because a stream may split and join its chunks. */
 export function encodeLogPiece({ stream, at, data, offset }: LogPiece): Uint8Array {
-  return Buffer.concat(joinFrames([pack([stream, at, data, offset])]));
+  return encodeLogFrame([stream, at, data, offset]);
 }
 
-/** @throws Fault `peerUnreachable` when the bytes are not whole frames, or one of them is not a part of a log */
+export function encodeLogFrame(fields: readonly unknown[]): Uint8Array {
+  return Buffer.concat(joinFrames([pack(fields)]));
+}
+
+/** @throws as `decodeLogFrames` */
 export async function* decodeLogPieces(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<LogPiece, void> {
-  let frames: Uint8Array[] = [];
+  for await (const [stream, at, data, offset] of decodeLogFrames(logPiece, chunks)) yield { stream, at, data, offset };
+}
+
+/** @throws Fault `peerUnreachable` when the bytes are not whole frames, or one of them does not match the schema */
+export async function* decodeLogFrames<Fields>(
+  schema: z.ZodType<Fields>,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Fields, void> {
+  const frames: Uint8Array[] = [];
   const decoder = new FrameDecoder((frame) => frames.push(frame), { maxFrameBytes: LOG_PIECE_BYTES_MAX });
   for await (const chunk of chunks) {
     try {
@@ -74,17 +86,12 @@ export async function* decodeLogPieces(chunks: AsyncIterable<Uint8Array>): Async
     } catch (error) {
       throw new Fault('peerUnreachable', 'the member sent a log that cannot be read', { cause: error });
     }
-    const whole = frames;
-    frames = [];
-    for (const frame of whole) yield decodeLogPiece(frame);
+    for (const frame of frames.splice(0)) {
+      const fields = schema.safeParse(unpackMessage(frame));
+      if (!fields.success) throw new Fault('peerUnreachable', 'the member sent a part of a log that cannot be read');
+      yield fields.data;
+    }
   }
   if (decoder.partialBytes > 0)
     throw new Fault('peerUnreachable', 'the member closed the stream in the middle of a part of a log');
-}
-
-function decodeLogPiece(frame: Uint8Array): LogPiece {
-  const piece = logPiece.safeParse(unpackMessage(frame));
-  if (!piece.success) throw new Fault('peerUnreachable', 'the member sent a part of a log that cannot be read');
-  const [stream, at, data, offset] = piece.data;
-  return { stream, at, data, offset };
 }

@@ -63,10 +63,6 @@ export class PeerSession {
     this.#callers.dispatch.stream.start();
   }
 
-  get ready(): boolean {
-    return this.#ready && !this.#ended;
-  }
-
   get inflight(): number {
     return this.#callers.control.rpc.inflight + this.#callers.dispatch.rpc.inflight;
   }

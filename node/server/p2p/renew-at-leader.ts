@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
-import { decodeDispatchAnswer, type DispatchAnswer, encodeDispatchRequest } from './dispatch-messages.ts';
+import { dispatch, type Renewal } from './dispatch-messages.ts';
 import type { PeerNetwork } from './network.ts';
 
 export interface RenewalRequest {
@@ -15,20 +15,20 @@ interface LeaderAccess {
   readonly network: Pick<PeerNetwork, 'request'>;
   readonly logger: Logger;
   readonly leader: NodeId | null;
-  readonly renewHere: () => DispatchAnswer;
+  readonly renewHere: () => Renewal;
 }
 
 /** Renews the lease of a runner at the leader, which may be this node. `notLeader` also if it does not answer. */
 export async function renewAtLeader(
   { self, network, logger, leader, renewHere }: LeaderAccess,
   { jobs, ...runner }: RenewalRequest,
-  options: { readonly timeoutMs: number },
-): Promise<DispatchAnswer> {
+  { timeoutMs }: { readonly timeoutMs: number },
+): Promise<Renewal> {
   if (leader === null) return 'notLeader';
   if (leader === self) return renewHere();
-  const request = encodeDispatchRequest({ kind: 'renewLease', ...runner, ...(jobs && { jobs: [...jobs] }) });
+  const request = { kind: 'renewLease' as const, ...runner, ...(jobs && { jobs: [...jobs] }) };
   try {
-    return decodeDispatchAnswer(await network.request(leader, 'dispatch', request, options));
+    return await dispatch(network, leader, request, timeoutMs);
   } catch (error) {
     logger.debug({ err: error, leader }, 'the lease was not renewed');
     return 'notLeader';

@@ -1,21 +1,12 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { Counter, Histogram, type Registry } from 'prom-client';
+import { collectedMetrics } from '../observability/collected-metrics.ts';
 import type { LogStore } from '../storage/ports.ts';
 import type { Replica } from './replica.ts';
 
 const SYNC_BUCKETS = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.3, 1, 3];
 
 export function registerReplicaMetrics(registry: Registry, replica: Replica, log: LogStore): void {
-  const registers = [registry];
-  const gauge = (name: string, help: string, read: () => number): void => {
-    new Gauge({
-      name,
-      help,
-      registers,
-      collect() {
-        this.set(read());
-      },
-    });
-  };
+  const { gauge } = collectedMetrics(registry);
   gauge('quorate_raft_term', 'The current term.', () => replica.consensus.term);
   gauge('quorate_raft_leader', '1 while this node leads.', () => (replica.isLeader ? 1 : 0));
   gauge('quorate_raft_has_leader', '1 while this node knows a leader.', () => (replica.leader === null ? 0 : 1));
@@ -30,7 +21,7 @@ export function registerReplicaMetrics(registry: Registry, replica: Replica, log
   );
   gauge('quorate_raft_log_bytes', 'Bytes of entries held in memory.', () => replica.consensus.logBytes);
   gauge('quorate_proposals_pending', 'Proposals of this node without a result.', () => replica.pendingProposals);
-  registerSyncMetrics(registers, log);
+  registerSyncMetrics([registry], log);
 }
 
 function registerSyncMetrics(registers: Registry[], log: LogStore): void {

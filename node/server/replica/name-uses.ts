@@ -2,9 +2,7 @@ import type { Identity } from '../../../src/access/auth.ts';
 import { type ContentName, nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
 import type { StateAccess } from './state-access.ts';
 
-interface DebugLogger {
-  debug(fields: object, message: string): void;
-}
+type DebugLogger = { debug(fields: object, message: string): void };
 
 /** Records that names are used, so that they expire later. */
 export class NameUses {

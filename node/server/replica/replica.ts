@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import type { RaftOptions } from '../../../raft/config.ts';
 import type { Refusal, RoleChange } from '../../../raft/effects.ts';
+import { membersOf } from '../../../raft/membership.ts';
 import type {
   Configuration,
   Entry,
@@ -342,8 +343,7 @@ export class Replica {
   }
 
   #members(): (readonly [NodeId, readonly string[]])[] {
-    const { voters, outgoing, learners, learnersNext } = this.#driver.core.configuration;
-    const ids = new Set([...voters, ...outgoing, ...learners, ...learnersNext]);
+    const ids = membersOf(this.#driver.core.configuration);
     return [...ids].map((id) => [id, this.state.nodes.get(id)?.addresses ?? []]);
   }
 

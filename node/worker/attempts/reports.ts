@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import type { RunnerEvent } from '../../runner/protocol/ports.ts';
@@ -49,7 +49,7 @@ export class Reports {
   /** Starts that are proposed or wait for a retry, and whose end is not known yet. */
   readonly #unsettled = new Map<string, Start>();
   readonly #ends = new Map<string, EndedEvent>();
-  readonly #proposing = new Set<string>();
+  readonly #proposing = new Map<string, EndedEvent>();
   /**
    * Only one proposal of ends is made at a time, so that the next jobs are chosen from a state that includes the
    * earlier ends.
@@ -75,7 +75,7 @@ export class Reports {
 
   /** Jobs whose end is not committed yet. */
   get uncommitted(): readonly JobId[] {
-    return [...this.#ends.keys(), ...this.#proposing].map(jobOfKey);
+    return [...this.#ends.values(), ...this.#proposing.values()].map(({ job }) => job);
   }
 
   /** The number of ends that were reported and not proposed yet. */
@@ -84,7 +84,7 @@ export class Reports {
   }
 
   started(event: Started, incarnation: Incarnation): void {
-    const key = keyOf(event);
+    const key = attemptName(event);
     if (this.#ends.has(key) || this.#proposing.has(key) || this.#unsettled.has(key)) return;
     this.#starts.set(key, { event, incarnation, dueAt: performance.now() + START_DELAY_MS });
     this.#arm(START_DELAY_MS);
@@ -92,7 +92,7 @@ export class Reports {
 
   /** @param room `passedOn` if a successor has started on its capacity */
   ended(event: EndedEvent, room: 'passedOn' | 'free'): void {
-    const key = keyOf(event);
+    const key = attemptName(event);
     this.#starts.delete(key);
     this.#unsettled.delete(key);
     if (this.#proposing.has(key)) return;
@@ -160,9 +160,9 @@ export class Reports {
     this.#endsDueAt = Infinity;
     this.#room = 'passedOn';
     const ends = [...this.#ends].slice(0, MAX_PER_PROPOSAL);
-    for (const [key] of ends) {
+    for (const [key, event] of ends) {
       this.#ends.delete(key);
-      this.#proposing.add(key);
+      this.#proposing.set(key, event);
     }
     if (this.#ends.size > 0) this.#endsDueAt = 0;
     return ends;
@@ -214,14 +214,6 @@ export class Reports {
       this.#reviewEnds();
     }
   }
-}
-
-function keyOf(attempt: AttemptKey): string {
-  return `${attempt.job}/${attempt.attempt}`;
-}
-
-function jobOfKey(key: string): JobId {
-  return key.slice(0, key.indexOf('/')) as JobId;
 }
 
 function wasShort({ startedAt, endedAt }: EndedEvent): boolean {

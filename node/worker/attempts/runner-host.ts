@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
+import { retry } from '../../../src/async/retry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
-import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
@@ -9,7 +10,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
-import type { Control, EndedEvent } from '../control/control.ts';
+import { attemptOf, type Control, type EndedEvent } from '../control/control.ts';
 import {
   findObstacle,
   isolationHere,
@@ -146,16 +147,17 @@ export class RunnerHost {
     const { assignments, supervisor } = this.#dependencies;
     this.#machineCheck.review();
     const wanted = new Set<string>();
-    const heldHere = new Set(held.map(nameOf));
+    const heldHere = new Set(held.map(attemptName));
     for (const job of assignments.list()) {
       if (job.current.incarnation !== this.#session?.incarnation) continue;
-      const name = nameOf({ job: job.id, attempt: job.current.attempt });
+      const name = attemptName(attemptOf(job));
       wanted.add(name);
       this.#startQueue.found(job, heldHere.has(name) ? 'held' : 'notHeld');
       if (isToStop(job)) this.#stop(job);
     }
     for (const attempt of held) {
-      if (!wanted.has(nameOf(attempt)) && !this.#keeping.has(nameOf(attempt))) supervisor.stop(attempt, 'lost');
+      if (!wanted.has(attemptName(attempt)) && !this.#keeping.has(attemptName(attempt)))
+        supervisor.stop(attempt, 'lost');
     }
   }
 
@@ -176,7 +178,7 @@ export class RunnerHost {
     this.#unreported.clear();
     this.#startQueue.clear();
     this.#starter.connected(connected.held);
-    for (const attempt of connected.held) this.#unreported.add(nameOf(attempt));
+    for (const attempt of connected.held) this.#unreported.add(attemptName(attempt));
     if (!lease.canExpire()) supervisor.renew(null);
     if (connected.held.length > 0) this.#caughtUp = this.#catchUp();
     void this.#register(connected.held);
@@ -246,14 +248,24 @@ export class RunnerHost {
   }
 
   async #catchUp(): Promise<void> {
-    while (!this.#stopped) {
-      try {
-        return await this.#dependencies.assignments.catchUp();
-      } catch (error) {
-        this.#dependencies.logger.info({ err: error }, 'the state has not caught up yet');
-        await sleep(RETRY_PAUSE_MS);
-      }
-    }
+    const { assignments, logger } = this.#dependencies;
+    await this.#retryUntilStopped(
+      () => assignments.catchUp(),
+      (err) => logger.info({ err }, 'the state has not caught up yet'),
+    );
+  }
+
+  async #retryUntilStopped(step: () => Promise<void>, log: (error: unknown) => void): Promise<void> {
+    const delayMs = (error: unknown): number => {
+      log(error);
+      return RETRY_PAUSE_MS;
+    };
+    await retry(
+      async () => {
+        if (!this.#stopped) await step();
+      },
+      { delayMs },
+    );
   }
 
   /**
@@ -322,7 +334,7 @@ export class RunnerHost {
 
   /** The runner treats preemption like cancellation; the state holds the reason. */
   #stop(job: LiveJob): void {
-    const attempt = { job: job.id, attempt: job.current.attempt };
+    const attempt = attemptOf(job);
     this.#startQueue.stopped(job.id);
     this.#starter.stop(attempt);
     this.#dependencies.supervisor.stop(attempt, 'cancelled');
@@ -331,7 +343,7 @@ export class RunnerHost {
   #onEvent(event: RunnerEvent): void {
     switch (event.kind) {
       case 'started':
-        this.#unreported.delete(nameOf(event));
+        this.#unreported.delete(attemptName(event));
         if (this.#session !== null) this.#reports.started(event, this.#session.incarnation);
         break;
       case 'ended':
@@ -350,7 +362,7 @@ export class RunnerHost {
 
   /** Frees the attempt's capacity immediately, and reports the end once the outputs are stored. */
   async #ended(event: EndedEvent): Promise<void> {
-    const name = nameOf(event);
+    const name = attemptName(event);
     if (this.#keeping.has(name)) return;
     const room = this.#startQueue.ended(event);
     const job = this.#jobOf(event);
@@ -388,19 +400,13 @@ export class RunnerHost {
   async #replaceRunner(): Promise<void> {
     this.#renewal.stop();
     this.#session = null;
-    while (!this.#stopped && this.#session === null) {
-      try {
-        await this.#connect();
-      } catch (error) {
-        this.#dependencies.logger.error({ err: error }, 'the runner process cannot be started');
-        await sleep(RETRY_PAUSE_MS);
-      }
-    }
+    await this.#retryUntilStopped(
+      async () => {
+        if (this.#session === null) await this.#connect();
+      },
+      (err) => this.#dependencies.logger.error({ err }, 'could not start the runner process'),
+    );
   }
-}
-
-function nameOf({ job, attempt }: AttemptKey): string {
-  return `${job}/${attempt}`;
 }
 
 /** An attempt that has ended in the state, or whose job is final, is no longer live, and its end will be refused. */

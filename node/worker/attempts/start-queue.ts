@@ -1,10 +1,10 @@
 import type { Logger } from 'pino';
-import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
-import type { Assignments, ReportSink } from '../control/control.ts';
+import { type Assignments, attemptOf, type ReportSink } from '../control/control.ts';
 
 /**
  * An attempt that waits longer than this for its predecessor is handed back to the queue: another runner may have
@@ -53,7 +53,7 @@ export class StartQueue {
   assigned(job: LiveJob): void {
     const { takesOverFrom } = job.current;
     this.#waiting.delete(job.id);
-    if (this.#begun.has(nameOf(job))) return;
+    if (this.#begun.has(attemptName(attemptOf(job)))) return;
     if (takesOverFrom === undefined || this.#isOver(takesOverFrom.job)) return this.#begin(job);
     this.#waiting.set(job.id, { job, since: performance.now() });
     this.#arm();
@@ -61,7 +61,7 @@ export class StartQueue {
 
   /** The state already contained this assignment. @param held whether the runner holds the attempt */
   found(job: LiveJob, held: 'held' | 'notHeld'): void {
-    if (this.#begun.has(nameOf(job))) return;
+    if (this.#begun.has(attemptName(attemptOf(job)))) return;
     this.#waiting.delete(job.id);
     if (job.current.takesOverFrom === undefined || held === 'held') this.#begin(job);
     else void this.#handBack([job]);
@@ -69,8 +69,8 @@ export class StartQueue {
 
   /** Handles the end of an attempt. @returns `passedOn` if a successor started on its capacity */
   ended(attempt: AttemptKey): 'passedOn' | 'free' {
-    if (!this.#begun.has(nameOfAttempt(attempt))) return 'free';
-    this.#over.add(nameOfAttempt(attempt));
+    if (!this.#begun.has(attemptName(attempt))) return 'free';
+    this.#over.add(attemptName(attempt));
     const next = this.#dependencies.assignments.successorOf(attempt.job);
     const waiting = next === undefined ? undefined : this.#waiting.get(next);
     if (waiting === undefined) return 'free';
@@ -87,8 +87,8 @@ export class StartQueue {
   /** The attempt is no longer in the state. */
   gone(attempt: AttemptKey): void {
     this.#waiting.delete(attempt.job);
-    this.#over.delete(nameOfAttempt(attempt));
-    this.#begun.delete(nameOfAttempt(attempt));
+    this.#over.delete(attemptName(attempt));
+    this.#begun.delete(attemptName(attempt));
   }
 
   /** Forgets all attempts, for a new runner process that has started none. */
@@ -105,11 +105,11 @@ export class StartQueue {
 
   #isOver(id: JobId): boolean {
     const job = this.#dependencies.assignments.job(id);
-    return job !== undefined && isLive(job) && this.#over.has(nameOf(job));
+    return job !== undefined && isLive(job) && this.#over.has(attemptName(attemptOf(job)));
   }
 
   #begin(job: LiveJob): void {
-    this.#begun.add(nameOf(job));
+    this.#begun.add(attemptName(attemptOf(job)));
     this.#dependencies.begin(job);
   }
 
@@ -144,12 +144,4 @@ export class StartQueue {
       }, this.#backoff.nextDelayMs());
     }
   }
-}
-
-function nameOf({ id, current }: LiveJob): string {
-  return nameOfAttempt({ job: id, attempt: current.attempt });
-}
-
-function nameOfAttempt({ job, attempt }: AttemptKey): string {
-  return `${job}/${attempt}`;
 }

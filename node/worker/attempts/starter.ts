@@ -4,15 +4,16 @@ import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { type Device, deviceRequests } from '../../../src/resources/devices.ts';
-import { machineUnable } from '../../runner/launch/launch-failure.ts';
+import type { InputSharing } from '../../blobs/api/job-trees.ts';
+import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
+import { failed, machineUnable } from '../../runner/launch/launch-failure.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
-import type { Assignments, Secrets } from '../control/control.ts';
+import { type Assignments, attemptOf, type Secrets } from '../control/control.ts';
 import { revealSecrets } from '../control/reveal-secrets.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
 import type { Obstacle } from '../machine/isolation-here.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
-import { inputSharingOf } from '../files/input-sharing.ts';
 import type { JobFiles, Prepared } from '../files/job-files.ts';
 
 export interface StarterDependencies {
@@ -68,7 +69,7 @@ export class Starter {
   }
 
   begin(job: LiveJob): void {
-    const name = attemptName(keyOf(job));
+    const name = attemptName(attemptOf(job));
     if (this.#taken.has(name)) return;
     const { inputs, caches, secrets, image, commandLine } = job.spec;
     const isolation = this.#options.isolation(job.spec);
@@ -135,7 +136,7 @@ export class Starter {
     preparing: Promise<Result>,
   ): Promise<Result> {
     const prepared = await preparing;
-    if (prepared.kind === 'failed') this.stop(keyOf(job));
+    if (prepared.kind === 'failed') this.stop(attemptOf(job));
     return prepared;
   }
 
@@ -151,8 +152,8 @@ export class Starter {
 
   #fail(job: LiveJob, end: AttemptEnd): void {
     const { incarnation } = job.current;
-    this.ended(keyOf(job));
-    this.#options.failed({ kind: 'ended', ...keyOf(job), startedAt: null, endedAt: Date.now(), end, incarnation });
+    this.ended(attemptOf(job));
+    this.#options.failed({ kind: 'ended', ...attemptOf(job), startedAt: null, endedAt: Date.now(), end, incarnation });
   }
 
   #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | Obstacle): void {
@@ -167,7 +168,8 @@ export class Starter {
     const secrets = revealSecrets(this.#dependencies.secrets.reveal, job);
     if (secrets.kind === 'missing') {
       if (inputs !== undefined) void files.discard(inputs);
-      return this.#fail(job, endWithoutSecrets(secrets.reason));
+      // The job is not retried, because the secrets are missing on every machine.
+      return this.#fail(job, failed(null, `its secrets: ${secrets.reason}`));
     }
     const devices = deviceRequests(job.plan.demand.custom, this.#options.devices);
     this.#dependencies.supervisor.start({
@@ -197,15 +199,6 @@ export class Starter {
   }
 }
 
-/** The job fails for good, because the secrets are missing on every machine. */
-function endWithoutSecrets(reason: string): AttemptEnd {
-  return { outcome: 'failed', exitCode: null, signal: null, reason: `its secrets: ${reason}`, usage: null };
-}
-
-function keyOf(job: LiveJob): AttemptKey {
-  return { job: job.id, attempt: job.current.attempt };
-}
-
 /** Environment variables that describe the schedule that submitted the job. */
 function scheduleOf({ schedule }: LiveJob): Readonly<Record<string, string>> {
   if (schedule === undefined) return {};
@@ -215,4 +208,23 @@ function scheduleOf({ schedule }: LiveJob): Readonly<Record<string, string>> {
 
 export function isToStop({ cancel, preempt }: LiveJob): boolean {
   return cancel !== null || preempt !== undefined;
+}
+
+/**
+ * Input files belong to the user of the node and are read-only, which that user and the root of a container can change.
+ * Plain processes share them nevertheless, because nothing else separates them either.
+ * @param jobUser the user as which jobs run; null for that of this process, or `nobody` for a sandbox of root
+ */
+export function inputSharingOf(isolation: Isolation, jobUser: string | null): InputSharing {
+  if (isolation === 'process') return 'shared';
+  return isolation === 'sandbox' && process.getuid?.() === 0 && !isRoot(jobUser) ? 'shared' : 'own';
+}
+
+function isRoot(user: string | null): boolean {
+  try {
+    return user !== null && findJobAccount(user).uid === 0;
+  } catch {
+    // The runner process refuses the job with the reason.
+    return true;
+  }
 }

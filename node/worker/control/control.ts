@@ -128,3 +128,7 @@ export interface ImageMirror {
   /** Resolves once the cluster has the content. */
   provide(repository: MirroredRepository, kind: 'manifest' | 'blob', name: BlobName): Promise<void>;
 }
+
+export function attemptOf({ id, current }: LiveJob): AttemptKey {
+  return { job: id, attempt: current.attempt };
+}

@@ -1,12 +1,14 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { retry, type RetryOptions } from '../../../src/async/retry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
 import { PAUSED_RUNNERS } from '../../../src/state/commands/ended.ts';
+import { attemptOf } from '../control/control.ts';
 import {
   endWithoutInputs,
   endWithoutOutputs,
@@ -27,7 +29,7 @@ import {
   runnerRoot,
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
-import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/api/job-trees.ts';
+import type { InputSharing, JobTrees, OutputPlaces } from '../../blobs/api/job-trees.ts';
 
 export interface JobFilesDependencies {
   readonly trees: JobTrees;
@@ -47,7 +49,7 @@ export type Prepared =
   | { readonly kind: 'stopped' };
 
 /** Missing blobs are tried again, because their holder may return. After the last try the attempt is lost. */
-const TRIES = 3;
+const RETRIES = 2;
 const RETRY_MS = 2_000;
 /** Each further try of an attempt that waits may prepare many files again, so the pauses grow up to this. */
 const LONGEST_PAUSE_MS = 30_000;
@@ -81,7 +83,7 @@ export class JobFiles {
 
   /** Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects. */
   async prepare(job: LiveJob, sharing: InputSharing = 'shared'): Promise<Prepared> {
-    const key = { job: job.id, attempt: job.current.attempt };
+    const key = attemptOf(job);
     const name = attemptName(key);
     const folder = join(this.#staging, name);
     const stopped = new AbortController();
@@ -89,14 +91,11 @@ export class JobFiles {
     try {
       const parts = await inputParts(job.spec, this.#dependencies.findJob);
       const { signal } = stopped;
-      const giveUpAt = performance.now() + HOLDERS_WAIT_MS;
-      for (
-        let tries = 1;
-        !(await this.#materialise(parts, folder, { job, sharing, tries, giveUpAt, signal }));
-        tries += 1
-      ) {
-        await sleep(backoffMs(Math.max(tries - TRIES, 0), { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS }), { signal });
-      }
+      const { trees } = this.#dependencies;
+      await retry(() => trees.materialise(parts, folder, signal, sharing), {
+        delayMs: this.#inputDelays(job, signal),
+        signal,
+      });
       await this.#dependencies.caches.restore(job, folder, signal);
       signal.throwIfAborted();
       return { kind: 'ready', folder };
@@ -211,37 +210,21 @@ export class JobFiles {
     }
   }
 
-  /** @returns false when it must be tried again @throws the error when that would not help */
-  async #materialise(
-    parts: readonly TreePart[],
-    folder: string,
-    { job, sharing, tries, giveUpAt, signal }: Try,
-  ): Promise<boolean> {
-    const { trees, waits, logger } = this.#dependencies;
-    try {
-      await trees.materialise(parts, folder, signal, sharing);
-      return true;
-    } catch (error) {
+  /** Decides after each failure to write the inputs of a job whether and when to retry. */
+  #inputDelays(job: LiveJob, signal: AbortSignal): RetryOptions['delayMs'] {
+    const { waits, logger } = this.#dependencies;
+    const giveUpAt = performance.now() + HOLDERS_WAIT_MS;
+    return (error, retries) => {
       const mayWait = isUnavailable(error) && job.shared === undefined;
-      const isLast = mayWait ? performance.now() >= giveUpAt : tries >= TRIES;
-      if (signal.aborted || !isRetryable(error) || isLast) throw error;
+      const isLast = mayWait ? performance.now() >= giveUpAt : retries >= RETRIES;
+      if (signal.aborted || !isRetryable(error) || isLast) return null;
       if (mayWait) {
-        waits.set({ job: job.id, attempt: job.current.attempt }, `its inputs: ${messageOf(error)}`);
-        if (tries === 1) logger.warn({ err: error, job: job.id }, 'a job waits for inputs on unreachable members');
+        waits.set(attemptOf(job), `its inputs: ${messageOf(error)}`);
+        if (retries === 0) logger.warn({ err: error, job: job.id }, 'a job waits for inputs on unreachable members');
       }
-      return false;
-    }
+      return backoffMs(Math.max(retries - RETRIES, 0), { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS });
+    };
   }
-}
-
-interface Try {
-  readonly job: LiveJob;
-  readonly sharing: InputSharing;
-  /** Counts from 1. */
-  readonly tries: number;
-  /** On the clock of `performance.now()`: until then it waits for unreachable members. */
-  readonly giveUpAt: number;
-  readonly signal: AbortSignal;
 }
 
 /** The outputs are named with the digest function of the inputs, because the client looks them up by it. */

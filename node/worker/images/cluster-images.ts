@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
@@ -102,14 +102,10 @@ export class ClusterImages {
       'manifest' in wanted
         ? await this.#forThisMachine((name) => this.#read(name), wanted.manifest)
         : await this.#fetch(wanted);
-    const parent = await mkdtemp(join(temporary, 'layout-'));
-    try {
-      const folder = join(parent, 'image');
-      await writeImageLayout(this.#dependencies.blobs, { ...image, storedAs }, folder, signal);
-      return await action(folder);
-    } finally {
-      await rm(parent, { recursive: true, force: true });
-    }
+    await using parent = await mkdtempDisposable(join(temporary, 'layout-'));
+    const folder = join(parent.path, 'image');
+    await writeImageLayout(this.#dependencies.blobs, { ...image, storedAs }, folder, signal);
+    return await action(folder);
   }
 
   /** Lets the cluster fetch what it does not have of the image. */

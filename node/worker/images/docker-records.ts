@@ -1,5 +1,5 @@
-import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fileVersion } from './image-calls.ts';
 
 /** In the folder of each storage driver: the names of the images, and a folder with a file for each image. */
 const NAMES = 'repositories.json';
@@ -18,18 +18,13 @@ export class DockerRecords {
 
   /** @param id of an image that the daemon has. By its file the folder is known to be that of this daemon */
   async find(id: string): Promise<void> {
-    this.#areHere ??= (await versionOf(join(this.#folder, IMAGES, id))) !== null;
+    this.#areHere ??= (await fileVersion(join(this.#folder, IMAGES, id))) !== null;
   }
 
   /** As that of an `ImageEngine`. */
   async version(): Promise<string | null> {
     if (this.#areHere !== true) return null;
-    const versions = await Promise.all([NAMES, IMAGES].map((path) => versionOf(join(this.#folder, path))));
+    const versions = await Promise.all([NAMES, IMAGES].map((path) => fileVersion(join(this.#folder, path))));
     return versions.includes(null) ? null : versions.join('\n');
   }
-}
-
-async function versionOf(path: string): Promise<string | null> {
-  const stats = await stat(path).catch(() => null);
-  return stats === null ? null : `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
 }

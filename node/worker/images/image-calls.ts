@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
@@ -134,13 +134,15 @@ export async function withLogin<Result>(
   { registries, credentials }: { readonly registries: readonly string[]; readonly credentials: string },
   action: (folder: string) => Promise<Result>,
 ): Promise<Result> {
-  const folder = await mkdtemp(join(temporary, 'login-'));
-  try {
-    const auth = Buffer.from(credentials).toString('base64');
-    const auths = Object.fromEntries(registries.map((registry) => [registry, { auth }]));
-    await writeFile(join(folder, 'config.json'), JSON.stringify({ auths }), { mode: 0o600 });
-    return await action(folder);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(temporary, 'login-'));
+  const auth = Buffer.from(credentials).toString('base64');
+  const auths = Object.fromEntries(registries.map((registry) => [registry, { auth }]));
+  await writeFile(join(folder.path, 'config.json'), JSON.stringify({ auths }), { mode: 0o600 });
+  return await action(folder.path);
+}
+
+/** A text that changes whenever the file is written or replaced; null if it does not exist. */
+export async function fileVersion(path: string): Promise<string | null> {
+  const stats = await stat(path).catch(() => null);
+  return stats === null ? null : `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
 }

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
 import type { ContainerImage } from '../../runner/protocol/container-image.ts';
@@ -54,4 +55,14 @@ export function fullName(name: string): string {
 export function nameInRegistry(name: string): string {
   if (name.startsWith(LOCAL)) throw new Rejection('notFound', `there is no image ${name} on this machine`);
   return fullName(name);
+}
+
+/** The folder for images and what belongs to them, which no other process uses. */
+export function imagesFolder(dataDir: string): string {
+  return join(dataDir, 'images');
+}
+
+/** Emptied at each start of the node. @param images the folder for images */
+export function temporaryImages(images: string): string {
+  return join(images, 'tmp');
 }

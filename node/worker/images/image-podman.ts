@@ -1,9 +1,10 @@
-import { readFile, rename, stat } from 'node:fs/promises';
+import { readFile, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Fault } from '../../../src/base/errors.ts';
 import {
   callsOf,
   type EngineOptions,
+  fileVersion,
   imageFrom,
   inspectImage,
   layersOf,
@@ -81,9 +82,6 @@ async function usualStorage(options: EngineOptions): Promise<string | null> {
 
 /** Podman replaces this file whenever it adds, renames or removes an image. */
 async function versionOf(roots: readonly string[]): Promise<string> {
-  const versions = roots.map(async (root) => {
-    const stats = await stat(join(root, 'overlay-images/images.json')).catch(() => null);
-    return stats === null ? '' : `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
-  });
+  const versions = roots.map((root) => fileVersion(join(root, 'overlay-images/images.json')));
   return (await Promise.all(versions)).join('\n');
 }

@@ -8,14 +8,13 @@ import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../pl
 import type { Room } from '../../platform/fs/disk-room.ts';
 import type { ContainerImages } from '../../runner/protocol/container-image.ts';
 import { failed, machineFailed, machineUnable, preparationFailed } from '../../runner/launch/launch-failure.ts';
-import type { Secrets } from '../control/control.ts';
+import { attemptOf, type Secrets } from '../control/control.ts';
 import { BegunPulls } from './begun-pulls.ts';
 import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
 import { messageOf } from '../files/file-failures.ts';
-import type { ImageEngine, StoredImage } from './image-engine.ts';
+import { type ImageEngine, imagesFolder, type StoredImage, temporaryImages } from './image-engine.ts';
 import { ImageEviction } from './image-eviction.ts';
-import { imagesFolder, temporaryImages } from './images-folder.ts';
 import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
 import { ImageRecords } from './image-records.ts';
 import { SharedTasks } from './shared-tasks.ts';
@@ -76,7 +75,7 @@ export class JobImages {
 
   /** Never rejects. */
   async prepare(job: LiveJob): Promise<PreparedImages> {
-    const key = { job: job.id, attempt: job.current.attempt };
+    const key = attemptOf(job);
     const stopped = new AbortController();
     this.#preparing.set(attemptName(key), stopped);
     const { signal } = stopped;

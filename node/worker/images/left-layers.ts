@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { architectureOf } from '../../../src/content/images/manifest.ts';
 import type { Call } from './image-calls.ts';
@@ -76,15 +76,11 @@ export class LeftLayers {
       ...layers.map(({ parent }) => parent),
     ]);
     for (const last of layers.filter(({ id }) => !used.has(id))) {
-      const folder = await mkdtemp(join(this.#temporary, 'left-'));
-      try {
-        await writeImage(join(folder, NAME), chainOf(last, layers));
-        // The path becomes the name of the image, which may contain only lower case.
-        const id = (await this.#call(['pull', '--quiet', `oci:${NAME}`], { cwd: folder })).trim();
-        await this.#call(['image', 'rm', '--force', id]);
-      } finally {
-        await rm(folder, { recursive: true, force: true });
-      }
+      await using folder = await mkdtempDisposable(join(this.#temporary, 'left-'));
+      await writeImage(join(folder.path, NAME), chainOf(last, layers));
+      // The path becomes the name of the image, which may contain only lower case.
+      const id = (await this.#call(['pull', '--quiet', `oci:${NAME}`], { cwd: folder.path })).trim();
+      await this.#call(['image', 'rm', '--force', id]);
     }
   }
 

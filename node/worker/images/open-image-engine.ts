@@ -2,9 +2,8 @@ import { mkdir, rm } from 'node:fs/promises';
 import { findEngine } from '../../runner/isolation/container/find-engine.ts';
 import { DEFAULT_PATH } from '../../runner/launch/job-environment.ts';
 import { openDocker } from './image-docker.ts';
-import type { ImageEngine } from './image-engine.ts';
+import { type ImageEngine, temporaryImages } from './image-engine.ts';
 import { openPodman } from './image-podman.ts';
-import { temporaryImages } from './images-folder.ts';
 import { asContainerRoot } from './own-user-namespace.ts';
 
 /**

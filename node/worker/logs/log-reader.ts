@@ -2,6 +2,7 @@ import { existsSync, statSync, watch } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -205,12 +206,8 @@ class Changes {
 
   async next(): Promise<void> {
     if (!this.#changed && !this.#signal.aborted) {
-      let timer: NodeJS.Timeout | undefined;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-        timer = setTimeout(resolve, this.#watcher === null ? POLL_MS : WATCHED_POLL_MS);
-      });
-      clearTimeout(timer);
+      const woken = new Promise<void>((resolve) => (this.#wake = resolve));
+      await withTimeout(woken, this.#watcher === null ? POLL_MS : WATCHED_POLL_MS);
       this.#wake = null;
     }
     this.#changed = false;

@@ -1,4 +1,5 @@
 import { connect } from 'node:net';
+import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault, unreachable } from '../../../src/base/errors.ts';
 import { createFrameDecoder, encodeFrame } from '../../runner/protocol/frames.ts';
 import type { AttemptEvent, FromRunner, ToRunner } from '../../runner/protocol/messages.ts';
@@ -77,9 +78,8 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
 
   async function close(): Promise<void> {
     socket.end();
-    const force = setTimeout(() => socket.destroy(), timeoutMs);
+    if ((await withTimeout(closed, timeoutMs)) === TIMED_OUT) socket.destroy();
     await closed;
-    clearTimeout(force);
   }
 
   function welcomed(message: Welcome): void {

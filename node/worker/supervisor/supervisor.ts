@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { sleep } from '../../../src/async/sleep.ts';
+import { backoffMs } from '../../../src/base/backoff.ts';
 import { Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
@@ -48,8 +49,7 @@ export function createRunnerSupervisor(
   return new Supervisor({ logger, metrics }, { root: runnerRoot(resolve(dataDir)), answerMs, runner: options });
 }
 
-const RETRY_MS = 100;
-const RETRY_MS_MAX = 30_000;
+const RECONNECT_DELAYS = { minMs: 100, maxMs: 30_000 };
 /** Runner processes of this level start further processes in attempts. */
 const EXEC_LEVEL = 2;
 
@@ -269,7 +269,7 @@ class Supervisor implements RunnerSupervisor {
   }
 
   async #reconnect(): Promise<void> {
-    for (let waitMs = RETRY_MS; this.#state.kind !== 'closed'; waitMs = Math.min(2 * waitMs, RETRY_MS_MAX)) {
+    for (let retries = 0; this.#state.kind !== 'closed'; retries += 1) {
       try {
         await this.connect();
         return;
@@ -280,7 +280,7 @@ class Supervisor implements RunnerSupervisor {
           this.#replacing = null;
           this.#reportGone();
         }
-        await sleep(waitMs, { ref: false });
+        await sleep(backoffMs(retries, RECONNECT_DELAYS), { ref: false });
       }
     }
   }

@@ -3,14 +3,13 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { DEFAULT_TIMING } from '../../../node/server/config/config.ts';
 import type { PeerNetwork } from '../../../node/server/p2p/network.ts';
-import { REPLICA_LIMITS, REPLICA_TIMES } from '../../../node/server/replica/limits.ts';
-import { raftOptions } from '../../../node/server/replica/options.ts';
+import { raftOptions, REPLICA_LIMITS, REPLICA_TIMES } from '../../../node/server/replica/limits.ts';
 import { Reactions } from '../../../node/server/reactions.ts';
 import { Replica } from '../../../node/server/replica/replica.ts';
+import { SYSTEM_RUNTIME } from '../../../node/server/replica/runtime.ts';
 import { openLogStore } from '../../../node/server/storage/log-store.ts';
 import { createSnapshotInbox } from '../../../node/server/storage/snapshot-inbox.ts';
 import { openStateStore } from '../../../node/server/storage/state-store.ts';
-import { SYSTEM_RUNTIME } from '../../../node/server/replica/system-runtime.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 
 /** Standard output is the report's. */

@@ -190,7 +190,11 @@ const CODECS: readonly Codec[] = [
     decode: decodeControlAnswer,
   },
   { name: 'the meta of a snapshot on its way', sample: encodeSnapshotMeta(meta(9)), decode: decodeSnapshotMeta },
-  { name: 'a dispatch answer', sample: encodeDispatchAnswer('renewed'), decode: decodeDispatchAnswer },
+  {
+    name: 'a dispatch answer',
+    sample: encodeDispatchAnswer('renewed'),
+    decode: (bytes) => decodeDispatchAnswer('renewLease', bytes),
+  },
   { name: 'a request of a stream', sample: encodeOpen({ kind: 'snapshot' }), decode: decodeOpen },
   {
     name: 'a request of the bulk network',

@@ -1,6 +1,7 @@
-import { Counter, Gauge, Histogram } from 'prom-client';
+import { Counter, Histogram } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { Method } from '../../../../src/api/endpoints/endpoint.ts';
+import { collectedMetrics } from '../../observability/collected-metrics.ts';
 
 export interface HttpMetrics {
   /** @param path the route's pattern, never the URL. */
@@ -15,6 +16,7 @@ export interface HttpGauges {
 }
 
 export function createHttpMetrics(registry: Registry, gauges: HttpGauges): HttpMetrics {
+  const { gauge } = collectedMetrics(registry);
   const durations = new Histogram({
     name: 'quorate_http_request_duration_seconds',
     help: 'Time from the headers of a request to the end of its response.',
@@ -28,14 +30,9 @@ export function createHttpMetrics(registry: Registry, gauges: HttpGauges): HttpM
     labelNames: ['outcome'],
     registers: [registry],
   });
-  gauge(
-    registry,
-    'quorate_http_requests_in_flight',
-    'Requests whose response is not finished.',
-    gauges.requestsInFlight,
-  );
-  gauge(registry, 'quorate_http_log_followers', 'Requests that follow a log.', gauges.logFollowers);
-  gauge(registry, 'quorate_http_event_followers', 'Requests that follow events.', gauges.eventFollowers);
+  gauge('quorate_http_requests_in_flight', 'Requests whose response is not finished.', gauges.requestsInFlight);
+  gauge('quorate_http_log_followers', 'Requests that follow a log.', gauges.logFollowers);
+  gauge('quorate_http_event_followers', 'Requests that follow events.', gauges.eventFollowers);
   // Children are kept by route and status, because looking labels up at every request costs more than the observation.
   const children = new Map<string, Histogram.Internal<'method' | 'route' | 'status'>>();
 
@@ -53,15 +50,4 @@ export function createHttpMetrics(registry: Registry, gauges: HttpGauges): HttpM
       if (count > 0) lines.inc({ outcome }, count);
     },
   };
-}
-
-function gauge(registry: Registry, name: string, help: string, read: () => number): void {
-  new Gauge({
-    name,
-    help,
-    registers: [registry],
-    collect() {
-      this.set(read());
-    },
-  });
 }

@@ -4,7 +4,6 @@ import { idempotencyKey } from '../../../../src/api/fields/fields.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Idempotency } from '../../../../src/state/proposal.ts';
-import { canonicalJson } from './canonical-json.ts';
 
 /** @returns null when there is none. @throws Rejection `invalidRequest` */
 export function keyOf(headers: IncomingHttpHeaders): string | null {
@@ -22,4 +21,17 @@ export function keyOf(headers: IncomingHttpHeaders): string | null {
 export function idempotencyOf(headers: IncomingHttpHeaders, body: unknown): Idempotency | null {
   const given = keyOf(headers);
   return given === null ? null : { key: given, bodyHash: hash('sha256', canonicalJson(body)) };
+}
+
+/** JSON with the keys of every object in order, so that equal values have equal texts. For plain data only. */
+export function canonicalJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`;
+  if (typeof value === 'object' && value !== null) {
+    const members = Object.entries(value)
+      .filter(([, member]) => member !== undefined)
+      .sort(([left], [right]) => (left < right ? -1 : 1))
+      .map(([key, member]) => `${JSON.stringify(key)}:${canonicalJson(member)}`);
+    return `{${members.join(',')}}`;
+  }
+  return JSON.stringify(value);
 }

@@ -2,17 +2,16 @@ import type { z } from 'zod';
 import { followEvents } from '../../../../src/api/endpoints/events.ts';
 import type { EventFilter } from '../../../../src/api/event-filter.ts';
 import { EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';
-import { type EventPosition, parsePosition } from '../../../../src/api/views/to-event-view.ts';
+import { parsePosition } from '../../../../src/api/views/to-event-view.ts';
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { Followers } from '../../../platform/followers.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
-import { problemEvent } from './log-events.ts';
+import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 import { limitOf } from './limit-of.ts';
-import { problemOf } from '../requests/problem.ts';
-import { handle, type Headers, type Route } from '../requests/route.ts';
+import { handle, type Route } from '../requests/route.ts';
 
 const NEEDED: Readonly<Record<EventKind, Scope>> = {
   job: 'jobs:read',
@@ -22,38 +21,19 @@ const NEEDED: Readonly<Record<EventKind, Scope>> = {
   member: 'cluster:read',
 };
 
-export const EVENT_STREAM: Headers = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' };
-
 type Query = z.output<NonNullable<typeof followEvents.query>>;
 
 export function eventRoutes(core: Core, followers: Followers): readonly Route[] {
   return [
     handle(followEvents, async ({ query, identity, headers, requestId, signal }) => {
       await core.jobTokenAccess.check(identity, ownPart(query));
-      const after = lastEventId(headers['last-event-id']) ?? query.after ?? null;
+      const after = lastEventId(headers, parsePosition) ?? query.after ?? null;
       const filter = filterOf(query, identity);
       const ended = signal();
       followers.admit(ended);
-      return {
-        kind: 'stream',
-        status: 200,
-        headers: EVENT_STREAM,
-        pieces: encodeBatches(core.events.follow(after, filter, ended), encode, ended),
-        onError: (error) => problemEvent(problemOf(error, requestId)),
-      };
+      return serverSentEvents(encodeBatches(core.events.follow(after, filter, ended), encode, ended), requestId);
     }),
   ];
-}
-
-/** The text of an event stream from batches of its items. */
-export async function* encodeBatches<Item>(
-  batches: AsyncIterable<readonly Item[]>,
-  encode: (item: Item) => string,
-  signal: AbortSignal,
-): AsyncGenerator<string, void> {
-  for await (const items of batches) yield items.map(encode).join('');
-  // The stream ends only when the client is gone or this node stops.
-  signal.throwIfAborted();
 }
 
 function encode(item: FeedItem): string {
@@ -98,14 +78,4 @@ function filterOf(
     ...limitOf(identity, 'jobs:read'),
     labels,
   };
-}
-
-/** @throws Rejection `invalidRequest` */
-function lastEventId(header: string | string[] | undefined): EventPosition | null {
-  if (header === undefined || header === '') return null;
-  const parsed = typeof header === 'string' ? parsePosition(header) : null;
-  if (parsed === null) {
-    throw new Rejection('invalidRequest', 'Last-Event-ID must be the id of an event', { field: 'Last-Event-ID' });
-  }
-  return parsed;
 }

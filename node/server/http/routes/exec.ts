@@ -107,7 +107,7 @@ async function connect(
   signal.addEventListener('abort', close);
   if (signal.aborted) close();
   let failure: unknown = null;
-  const forwarded = forwardInput(messages, channel, window, onRead).catch((error: unknown) => {
+  forwardInput(messages, channel, window, onRead).catch((error: unknown) => {
     failure = error;
     close();
   });
@@ -118,7 +118,6 @@ async function connect(
   } finally {
     signal.removeEventListener('abort', close);
     channel.close();
-    void forwarded;
   }
 }
 

@@ -1,4 +1,4 @@
-import type { LogEvent, LogPosition, Problem } from '../../../../src/api/views/views.ts';
+import type { LogEvent, LogPosition } from '../../../../src/api/views/views.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 
 /**
@@ -108,11 +108,6 @@ function textEvent(stream: Stream, at: string, data: string, next?: LogPosition)
 
 function truncatedEvent({ stream, at }: LogEvent): string {
   return `event: truncated\ndata: ${JSON.stringify({ stream, at })}\n\n`;
-}
-
-/** The last event of a stream that fails. */
-export function problemEvent(problem: Problem): string {
-  return `event: error\ndata: ${JSON.stringify(problem)}\n\n`;
 }
 
 /** The id says where to continue: `ATTEMPT.STDOUT.STDERR`, with the number of bytes of each output before it. */

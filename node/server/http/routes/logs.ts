@@ -4,14 +4,13 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { Followers } from '../../../platform/followers.ts';
 import type { Core } from '../../service/core.ts';
 import type { LogQuery } from '../../service/logs/log-service.ts';
-import { eventStream, problemEvent } from './log-events.ts';
+import { serverSentEvents } from './event-stream.ts';
+import { eventStream } from './log-events.ts';
 import type { LogEncoding } from './log-events.ts';
-import { problemOf } from '../requests/problem.ts';
 import { handle } from '../requests/route.ts';
-import type { Answer, Headers, Route, RouteInput } from '../requests/route.ts';
+import type { Headers, Route, RouteInput } from '../requests/route.ts';
 
 const TEXT_HEADERS: Headers = { 'content-type': 'text/plain; charset=utf-8' };
-const EVENT_HEADERS: Headers = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' };
 
 export function logRoutes(core: Core, followers: Followers): readonly Route[] {
   return [
@@ -24,7 +23,8 @@ export function logRoutes(core: Core, followers: Followers): readonly Route[] {
       const query: LogQuery = { stream, follow, tail: tail ?? null, attempt: attempt ?? null, ...goneOn(input) };
       const events = await core.logs.read(id, query, signal);
       const encoding = wantedEvents(input);
-      return encoding === null ? asText(events, signal) : asEvents(events, { signal, encoding, requestId });
+      if (encoding !== null) return serverSentEvents(eventStream(events, signal, { encoding }), requestId);
+      return { kind: 'stream', status: 200, headers: TEXT_HEADERS, pieces: octets(events, signal) };
     }),
   ];
 }
@@ -52,28 +52,8 @@ function wantedEvents(input: Pick<RouteInput<unknown, unknown, unknown>, 'header
   return /;\s*encoding=base64\s*(;|$)/.test(wanted) ? 'base64' : 'text';
 }
 
-function asText(events: AsyncIterable<LogEvent>, signal: AbortSignal): Answer<never> {
-  return { kind: 'stream', status: 200, headers: TEXT_HEADERS, pieces: octets(events, signal) };
-}
-
 async function* octets(events: AsyncIterable<LogEvent>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
   for await (const { data } of events) if (data.length > 0) yield data;
   // An output that is incomplete because this node stops must not look complete.
   signal.throwIfAborted();
-}
-
-interface EventOptions {
-  readonly signal: AbortSignal;
-  readonly encoding: LogEncoding;
-  readonly requestId: string;
-}
-
-function asEvents(events: AsyncIterable<LogEvent>, { signal, encoding, requestId }: EventOptions): Answer<never> {
-  return {
-    kind: 'stream',
-    status: 200,
-    headers: EVENT_HEADERS,
-    pieces: eventStream(events, signal, { encoding }),
-    onError: (error) => problemEvent(problemOf(error, requestId)),
-  };
 }

@@ -22,28 +22,26 @@ export function recoveryText({ id, hash, at }: Omit<RecoveryRequest, 'signature'
   return `quorate token recovery 1 ${id} ${hash} ${at}`;
 }
 
-export class TokenRecovery {
-  readonly #self: NodeId;
-  readonly #replica: Pick<Replica, 'propose'>;
-  readonly #now: () => Timestamp;
+export interface TokenRecoveryDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'propose'>;
+  readonly now: () => Timestamp;
+}
 
-  constructor(dependencies: {
-    readonly self: NodeId;
-    readonly replica: Pick<Replica, 'propose'>;
-    readonly now: () => Timestamp;
-  }) {
-    this.#self = dependencies.self;
-    this.#replica = dependencies.replica;
-    this.#now = dependencies.now;
+export class TokenRecovery {
+  readonly #parts: TokenRecoveryDependencies;
+
+  constructor(dependencies: TokenRecoveryDependencies) {
+    this.#parts = dependencies;
   }
 
   /** @throws Rejection `unauthenticated` without a valid signature of this node from just now */
   async recover({ principal }: Identity, { signature, ...request }: RecoveryRequest): Promise<void> {
     const { id, hash, at } = request;
-    const isNew = Math.abs(this.#now() - at) < LIMITS.clockDifferenceMs;
-    if (!isNew || !(await isSignedBy(this.#self, recoveryText(request), signature))) {
+    const isNew = Math.abs(this.#parts.now() - at) < LIMITS.clockDifferenceMs;
+    if (!isNew || !(await isSignedBy(this.#parts.self, recoveryText(request), signature))) {
       throw new Rejection('unauthenticated', 'this needs a signature with the key of this node: quorate token recover');
     }
-    throwIfRefused(await this.#replica.propose(systemFor(principal), [{ kind: 'recoverToken', id, hash }]));
+    throwIfRefused(await this.#parts.replica.propose(systemFor(principal), [{ kind: 'recoverToken', id, hash }]));
   }
 }

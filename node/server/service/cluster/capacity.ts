@@ -38,11 +38,16 @@ type Advert = z.infer<typeof advertSchema>;
 type Load = NonNullable<RunnerView['load']>;
 type Measured = Load & { readonly heap: number };
 
+export interface CapacityViewDependencies {
+  readonly network: PeerNetwork;
+  readonly self: NodeId;
+  /** Reports of other machines are ignored: those of a removed one may still arrive through others. */
+  readonly isMember: (node: NodeId) => boolean;
+}
+
 /** The load that each machine measures and sends by gossip. It may be lost or old: use it only to show and to rank. */
 export class CapacityView {
-  readonly #network: PeerNetwork;
-  readonly #self: NodeId;
-  readonly #isMember: (node: NodeId) => boolean;
+  readonly #parts: CapacityViewDependencies;
   readonly #session = randomBytes(9).toString('base64url');
   readonly #dataDir: string;
   readonly #heard = new Map<NodeId, { readonly advert: Advert; readonly at: number }>();
@@ -50,23 +55,13 @@ export class CapacityView {
   #sequence = 0;
   #published: { readonly load: Measured; readonly at: number } | null = null;
 
-  constructor(
-    dependencies: {
-      readonly network: PeerNetwork;
-      readonly self: NodeId;
-      /** Reports of other machines are ignored: those of a removed one may still arrive through others. */
-      readonly isMember: (node: NodeId) => boolean;
-    },
-    options: { readonly dataDir: string },
-  ) {
-    this.#network = dependencies.network;
-    this.#self = dependencies.self;
-    this.#isMember = dependencies.isMember;
+  constructor(dependencies: CapacityViewDependencies, options: { readonly dataDir: string }) {
+    this.#parts = dependencies;
     this.#dataDir = options.dataDir;
   }
 
   start(): void {
-    this.#network.onCapacity((from, bytes) => this.#hear(from, bytes));
+    this.#parts.network.onCapacity((from, bytes) => this.#hear(from, bytes));
     this.#timer = setInterval(() => void this.#sample(), SAMPLE_MS);
   }
 
@@ -90,9 +85,9 @@ export class CapacityView {
 
   /** The current value of this node, and the last reported ones of the others. */
   *heaps(): Generator<HeapUse, undefined> {
-    yield { node: this.#self, share: heapShare() };
+    yield { node: this.#parts.self, share: heapShare() };
     for (const [node, { advert, at }] of this.#heard) {
-      if (node === this.#self || advert.heap === undefined || performance.now() - at > STALE_MS) continue;
+      if (node === this.#parts.self || advert.heap === undefined || performance.now() - at > STALE_MS) continue;
       yield { node, share: advert.heap };
     }
     return undefined;
@@ -116,13 +111,13 @@ export class CapacityView {
     this.#published = { load, at: now };
     this.#sequence += 1;
     const advert: Advert = { session: this.#session, sequence: this.#sequence, processors: PROCESSORS, ...load };
-    this.#heard.set(this.#self, { advert, at: now });
-    this.#network.publishCapacity(encodeVersioned(advert));
+    this.#heard.set(this.#parts.self, { advert, at: now });
+    this.#parts.network.publishCapacity(encodeVersioned(advert));
   }
 
   #hear(from: NodeId, bytes: Uint8Array): void {
     const advert = readAdvert(bytes);
-    if (advert === null || !this.#isMember(from)) return;
+    if (advert === null || !this.#parts.isMember(from)) return;
     const known = this.#heard.get(from)?.advert;
     if (known?.session === advert.session && known.sequence >= advert.sequence) return;
     this.#heard.set(from, { advert, at: performance.now() });

@@ -1,3 +1,4 @@
+import { isVoter, membersOf } from '../../../../raft/membership.ts';
 import type { Configuration, MembershipChange } from '../../../../raft/types.ts';
 import { allows, type Identity } from '../../../../src/access/auth.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
@@ -71,7 +72,7 @@ export class MemberService {
     requireScope(identity);
     const { replica, self, removed } = this.#parts;
     await replica.barrier();
-    if (!isMember(this.#configuration, id)) return this.#endRemoval(identity, id);
+    if (!membersOf(this.#configuration).has(id)) return this.#endRemoval(identity, id);
     await this.#requireSafe({ kind: 'remove', node: id }, mode);
     if (mode === 'safely') await this.#requireHandedOver(id);
     const left = this.#leave(identity, id, mode);
@@ -93,7 +94,7 @@ export class MemberService {
     await this.#setDesiredRole(identity, id, 'leave');
     if (mode === 'force') await this.#force(id, 'none');
     await this.#settled(`${id} is a member still`, () => {
-      if (isMember(this.#configuration, id)) return false;
+      if (membersOf(this.#configuration).has(id)) return false;
       // A node does not receive entries after its own removal.
       return id === self || !replica.state.nodes.has(id);
     });
@@ -167,7 +168,7 @@ export class MemberService {
 
   async #requireMember(id: NodeId): Promise<void> {
     await this.#parts.replica.barrier();
-    if (!isMember(this.#configuration, id)) throw new Rejection('notFound', `no member has the id ${id}`);
+    if (!membersOf(this.#configuration).has(id)) throw new Rejection('notFound', `no member has the id ${id}`);
   }
 
   async #setDesiredRole(identity: Identity, node: NodeId, role: DesiredRole | 'none'): Promise<void> {
@@ -210,14 +211,6 @@ async function waitFor(isSo: () => boolean, timeoutMs: number, pollMs: number, o
   }
 }
 
-function isMember({ voters, outgoing, learners, learnersNext }: Configuration, id: NodeId): boolean {
-  return [...voters, ...outgoing, ...learners, ...learnersNext].includes(id);
-}
-
-function isVoter({ voters, outgoing }: Configuration, id: NodeId): boolean {
-  return voters.includes(id) || outgoing.includes(id);
-}
-
 function isAlive(report: MemberReport, leader: NodeId | null, id: NodeId): boolean {
   return id === leader || report.members.some((member) => member.id === id && member.isAlive);
 }
@@ -234,7 +227,7 @@ function requireReady(report: MemberReport, id: NodeId): void {
 }
 
 /** For changes that consensus makes without a command, where apply cannot check the principal. */
-function requireScope(identity: Identity): void {
+export function requireScope(identity: Identity): void {
   if (!allows(identity.scopes, 'cluster:write')) {
     throw new Rejection('forbidden', 'this needs the scope cluster:write');
   }

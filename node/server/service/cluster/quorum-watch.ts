@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import { type WarningView, warningView } from '../../../../src/api/views/cluster-view.ts';
+import { collectedMetrics } from '../../observability/collected-metrics.ts';
 import { clusterWarnings, faultTolerance, type MemberPicture } from './cluster-warnings.ts';
 
 const REVIEW_MS = 1_000;
@@ -72,36 +73,24 @@ function keyOf({ code, member }: WarningView): string {
 }
 
 function registerGauges(registry: Registry, look: () => MemberPicture): void {
-  const registers = [registry];
-  new Gauge({
-    name: 'quorate_cluster_fault_tolerance',
-    help: 'Voters that may still fail before the cluster stops accepting changes, as this node sees it.',
-    registers,
-    collect() {
-      this.set(faultTolerance(look()));
-    },
-  });
-  new Gauge({
-    name: 'quorate_cluster_voters',
-    help: 'Voters, by whether this node hears from them; the leader is the most reliable source.',
-    labelNames: ['health'],
-    registers,
-    collect() {
+  const { gauge, gaugeBy } = collectedMetrics(registry);
+  gauge(
+    'quorate_cluster_fault_tolerance',
+    'Voters that may still fail before the cluster stops accepting changes, as this node sees it.',
+    () => faultTolerance(look()),
+  );
+  gaugeBy(
+    'health',
+    'quorate_cluster_voters',
+    'Voters, by whether this node can reach them; the leader is the most reliable source.',
+    () => {
       const { configuration, isAlive } = look();
       const alive = configuration.voters.filter(isAlive).length;
-      this.set({ health: 'alive' }, alive);
-      this.set({ health: 'unreachable' }, configuration.voters.length - alive);
+      return Object.entries({ alive, unreachable: configuration.voters.length - alive });
     },
-  });
-  new Gauge({
-    name: 'quorate_cluster_warnings',
-    help: 'Warnings about the members, by code, as this node sees them.',
-    labelNames: ['code'],
-    registers,
-    collect() {
-      const warnings = clusterWarnings(look());
-      for (const code of warningView.shape.code.options)
-        this.set({ code }, warnings.filter((warning) => warning.code === code).length);
-    },
+  );
+  gaugeBy('code', 'quorate_cluster_warnings', 'Warnings about the members, by code, as this node sees them.', () => {
+    const warnings = clusterWarnings(look());
+    return warningView.shape.code.options.map((code) => [code, warnings.filter((one) => one.code === code).length]);
   });
 }

@@ -1,13 +1,14 @@
-import { allows, type Identity } from '../../../../src/access/auth.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { LATEST_LEVEL, refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
 import type { LevelRequest } from '../../p2p/member-messages.ts';
 import type { Upgrader } from '../../leader/upgrader.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
-import { decodePrepared, encodeDispatchRequest } from '../../p2p/dispatch-messages.ts';
+import { dispatch } from '../../p2p/dispatch-messages.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DataFolder } from '../../storage/data-folder.ts';
+import { requireScope } from './member-service.ts';
 
 const TOO_OLD = 'is too old';
 const PREPARE_MS = 10_000;
@@ -36,9 +37,7 @@ export class UpgradeService {
    * @throws Rejection `forbidden`, `needsUpgrade`, `memberUnreachable`, `changeInProgress`; Fault `noLeader`, `timedOut`
    */
   async upgrade(identity: Identity, upgrader: Pick<Upgrader, 'raise'>): Promise<void> {
-    if (!allows(identity.scopes, 'cluster:write')) {
-      throw new Rejection('forbidden', 'this needs the scope cluster:write');
-    }
+    requireScope(identity);
     const { self, replica, network } = this.#parts;
     await replica.barrier();
     const { leader } = replica;
@@ -67,9 +66,8 @@ export class UpgradeService {
   async prepare(member: NodeId, level: number, mode: LevelRequest): Promise<string | null> {
     const { self, network } = this.#parts;
     if (member === self) return this.prepareHere(level, mode);
-    const request = encodeDispatchRequest({ kind: 'prepareLevel', level, mode });
     try {
-      return decodePrepared(await network.request(member, 'dispatch', request, { timeoutMs: PREPARE_MS })).obstacle;
+      return (await dispatch(network, member, { kind: 'prepareLevel', level, mode }, PREPARE_MS)).obstacle;
     } catch (error) {
       if (isUnknownRequest(error)) return TOO_OLD;
       throw error;
@@ -78,7 +76,7 @@ export class UpgradeService {
 
   async #askLeader(network: Pick<PeerNetwork, 'request'>, leader: NodeId): Promise<void> {
     try {
-      await network.request(leader, 'dispatch', encodeDispatchRequest({ kind: 'raiseLevel' }), { timeoutMs: RAISE_MS });
+      await dispatch(network, leader, { kind: 'raiseLevel' }, RAISE_MS);
     } catch (error) {
       // A leader of an older version. What is left to do is found below: the members that are too old.
       if (!isUnknownRequest(error)) throw error;

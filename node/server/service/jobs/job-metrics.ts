@@ -1,7 +1,8 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { Counter, Histogram, type Registry } from 'prom-client';
 import type { ChangeEvent } from '../../../../src/state/apply.ts';
 import { countsByState, queuedByQueue } from '../../../../src/state/tables/queries.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import { collectedMetrics } from '../../observability/collected-metrics.ts';
 
 const LATENCY_BUCKETS = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.3, 1, 3, 10, 60, 600];
 
@@ -16,25 +17,16 @@ export class JobMetrics {
 
   constructor(registry: Registry, state: () => ClusterState) {
     const registers = [registry];
-    new Gauge({
-      name: 'quorate_jobs',
-      help: 'Jobs that are not final, by state.',
-      labelNames: ['state'],
-      registers,
-      collect() {
-        for (const [name, count] of Object.entries(countsByState(state()))) this.set({ state: name }, count);
-      },
-    });
-    new Gauge({
-      name: 'quorate_queue_length',
-      help: `Jobs that wait for a runner, by queue. Beyond ${QUEUE_SERIES}, small ones without settings share "".`,
-      labelNames: ['queue'],
-      registers,
-      collect() {
-        this.reset();
-        for (const [queue, length] of queueLengths(state())) this.set({ queue }, length);
-      },
-    });
+    const { gaugeBy } = collectedMetrics(registry);
+    gaugeBy('state', 'quorate_jobs', 'Jobs that are not final, by state.', () =>
+      Object.entries(countsByState(state())),
+    );
+    gaugeBy(
+      'queue',
+      'quorate_queue_length',
+      `Jobs waiting for a runner, by queue. Above ${QUEUE_SERIES} queues, small ones without settings are summed under "".`,
+      () => queueLengths(state()),
+    );
     this.#finished = new Counter({
       name: 'quorate_jobs_finished_total',
       help: 'Jobs that became final, by state, since this node started.',

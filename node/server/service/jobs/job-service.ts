@@ -72,6 +72,7 @@ type IdentifiedItem = SubmitItem & { readonly id: JobId };
 type KnownEnd = { readonly job: JobId; readonly state: FinalState };
 
 export class JobService {
+  readonly #parts: JobServiceDependencies;
   readonly #replica: Replica;
   readonly #jobs: JobStore;
   readonly #watch: JobWatch;
@@ -79,22 +80,17 @@ export class JobService {
    * Submissions that are not applied yet. Apply sees earlier ones first, so they need not be read from the database.
    */
   readonly #underWay = new Set<JobId>();
-  readonly #room: JobServiceDependencies['room'];
-  readonly #loadOf: LoadOf;
-  readonly #inquiry: JobServiceDependencies['inquiry'];
 
   constructor(dependencies: JobServiceDependencies) {
     this.#replica = dependencies.replica;
     this.#jobs = dependencies.jobs;
     this.#watch = dependencies.watch;
-    this.#room = dependencies.room;
-    this.#loadOf = dependencies.loadOf;
-    this.#inquiry = dependencies.inquiry;
+    this.#parts = dependencies;
   }
 
   /** Resolves with the results in order, once a quorum has all items. Jobs that a job submits become its children. */
   async submit(identity: Identity, given: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
-    this.#room.expectRoom();
+    this.#parts.room.expectRoom();
     const parent = identity.principal.job?.id;
     const items = given.map((item) => ({
       ...item,
@@ -219,7 +215,7 @@ export class JobService {
     if (explanation === null) return this.explain(id, consistency);
     if (explanation.state !== 'assigned') return explanation;
     const { runner, attempt } = explanation;
-    const waitsFor = await this.#inquiry.attemptWait(runner as NodeId, { job: id, attempt });
+    const waitsFor = await this.#parts.inquiry.attemptWait(runner as NodeId, { job: id, attempt });
     return waitsFor === null ? explanation : { ...explanation, waitsFor };
   }
 
@@ -302,7 +298,7 @@ export class JobService {
 
   /** The fast path: proposes a placement by the state of this node, which apply accepts or ignores. */
   #place(spec: JobSpec): Placement | null {
-    return placeOne(this.#replica.state, planOf(spec), Math.random, this.#loadOf);
+    return placeOne(this.#replica.state, planOf(spec), Math.random, this.#parts.loadOf);
   }
 }
 

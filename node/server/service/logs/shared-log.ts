@@ -1,6 +1,6 @@
 import type { LogOffsets, LogPiece } from '../../../runner/protocol/ports.ts';
 import type { Slots } from './slots.ts';
-import type { LogPlace, LogStep, StepCache, Steps } from './step-cache.ts';
+import type { LogPlace, LogStep, StepCache } from './step-cache.ts';
 
 export interface SharedLogDependencies {
   readonly open: (from: LogOffsets, signal: AbortSignal) => AsyncIterable<LogPiece>;
@@ -22,7 +22,7 @@ export class SharedLog {
   readonly #parts: SharedLogDependencies;
   readonly #attempt: number;
   readonly #runBytes: number;
-  readonly #steps: Steps = new Map();
+  readonly #steps = new Map<string, LogStep>();
   /** By the position of the next step. */
   readonly #runs = new Set<string>();
   readonly #waiters = new Map<string, Set<Waiter>>();
@@ -44,7 +44,7 @@ export class SharedLog {
     this.#readers -= 1;
     if (this.#readers > 0) return 'read';
     this.#abandoned.abort(new Error('nobody reads this log any more'));
-    this.#parts.cache.drop(this.#steps);
+    for (const step of this.#steps.values()) this.#parts.cache.delete(step);
     return 'empty';
   }
 
@@ -53,7 +53,7 @@ export class SharedLog {
     if (signal.aborted) return GONE;
     const key = keyOf(place);
     const known = this.#steps.get(key);
-    if (known !== undefined) return known.step;
+    if (known !== undefined) return known;
     const { promise, resolve, reject } = Promise.withResolvers<LogStep | Gone>();
     const waiter: Waiter = { resolve, reject };
     const waiters = this.#waiters.get(key) ?? new Set();
@@ -107,7 +107,10 @@ export class SharedLog {
   }
 
   #deliver(place: LogPlace, step: LogStep): void {
-    this.#parts.cache.add(this.#steps, keyOf(place), step);
+    const { cache } = this.#parts;
+    const key = keyOf(place);
+    // The cache refuses a step that exceeds its whole size.
+    if (!this.#steps.has(key) && cache.set(step, () => this.#steps.delete(key)).has(step)) this.#steps.set(key, step);
     for (const { resolve } of this.#takeWaiters(place)) resolve(step);
   }
 

@@ -4,7 +4,7 @@ import type { LogOffsets, LogPiece } from '../../../runner/protocol/ports.ts';
 import { FairTurns } from './fair-turns.ts';
 import { SharedLog } from './shared-log.ts';
 import { Slots } from './slots.ts';
-import { StepCache } from './step-cache.ts';
+import { createStepCache, type StepCache } from './step-cache.ts';
 
 /** The output of one attempt, as one kind of reader reads it. */
 export interface LogName {
@@ -54,11 +54,11 @@ export class SharedLogs {
     this.#limits = limits;
     this.#turns = new FairTurns({ perTurn: limits.piecesPerTurn });
     this.#slots = new Slots({ max: limits.busyRuns, idleMs: limits.runIdleMs });
-    this.#cache = new StepCache({ maxBytes: limits.cacheBytes });
+    this.#cache = createStepCache(limits.cacheBytes);
   }
 
   get cachedBytes(): number {
-    return this.#cache.bytes;
+    return this.#cache.calculatedSize;
   }
 
   /** Ends early at the abort. All readers at the same position get the same error. */

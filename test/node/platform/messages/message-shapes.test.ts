@@ -1,9 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  decodeDispatchAnswer,
-  decodeDispatchRequest,
-  decodeMemberReport,
-} from '../../../../node/server/p2p/dispatch-messages.ts';
+import { decodeDispatchAnswer, decodeDispatchRequest } from '../../../../node/server/p2p/dispatch-messages.ts';
 import { decodeBulk, decodeHead } from '../../../../node/blobs/peers/bulk-messages.ts';
 import { decodeOpen } from '../../../../node/server/p2p/open-messages.ts';
 import {
@@ -48,8 +44,11 @@ const REQUESTS = {
 
 const ANSWERS = {
   control: [decodeControlAnswer, { kind: 'changed', index: 'x' }, { kind: 'members', members: [['a', 'b']] }],
-  renewal: [decodeDispatchAnswer, 'never'],
-  report: [decodeMemberReport, { term: 1, lastIndex: 1, commitIndex: 1, members: [{ id: 'a' }] }],
+  renewal: [(bytes: Uint8Array) => decodeDispatchAnswer('renewLease', bytes), 'never'],
+  report: [
+    (bytes: Uint8Array) => decodeDispatchAnswer('reportMembers', bytes),
+    { term: 1, lastIndex: 1, commitIndex: 1, members: [{ id: 'a' }] },
+  ],
   blob: [decodeHead, { size: -1 }],
   snapshot: [decodeSnapshotMeta, { index: 1, term: 1, configuration: { voters: 'a' } }],
 } as const;

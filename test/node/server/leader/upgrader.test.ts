@@ -21,7 +21,7 @@ function setUp() {
     state.nodes.set(id as NodeId, { id: id as NodeId, addresses: [], http: null, version });
   };
   for (const id of ['a', 'b', 'c']) announce(id, '0.2.0');
-  const configuration = { voters: ['a', 'b'], outgoing: [], learners: ['c'], learnersNext: [] as string[] };
+  const configuration = { voters: ['a', 'b'], outgoing: [], learners: ['c'], learnersNext: [] };
   const replica = {
     state,
     consensus: { configuration },
@@ -129,7 +129,7 @@ describe('the upgrade of a cluster', () => {
     const { upgrader, proposed, configuration, announce } = setUp();
     const raising = upgrader.raise();
     announce('d', '0.2.0');
-    configuration.learnersNext.push('d');
+    configuration.learners.push('d');
     await raising;
     expect(proposed).toEqual([]);
     await upgrader.raise();

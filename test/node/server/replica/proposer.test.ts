@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { REPLICA_LIMITS, REPLICA_TIMES, type ReplicaTimes } from '../../../../node/server/replica/limits.ts';
 import { Proposer, type ProposalPort } from '../../../../node/server/replica/proposer.ts';
-import { SYSTEM_RUNTIME } from '../../../../node/server/replica/system-runtime.ts';
+import { SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { REPLICA_LIMITS, REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
 import { Reader, type ReadPort } from '../../../../node/server/replica/reader.ts';
-import { SYSTEM_RUNTIME } from '../../../../node/server/replica/system-runtime.ts';
+import { SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 
 function setUp(waitForApplied: ReadPort['waitForApplied'] = async () => {}) {

@@ -2,7 +2,7 @@ import { pino } from 'pino';
 import { afterEach, describe, expect, it } from 'vitest';
 import {
   decodeDispatchRequest,
-  type DispatchAnswer,
+  type Renewal,
   encodeDispatchAnswer,
 } from '../../../../node/server/p2p/dispatch-messages.ts';
 import { leaseAtLeader } from '../../../../node/server/replica-control.ts';
@@ -21,7 +21,7 @@ afterEach(() => {
   for (const renewal of open.splice(0)) renewal.stop();
 });
 
-function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among others'; answer: DispatchAnswer | Fault }) {
+function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among others'; answer: Renewal | Fault }) {
   const told: (number | null | 'unknown')[] = [];
   const asked: unknown[] = [];
   const network = {

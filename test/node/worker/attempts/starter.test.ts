@@ -5,8 +5,7 @@ import { isolationLabels } from '../../../../node/worker/machine/isolation-here.
 import type { PreparedImages } from '../../../../node/worker/images/images.ts';
 import type { Prepared } from '../../../../node/worker/files/job-files.ts';
 import type { InputSharing } from '../../../../node/blobs/api/job-trees.ts';
-import { inputSharingOf } from '../../../../node/worker/files/input-sharing.ts';
-import { Starter } from '../../../../node/worker/attempts/starter.ts';
+import { inputSharingOf, Starter } from '../../../../node/worker/attempts/starter.ts';
 import type { Assignment, RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
 import type { Incarnation } from '../../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../../src/jobs/job.ts';

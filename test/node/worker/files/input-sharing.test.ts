@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inputSharingOf } from '../../../../node/worker/files/input-sharing.ts';
+import { inputSharingOf } from '../../../../node/worker/attempts/starter.ts';
 
 test('only isolated jobs that could change the input files of others get copies', () => {
   expect(inputSharingOf('process', null)).toBe('shared');

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { joinFrames } from '../../../../../node/platform/libp2p/framing.ts';
-import { parseRange } from '../../../../../node/server/http/routes/byte-range.ts';
+import { parseRange } from '../../../../../node/server/http/routes/preconditions.ts';
 import { formatName } from '../../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';

@@ -1,10 +1,11 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Clock } from '../../../../node/server/leader/clock.ts';
+import { createDeadlineTimer } from '../../../../node/server/leader/deadline-timer.ts';
+import type { DueTimer } from '../../../../node/server/leader/due-timer.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 
-const open: Clock[] = [];
+const open: DueTimer[] = [];
 afterEach(() => {
   for (const clock of open.splice(0)) clock.stop();
 });
@@ -17,7 +18,7 @@ function setUp(behaviour: { propose: () => Promise<never[]> }) {
     proposals += 1;
     return behaviour.propose();
   };
-  const clock = new Clock({
+  const clock = createDeadlineTimer({
     replica: { state, propose },
     clock: { now: () => time.now },
     logger: pino({ level: 'silent' }),
@@ -27,7 +28,7 @@ function setUp(behaviour: { propose: () => Promise<never[]> }) {
   return { clock, time, proposals: () => proposals };
 }
 
-describe('Clock', () => {
+describe('the deadline timer', () => {
   it('notices that the time has jumped, as after a suspension', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());

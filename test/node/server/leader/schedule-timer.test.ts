@@ -1,8 +1,9 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { DueTimer } from '../../../../node/server/leader/due-timer.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import { CronLines } from '../../../../node/server/cron/cron-line.ts';
-import { Firer } from '../../../../node/server/leader/firer.ts';
+import { createScheduleTimer } from '../../../../node/server/leader/schedule-timer.ts';
 import { LEADER_LIMITS } from '../../../../node/server/leader/limits.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { ScheduleSettings } from '../../../../src/schedules/schedule.ts';
@@ -17,9 +18,9 @@ beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'setImmediate', 'clearImmediate', 'performance'] });
   vi.setSystemTime(START);
 });
-const open: Firer[] = [];
+const open: DueTimer[] = [];
 afterEach(() => {
-  for (const firer of open.splice(0)) firer.stop();
+  for (const timer of open.splice(0)) timer.stop();
   vi.useRealTimers();
 });
 
@@ -58,9 +59,9 @@ function setUp(options: Partial<typeof LEADER_LIMITS> = {}) {
     },
   };
   const leader = () => {
-    const firer = new Firer(parts, { ...LEADER_LIMITS, ...options });
-    open.push(firer);
-    return firer;
+    const timer = createScheduleTimer(parts, { ...LEADER_LIMITS, ...options });
+    open.push(timer);
+    return timer;
   };
   return {
     replica,
@@ -87,11 +88,11 @@ describe('Firer', () => {
   it('fires each schedule at each of its times, also one that is created while it waits', async () => {
     const { leader, make, fired } = setUp();
     make('hourly', { cron: '@hourly' });
-    const firer = leader();
-    firer.start();
+    const timer = leader();
+    timer.start();
     await vi.advanceTimersByTimeAsync(10 * SECOND);
     make('often', { cron: '*/10 * * * * *' });
-    firer.review();
+    timer.review();
     await vi.advanceTimersByTimeAsync(HOUR - 10 * SECOND);
     expect(fired('hourly')).toEqual([START + HOUR]);
     expect(fired('often')).toEqual(every(10 * SECOND, 360).slice(1));
@@ -111,10 +112,10 @@ describe('Firer', () => {
     const { leader, make, fired, replica } = setUp();
     make('s', { cron: '* * * * * *' });
     const firers = [leader(), leader()];
-    for (const firer of firers) firer.start();
+    for (const timer of firers) timer.start();
     for (let n = 0; n < 20; n += 1) {
       await vi.advanceTimersByTimeAsync(SECOND);
-      for (const firer of firers) firer.review();
+      for (const timer of firers) timer.review();
     }
     expect(fired('s')).toEqual(every(SECOND, 20));
     expect(replica.schedule('s').counts).toMatchObject({ fired: 20, missed: 0 });
@@ -248,15 +249,15 @@ describe('Firer', () => {
   it('stops when it loses leadership, also while it counts missed times', async () => {
     const { leader, make, rounds } = setUp();
     make('s', { cron: '* * * * * *' });
-    const firer = leader();
-    firer.start();
-    firer.stop();
+    const timer = leader();
+    timer.start();
+    timer.stop();
     await vi.advanceTimersByTimeAsync(10 * SECOND);
     expect(rounds).toEqual([]);
-    firer.start();
+    timer.start();
     // The round has begun and waits for the event loop before it proposes.
     vi.advanceTimersByTime(0);
-    firer.stop();
+    timer.stop();
     await vi.advanceTimersByTimeAsync(10 * SECOND);
     expect(rounds).toEqual([]);
   });

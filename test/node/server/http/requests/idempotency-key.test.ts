@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { canonicalJson } from '../../../../../node/server/http/requests/canonical-json.ts';
+import { canonicalJson } from '../../../../../node/server/http/requests/idempotency-key.ts';
 
 describe('canonical JSON', () => {
   it('is one text for equal values in whatever order of keys, and is JSON of the same value', () => {

@@ -1,0 +1,62 @@
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { ClusterClock } from './cluster-clock.ts';
+import { LEADER_TIMES } from './limits.ts';
+
+export interface DueTimerDependencies {
+  readonly clock: Pick<ClusterClock, 'now'>;
+  readonly nextDue: () => Timestamp | null;
+  /** Must not reject. @param stopped aborts when this period of leadership ends */
+  readonly run: (stopped: AbortSignal) => Promise<void>;
+}
+
+/** The state of one period of leadership. */
+interface Tenure {
+  readonly ended: AbortController;
+  state: 'waiting' | 'running';
+  timer?: NodeJS.Timeout;
+  dueAt: Timestamp | null;
+}
+
+/** Runs a task of the leader whenever the cluster's clock reaches its next due time. Runs do not overlap. */
+export class DueTimer {
+  readonly #parts: DueTimerDependencies;
+  #tenure: Tenure | null = null;
+
+  constructor(dependencies: DueTimerDependencies) {
+    this.#parts = dependencies;
+  }
+
+  start(): void {
+    this.#tenure ??= { ended: new AbortController(), state: 'waiting', dueAt: null };
+    this.review();
+  }
+
+  stop(): void {
+    clearTimeout(this.#tenure?.timer);
+    this.#tenure?.ended.abort();
+    this.#tenure = null;
+  }
+
+  /** Must be called when the next due time may have changed. */
+  review(): void {
+    const tenure = this.#tenure;
+    if (tenure?.state !== 'waiting') return;
+    const due = this.#parts.nextDue();
+    if (due === tenure.dueAt) return;
+    clearTimeout(tenure.timer);
+    tenure.dueAt = due;
+    if (due === null) return;
+    const waitMs = Math.min(Math.max(due - this.#parts.clock.now(), 0), LEADER_TIMES.clockPollMs);
+    tenure.timer = setTimeout(() => void this.#wake(tenure, due), waitMs);
+  }
+
+  async #wake(tenure: Tenure, due: Timestamp): Promise<void> {
+    tenure.dueAt = null;
+    if (due <= this.#parts.clock.now()) {
+      tenure.state = 'running';
+      await this.#parts.run(tenure.ended.signal);
+      tenure.state = 'waiting';
+    }
+    this.review();
+  }
+}

@@ -1,0 +1,84 @@
+import type { Logger } from 'pino';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleep } from '../../../src/async/sleep.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { schedulesDue } from '../../../src/state/tables/queries.ts';
+import type { CronLines } from '../cron/cron-line.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { ClusterClock } from './cluster-clock.ts';
+import { proposalFor } from './due-firings.ts';
+import { DueTimer } from './due-timer.ts';
+import { LEADER_TIMES } from './limits.ts';
+
+export interface ScheduleTimerDependencies {
+  readonly replica: Pick<Replica, 'propose' | 'state'>;
+  readonly logger: Logger;
+  readonly lines: CronLines;
+  readonly clock: Pick<ClusterClock, 'now'>;
+  /** Throws a Fault while a node has no memory for more jobs. */
+  readonly room: { expectRoom(): void };
+}
+
+export interface ScheduleTimerOptions {
+  /** Schedules in one proposal. */
+  readonly firingsPerRound: number;
+  /** Times that are counted as missed in one round. */
+  readonly missedPerRound: number;
+}
+
+const PAUSES_MS = { failed: LEADER_TIMES.retryPauseMs, noRoom: LEADER_TIMES.roomPauseMs } as const;
+
+/**
+ * Proposes to fire the schedules that are due, and computes the next time of each. Only one round runs at a time. A
+ * firing is applied only if its time is still the due one, so a firing that two leaders propose happens once.
+ */
+export function createScheduleTimer(dependencies: ScheduleTimerDependencies, options: ScheduleTimerOptions): DueTimer {
+  const { replica, clock, logger } = dependencies;
+  async function run(stopped: AbortSignal): Promise<void> {
+    const outcome = await fireDue(dependencies, options, stopped).catch((error: unknown) => {
+      if (!stopped.aborted) logger.warn({ err: error }, 'could not fire due schedules; trying again');
+      return 'failed' as const;
+    });
+    if (outcome !== 'done') await sleep(PAUSES_MS[outcome]);
+  }
+  return new DueTimer({ clock, nextDue: () => replica.state.schedulesDue.first()?.at ?? null, run });
+}
+
+/** @returns `failed` when a command was refused, because a clock went back or another leader was faster */
+async function fireDue(
+  { replica, lines, clock, room, logger }: ScheduleTimerDependencies,
+  { firingsPerRound, missedPerRound }: ScheduleTimerOptions,
+  stopped: AbortSignal,
+): Promise<'done' | 'failed' | 'noRoom'> {
+  const now = clock.now();
+  const moment = { now, budget: { left: missedPerRound }, yieldToEventLoop: yieldBySlice() };
+  const commands: Command[] = [];
+  for (const schedule of schedulesDue(replica.state, now, firingsPerRound)) {
+    const command = await proposalFor(schedule, lines, moment);
+    if (command !== null) commands.push(command);
+    await moment.yieldToEventLoop();
+  }
+  if (stopped.aborted || commands.length === 0) return 'done';
+  try {
+    if (commands.some(({ kind }) => kind === 'fireSchedule')) room.expectRoom();
+  } catch (error) {
+    // They count as late when they fire.
+    logger.warn({ err: error }, 'due schedules are delayed: a node has no memory for their jobs');
+    return 'noRoom';
+  }
+  const results = await replica.propose(SYSTEM, commands);
+  return results.every(({ ok }) => ok) ? 'done' : 'failed';
+}
+
+/**
+ * Returns a function that lets the event loop run once a time slice is used up, because evaluating cron lines takes
+ * time.
+ */
+function yieldBySlice(): () => Promise<void> {
+  let begunAt = performance.now();
+  return async () => {
+    if (performance.now() - begunAt < LEADER_TIMES.cronSliceMs) return;
+    await new Promise((resolve) => setImmediate(resolve));
+    begunAt = performance.now();
+  };
+}
