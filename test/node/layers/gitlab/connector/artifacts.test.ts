@@ -164,5 +164,5 @@ it.each(['zip', 'gzip', 'raw'])('an upload as %s fails if a blob cannot be read 
       throw new Error('the holder is gone');
     })(),
   });
-  await expect(buffer(uploadOf(blobs, entries, plan).body)).rejects.toThrow('the holder is gone');
+  await expect(buffer(uploadOf(blobs, plan, entries).body)).rejects.toThrow('the holder is gone');
 });
