@@ -11,7 +11,7 @@ import { decodeDispatchRequest, encodeDispatchAnswer } from './p2p/dispatch-mess
 import { createCluster, type CreatedTokens } from './cluster/founding.ts';
 import { handOver } from './cluster/hand-over.ts';
 import { createHttpServer, type HttpServer } from './http/server.ts';
-import { answerStranger } from './cluster/joining.ts';
+import { answerNonMember } from './cluster/joining.ts';
 import { answerOpen } from './open-streams.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { leaveCluster } from './cluster/removal.ts';
@@ -133,7 +133,7 @@ function answerPeers(foundation: Foundation, replica: Replica, services: Service
   network.handleConnect((_from, body, stream) => execHere.answer(body, stream));
   const { accessNotes } = services.core;
   const joining = { replica, network, members: () => membership.members(), accessNotes };
-  network.onJoin((from, body) => answerStranger(joining, from, body));
+  network.onJoin((from, body) => answerNonMember(joining, from, body));
 }
 
 async function serveHttp(

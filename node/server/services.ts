@@ -227,7 +227,7 @@ function watchMembers(
   const quorum = new QuorumWatch({
     logger,
     registry,
-    look: () => pictureOf({ self, replica, connected: network.connected(), report: duties.memberReport() }),
+    members: () => pictureOf({ self, replica, connected: network.connected(), report: duties.memberReport() }),
     role: () => (replica.isLeader ? 'leads' : replica.leader === null ? 'leaderless' : 'follows'),
   });
   return { removal, quorum };

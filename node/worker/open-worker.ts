@@ -50,7 +50,7 @@ export async function openWorker(
     options,
   );
   shutdown.adopt(
-    setInterval(() => void images.look(), IMAGE_WATCH_MS),
+    setInterval(() => void images.evictIfNeeded(), IMAGE_WATCH_MS),
     clearInterval,
   );
   const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir });

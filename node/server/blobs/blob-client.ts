@@ -55,7 +55,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   readonly #waiting = new Map<number, Waiting>();
   readonly #exited: Promise<void>;
   #next = 1;
-  #gone: Error | null = null;
+  #failure: Error | null = null;
 
   /**
    * @param entry a module that calls `runBlobThread`
@@ -80,8 +80,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
       throw error;
     });
     void client.#exited.then(() => {
-      if (client.#gone === null) client.#fail(new Fault('stopping', 'the blob thread ended'));
-      else onFatal(client.#gone);
+      if (client.#failure === null) client.#fail(new Fault('stopping', 'the blob thread ended'));
+      else onFatal(client.#failure);
     });
     return client;
   }
@@ -207,7 +207,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   }
 
   async close(): Promise<void> {
-    if (this.#gone === null) await this.#call({ method: 'close' });
+    if (this.#failure === null) await this.#call({ method: 'close' });
     // An unfinished stream must not delay the end of the thread.
     await this.#worker.terminate();
     await this.#exited;
@@ -242,7 +242,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     const id = this.#next;
     this.#next += 1;
     const answer = new Promise<BlobResults[Call['method']]>((resolve, reject) => {
-      if (this.#gone !== null) reject(this.#gone);
+      if (this.#failure !== null) reject(this.#failure);
       else this.#waiting.set(id, { resolve, reject });
     });
     this.#post({ kind: 'call', id, call }, transfer);
@@ -250,7 +250,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   }
 
   #post(message: ToThread, transfer: Transferable[]): void {
-    if (this.#gone === null) this.#worker.postMessage(message, transfer);
+    if (this.#failure === null) this.#worker.postMessage(message, transfer);
   }
 
   #receive(message: FromThread, opened: PromiseWithResolvers<void>): void {
@@ -281,9 +281,9 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
 
   /** Rejects all pending and future requests. */
   #fail(error: Error): void {
-    this.#gone ??= error;
-    this.#streams.fail(this.#gone);
-    for (const { reject } of this.#waiting.values()) reject(this.#gone);
+    this.#failure ??= error;
+    this.#streams.fail(this.#failure);
+    for (const { reject } of this.#waiting.values()) reject(this.#failure);
     this.#waiting.clear();
   }
 

@@ -17,9 +17,9 @@ export interface CacheTrimmerDependencies {
   readonly logger: Logger;
 }
 
-const LOOK_MS = 60_000;
+const TRIM_INTERVAL_MS = 60_000;
 /** The part of the space for blobs that caches may use. */
-const CACHE_PART = 0.5;
+const CACHE_SHARE = 0.5;
 
 /**
  * Removes caches before they fill the space for blobs of this node: their blobs are never evicted, so uploads would be
@@ -38,8 +38,8 @@ export class CacheTrimmer {
 
   start(): void {
     this.#timer = setInterval(() => {
-      this.look().catch((err: unknown) => this.#dependencies.logger.info({ err }, 'caches could not be removed'));
-    }, LOOK_MS).unref();
+      this.trim().catch((err: unknown) => this.#dependencies.logger.info({ err }, 'caches could not be removed'));
+    }, TRIM_INTERVAL_MS).unref();
   }
 
   stop(): void {
@@ -47,15 +47,15 @@ export class CacheTrimmer {
   }
 
   /** @throws as `state.propose` */
-  async look(): Promise<void> {
+  async trim(): Promise<void> {
     const { state, blobs, members, room, logger } = this.#dependencies;
     const caches = await state.read('stale', ({ names }) => [...names.values()].filter(isCache));
     if (caches.length === 0) return;
     const { bytes, capacityBytes } = await blobs.figures();
     const space = Math.min(capacityBytes, bytes + room().free);
     const all = Math.max(members(), 1);
-    const most = (CACHE_PART * space * all) / Math.min(this.#copies, all);
-    const deleted = leastUsed(caches, most).slice(0, LIMITS.namesAtOnce);
+    const maxBytes = (CACHE_SHARE * space * all) / Math.min(this.#copies, all);
+    const deleted = leastUsed(caches, maxBytes).slice(0, LIMITS.namesAtOnce);
     if (deleted.length === 0) return;
     logger.warn({ caches: deleted.length, space }, 'removing the least recently used caches: they fill the blobs');
     const identity = { principal: SYSTEM, scopes: [] };

@@ -6,7 +6,7 @@ import type { PeerNetwork } from '../p2p/network.ts';
 import type { BlobMember } from '../../blobs/peers/holders.ts';
 import type { BulkAddresses } from '../../blobs/api/blob-store.ts';
 
-const ASK_TIMEOUT_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 const RETRY_MS = 1000;
 
 export interface MemberFeedDependencies {
@@ -26,7 +26,7 @@ export interface MemberFeedDependencies {
 export class MemberFeed {
   readonly #parts: MemberFeedDependencies;
   readonly #known = new Map<NodeId, BulkAddresses>();
-  readonly #asking = new Set<NodeId>();
+  readonly #fetching = new Set<NodeId>();
   readonly #timers = new Set<NodeJS.Timeout>();
   /** What the blob thread knows, to skip calls that change nothing. */
   #reported = '';
@@ -35,13 +35,13 @@ export class MemberFeed {
   constructor(dependencies: MemberFeedDependencies) {
     this.#parts = dependencies;
     dependencies.network.onConnectivity((peer, state) => {
-      if (state === 'up') this.#ask(peer);
+      if (state === 'up') this.#fetchAddresses(peer);
       this.refresh();
     });
   }
 
   start(): void {
-    for (const peer of this.#parts.network.connected()) this.#ask(peer);
+    for (const peer of this.#parts.network.connected()) this.#fetchAddresses(peer);
     this.refresh();
   }
 
@@ -67,33 +67,33 @@ export class MemberFeed {
       if (this.#stopped) return;
       logger.warn({ err: error }, 'could not report the members to the blob thread');
       this.#reported = '';
-      this.#later(() => this.refresh());
+      this.#retryLater(() => this.refresh());
     });
   }
 
-  #ask(peer: NodeId): void {
-    if (this.#asking.has(peer) || this.#stopped) return;
-    this.#asking.add(peer);
-    void this.#askNow(peer).then((answer) => {
-      this.#asking.delete(peer);
+  #fetchAddresses(peer: NodeId): void {
+    if (this.#fetching.has(peer) || this.#stopped) return;
+    this.#fetching.add(peer);
+    void this.#requestAddresses(peer).then((answer) => {
+      this.#fetching.delete(peer);
       if (answer !== null) {
         this.#known.set(peer, answer);
         this.refresh();
-      } else if (this.#parts.network.connected().includes(peer)) this.#later(() => this.#ask(peer));
+      } else if (this.#parts.network.connected().includes(peer)) this.#retryLater(() => this.#fetchAddresses(peer));
     });
   }
 
-  async #askNow(peer: NodeId): Promise<BulkAddresses | null> {
+  async #requestAddresses(peer: NodeId): Promise<BulkAddresses | null> {
     const { network, logger } = this.#parts;
     try {
-      return await dispatch(network, peer, { kind: 'getBulkAddresses' }, ASK_TIMEOUT_MS);
+      return await dispatch(network, peer, { kind: 'getBulkAddresses' }, REQUEST_TIMEOUT_MS);
     } catch (error) {
       logger.debug({ peer, err: error }, 'could not fetch the bulk addresses of a member; trying again');
       return null;
     }
   }
 
-  #later(action: () => void): void {
+  #retryLater(action: () => void): void {
     if (this.#stopped) return;
     const timer = setTimeout(() => {
       this.#timers.delete(timer);

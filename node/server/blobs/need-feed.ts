@@ -39,8 +39,8 @@ export class NeedFeed {
   readonly #awaited = new Map<JobId, Awaited>();
   /** Jobs that were final before others depended on them. Their outputs are in the database. */
   readonly #unknown = new Set<JobId>();
-  /** `waits`: the state may be older than what was acknowledged. */
-  #state: 'waits' | 'counts' | 'reports' = 'waits';
+  /** `waiting`: the state may be older than what was acknowledged. */
+  #state: 'waiting' | 'counting' | 'reporting' = 'waiting';
   #finding = false;
   #stopped = false;
 
@@ -69,7 +69,7 @@ export class NeedFeed {
   }
 
   changed(changes: readonly ChangeEvent[]): void {
-    if (this.#state === 'waits') return;
+    if (this.#state === 'waiting') return;
     for (const change of changes) {
       if (change.kind === 'job') this.#onJob(change.job, change.before);
       else if (change.kind === 'contentName') this.#onName(change.key, change.name);
@@ -79,12 +79,12 @@ export class NeedFeed {
 
   /** The whole state was replaced. */
   restored(): void {
-    if (this.#state !== 'waits') this.#count();
+    if (this.#state !== 'waiting') this.#count();
   }
 
   #count(): void {
     for (const part of [this.#needed, this.#names, this.#awaited, this.#unknown]) part.clear();
-    this.#state = 'counts';
+    this.#state = 'counting';
     const { jobs, names } = this.#dependencies.replica.state;
     for (const job of jobs.values()) this.#enter(job);
     for (const [key, name] of names) this.#onName(key, name);
@@ -144,9 +144,9 @@ export class NeedFeed {
 
   #report(): void {
     if (this.#unknown.size > 0) void this.#findUnknown();
-    if (this.#state === 'counts') {
+    if (this.#state === 'counting') {
       if (this.#unknown.size > 0) return;
-      this.#state = 'reports';
+      this.#state = 'reporting';
       this.#send(this.#needed.takeAll());
     } else {
       const change = this.#needed.take();

@@ -29,6 +29,6 @@ export async function handOver(replica: LeadingReplica, deadlineMs = DEADLINE_MS
 
 function transferTarget({ consensus }: LeadingReplica): NodeId | null {
   const { voters } = consensus.configuration;
-  const heirs = consensus.progress().filter(({ peer, recentActive }) => recentActive && voters.includes(peer));
-  return heirs.toSorted((a, b) => b.matchIndex - a.matchIndex)[0]?.peer ?? null;
+  const candidates = consensus.progress().filter(({ peer, recentActive }) => recentActive && voters.includes(peer));
+  return candidates.toSorted((a, b) => b.matchIndex - a.matchIndex)[0]?.peer ?? null;
 }

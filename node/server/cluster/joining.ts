@@ -38,7 +38,7 @@ type JoinAnswer = z.output<typeof joinAnswer>;
 
 /** Sent instead of a join request by a node that does not know whether it is still a member. */
 const STANDING_REQUEST = { ask: 'standing' } as const;
-const strangersRequest = z.union([z.object({ ask: z.literal('standing') }), joinRequest]);
+const nonMemberRequest = z.union([z.object({ ask: z.literal('standing') }), joinRequest]);
 
 const standingAnswer = z.object({ standing: z.enum(['member', 'none']) });
 type Standing = z.output<typeof standingAnswer>;
@@ -47,11 +47,11 @@ type Standing = z.output<typeof standingAnswer>;
  * On a member: handles a request from a node that is not known as a member. @throws Rejection `joinRefused` and others;
  * Fault `noLeader` and others
  */
-export async function answerStranger(parts: JoinParts, from: NodeId, body: Uint8Array): Promise<Uint8Array> {
-  const question = decodeRequest(strangersRequest, body);
-  if ('ask' in question) return await answerStanding(parts.replica, from);
+export async function answerNonMember(parts: JoinParts, from: NodeId, body: Uint8Array): Promise<Uint8Array> {
+  const request = decodeRequest(nonMemberRequest, body);
+  if ('ask' in request) return await answerStanding(parts.replica, from);
   try {
-    return await answerJoin(parts, from, question);
+    return await answerJoin(parts, from, request);
   } catch (error) {
     if (isDenial(error)) {
       const what = { action: 'joinCluster', kind: 'member', object: from, code: error.code };

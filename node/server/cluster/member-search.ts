@@ -30,8 +30,8 @@ export class MemberSearch {
   #reported: KnownMembers = new Map();
   #leaderSeenAt = performance.now();
   #reportedAt = 0;
-  #asked = 0;
-  #state: 'idle' | 'asking' = 'idle';
+  #requests = 0;
+  #state: 'idle' | 'fetching' = 'idle';
   #timer: NodeJS.Timeout | null = null;
 
   /** @param found called with all reported members whenever they change */
@@ -56,7 +56,7 @@ export class MemberSearch {
     if (leader !== null) {
       this.#leaderSeenAt = now;
       if (now - this.#reportedAt > MEMBER_SEARCH_TIMES.keptMs) this.#keepOnly(leader);
-    } else if (now - this.#leaderSeenAt > MEMBER_SEARCH_TIMES.leaderlessMs) void this.#ask();
+    } else if (now - this.#leaderSeenAt > MEMBER_SEARCH_TIMES.leaderlessMs) void this.#fetchMembers();
   }
 
   /**
@@ -68,21 +68,21 @@ export class MemberSearch {
     if (kept.size < this.#reported.size) this.#update(kept);
   }
 
-  async #ask(): Promise<void> {
+  async #fetchMembers(): Promise<void> {
     const connected = this.#parts.network.connected();
-    const peer = connected[this.#asked % connected.length];
-    if (peer === undefined || this.#state === 'asking') return;
-    this.#asked += 1;
-    this.#state = 'asking';
+    const peer = connected[this.#requests % connected.length];
+    if (peer === undefined || this.#state === 'fetching') return;
+    this.#requests += 1;
+    this.#state = 'fetching';
     try {
-      this.#take(peer, await this.#parts.replica.askMembers(peer));
+      this.#merge(peer, await this.#parts.replica.askMembers(peer));
     } catch (error) {
       this.#parts.logger.debug({ peer, err: error }, 'could not fetch the member list from a peer');
     }
     this.#state = 'idle';
   }
 
-  #take(peer: NodeId, members: KnownMembers): void {
+  #merge(peer: NodeId, members: KnownMembers): void {
     if (this.#timer === null || this.#parts.replica.leader !== null) return;
     this.#reportedAt = performance.now();
     const before = [...this.#reported].filter(([id]) => !members.has(id));

@@ -11,7 +11,7 @@ export const REMOVAL_WATCH_TIMES = {
   /** After this time without a reachable leader, the members are asked. It is longer than an election takes. */
   cutOffMs: 3_000,
   /** Interval of repeated requests. */
-  askAgainMs: 5_000,
+  pollMs: 5_000,
 } as const;
 
 export interface RemovalWatchDependencies {
@@ -35,10 +35,10 @@ export class RemovalWatch {
    * not.
    */
   #member: 'never' | 'was' = 'never';
-  #state: 'off' | 'watching' | 'asking' | 'removed' = 'off';
+  #state: 'off' | 'watching' | 'checking' | 'removed' = 'off';
   #timer: NodeJS.Timeout | null = null;
-  #ledAt = 0;
-  #askedAt = Number.NEGATIVE_INFINITY;
+  #leaderSeenAt = 0;
+  #checkedAt = Number.NEGATIVE_INFINITY;
 
   /** @param onRemoved called once */
   constructor(dependencies: RemovalWatchDependencies, onRemoved: () => void) {
@@ -48,7 +48,7 @@ export class RemovalWatch {
 
   start(): void {
     this.#state = 'watching';
-    this.#ledAt = performance.now();
+    this.#leaderSeenAt = performance.now();
     this.#timer ??= setInterval(() => void this.#review(), REMOVAL_WATCH_TIMES.reviewMs);
   }
 
@@ -66,13 +66,13 @@ export class RemovalWatch {
 
   async #review(): Promise<void> {
     const now = performance.now();
-    if (!this.#isCutOff()) this.#ledAt = now;
-    const { cutOffMs, askAgainMs } = REMOVAL_WATCH_TIMES;
-    if (this.#state !== 'watching' || now - this.#ledAt < cutOffMs || now - this.#askedAt < askAgainMs) return;
-    this.#askedAt = now;
-    this.#state = 'asking';
-    const standing = await this.#ask();
-    if (this.#isAsking()) this.#state = 'watching';
+    if (!this.#isCutOff()) this.#leaderSeenAt = now;
+    const { cutOffMs, pollMs } = REMOVAL_WATCH_TIMES;
+    if (this.#state !== 'watching' || now - this.#leaderSeenAt < cutOffMs || now - this.#checkedAt < pollMs) return;
+    this.#checkedAt = now;
+    this.#state = 'checking';
+    const standing = await this.#checkMembership();
+    if (this.#isChecking()) this.#state = 'watching';
     else return;
     if (standing === 'none') this.#removed();
   }
@@ -84,11 +84,11 @@ export class RemovalWatch {
     return leader === null || (leader !== self && !network.connected().includes(leader));
   }
 
-  #isAsking(): boolean {
-    return this.#state === 'asking';
+  #isChecking(): boolean {
+    return this.#state === 'checking';
   }
 
-  async #ask(): Promise<'member' | 'none' | 'unknown'> {
+  async #checkMembership(): Promise<'member' | 'none' | 'unknown'> {
     const { network, addresses, logger } = this.#parts;
     try {
       return await requestStanding(network, addresses());

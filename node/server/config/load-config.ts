@@ -55,7 +55,7 @@ export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig
     ...addresses,
     httpTls: await readTls(settings, 'http'),
     grpcTls: await readTls(settings, 'grpc'),
-    bulk: settings.bulk ?? bulkBeside(addresses.p2p),
+    bulk: settings.bulk ?? defaultBulkAddress(addresses.p2p),
     advertise: settings.advertise ?? [],
     allowedHosts: settings.allowHosts ?? [],
     allowedOrigins: settings.allowOrigins ?? [],
@@ -92,7 +92,7 @@ async function addressesOf(settings: Settings, dataDir: string): Promise<Pick<No
 }
 
 /** Uses the host of the p2p address. Members learn the port from this node, so it may change at each start. */
-function bulkBeside(p2p: Address): Address {
+function defaultBulkAddress(p2p: Address): Address {
   return { host: p2p.host, port: p2p.port === DEFAULT_ADDRESSES.p2p.port ? BULK_PORT : 0 };
 }
 

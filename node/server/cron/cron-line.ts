@@ -44,12 +44,12 @@ export class CronLines {
 function readLine(cron: string, timeZone: string): CronLine {
   expectTimeZone(timeZone);
   const line = parse(cron, timeZone);
-  let asked: { readonly after: Timestamp; readonly next: Timestamp | null } | null = null;
+  let cached: { readonly after: Timestamp; readonly next: Timestamp | null } | null = null;
   return {
     next(after) {
       // Many schedules of one line are due at once.
-      if (asked?.after !== after) asked = { after, next: line.nextRun(new Date(after))?.getTime() ?? null };
-      return asked.next;
+      if (cached?.after !== after) cached = { after, next: line.nextRun(new Date(after))?.getTime() ?? null };
+      return cached.next;
     },
     last: (until) =>
       line

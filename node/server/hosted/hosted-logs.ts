@@ -29,7 +29,7 @@ import type { LogArchiver } from '../logs/log-archiver.ts';
 /** How often the files of archived logs are removed. */
 const SWEEP_MS = 10 * 60 * 1000;
 /** How often a reader looks whether a runner has sent again what another node had. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 /** Why the rest of an output was dropped, for users. */
 export type Cuts = ReadonlyMap<keyof LogOffsets, string>;
@@ -205,7 +205,7 @@ export class HostedLogs {
       return sizes.stdout < stdout || sizes.stderr < stderr;
     };
     while (query.follow && isBehind() && this.#open.has(attemptName(key)) && !signal.aborted) {
-      await sleepOrAbort(LOOK_MS, { signal });
+      await sleepOrAbort(POLL_MS, { signal });
     }
     if (isBehind()) return;
     yield* this.#reader.read(key, query, signal);

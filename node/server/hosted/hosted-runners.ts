@@ -11,7 +11,7 @@ import { isLive } from '../../../src/state/tables/state.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { type RevealedSecrets, revealSecrets } from '../../worker/control/reveal-secrets.ts';
 import { revealSecret } from '../secrets/reveal-secret.ts';
-import { decidesAboutQueuedJobs } from '../leader/decides-about-queued-jobs.ts';
+import { affectsPlacement } from '../leader/affects-placement.ts';
 import type { Leases } from '../leader/leases.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -86,12 +86,12 @@ export class HostedRunners {
   readonly files: HostedFiles;
   readonly #parts: HostedRunnersDependencies;
   /** One assignment at a time, so that runners which ask together do not choose the same job. */
-  readonly #turns = new Semaphore(1);
+  readonly #assigning = new Semaphore(1);
   readonly #leases: RunnerLeases;
   readonly #search = new JobSearch();
   #change = Promise.withResolvers<void>();
-  #asking = 0;
-  #wakes = false;
+  #pollers = 0;
+  #isWakeScheduled = false;
 
   constructor(dependencies: HostedRunnersDependencies) {
     this.#parts = dependencies;
@@ -122,17 +122,17 @@ export class HostedRunners {
    */
   async nextJob(at: Placement, waitMs: number, signal: AbortSignal): Promise<LiveJob | null> {
     const until = performance.now() + waitMs;
-    this.#asking += 1;
+    this.#pollers += 1;
     try {
       for (;;) {
         const change = this.#change.promise;
-        const job = await this.#turns.run(() => this.#assign(at, signal));
+        const job = await this.#assigning.run(() => this.#assign(at, signal));
         const leftMs = until - performance.now();
         if (job !== null || signal.aborted || leftMs <= 0) return job;
         await withTimeout(change, leftMs, signal);
       }
     } finally {
-      this.#asking -= 1;
+      this.#pollers -= 1;
     }
   }
 
@@ -215,11 +215,11 @@ export class HostedRunners {
       if (event.kind === 'job' && !isLive(event.job)) this.#leases.forget(event.job.id);
       if (event.kind === 'runner' && event.runner === null) this.#leases.forget(event.id);
     }
-    if (this.#wakes || !events.some(decidesAboutQueuedJobs)) return;
-    if (this.#asking === 0) return this.#search.forget();
-    this.#wakes = true;
+    if (this.#isWakeScheduled || !events.some(affectsPlacement)) return;
+    if (this.#pollers === 0) return this.#search.forget();
+    this.#isWakeScheduled = true;
     const wake = (): void => {
-      this.#wakes = false;
+      this.#isWakeScheduled = false;
       this.#search.forget();
       this.#change.resolve();
       this.#change = Promise.withResolvers();

@@ -11,18 +11,18 @@ const SHARE_OF_TIME = 5;
 /** Finds jobs for hosted runners. Runners with the same labels that ask while none fits need one search together. */
 export class JobSearch {
   /** When a search was in vain, by the kind of the runner. */
-  readonly #inVain = new Map<string, number>();
+  readonly #missedAt = new Map<string, number>();
   #spentMs = 0;
 
   /** @returns null: no queued job fits there */
   next(state: ClusterState, runner: NodeId): ReturnType<typeof nextForHosted> {
     const kind = kindOf(state, runner);
     const now = performance.now();
-    const since = kind === null ? undefined : this.#inVain.get(kind);
+    const since = kind === null ? undefined : this.#missedAt.get(kind);
     if (since !== undefined && now - since < REMEMBERED_MS) return null;
     const next = nextForHosted(state, runner, Math.random);
     if (next === null && kind !== null) {
-      this.#inVain.set(kind, now);
+      this.#missedAt.set(kind, now);
       this.#spentMs += performance.now() - now;
     }
     return next;
@@ -30,7 +30,7 @@ export class JobSearch {
 
   /** To be called when another job may fit. */
   forget(): void {
-    this.#inVain.clear();
+    this.#missedAt.clear();
     this.#spentMs = 0;
   }
 

@@ -9,7 +9,7 @@ interface Lease {
   /** When it was last renewed; at first, when this node heard of it. */
   from: number;
   heardAt: number;
-  askedAt: number;
+  requestedAt: number;
 }
 
 /** So many of the renewals within one lease may fail. */
@@ -31,9 +31,9 @@ export class RunnerLeases {
     const now = performance.now();
     const due = [runner, ...jobs]
       .map((id) => this.#hear(id, silenceMs, now))
-      .filter(({ askedAt }) => now - askedAt >= silenceMs / RENEWALS_PER_LEASE);
+      .filter(({ requestedAt }) => now - requestedAt >= silenceMs / RENEWALS_PER_LEASE);
     if (due.length === 0) return;
-    for (const lease of due) lease.askedAt = now;
+    for (const lease of due) lease.requestedAt = now;
     void this.#renew({ runner, incarnation }, jobs, due);
   }
 
@@ -54,7 +54,7 @@ export class RunnerLeases {
   #hear(id: string, silenceMs: number, now: number): Lease {
     const known = this.#leases.get(id);
     const isContinued = known !== undefined && now - known.heardAt <= silenceMs / 2;
-    const lease = isContinued ? known : { silenceMs, from: now, heardAt: now, askedAt: -Infinity };
+    const lease = isContinued ? known : { silenceMs, from: now, heardAt: now, requestedAt: -Infinity };
     lease.heardAt = now;
     this.#leases.set(id, lease);
     return lease;
@@ -69,7 +69,7 @@ export class RunnerLeases {
     for (const lease of due) {
       if (answer === 'renewed') lease.from = sentAt;
       // The next request tries again.
-      else lease.askedAt = -Infinity;
+      else lease.requestedAt = -Infinity;
     }
   }
 }

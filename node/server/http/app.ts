@@ -39,7 +39,7 @@ export interface AppOptions {
   /** The origins whose pages may read answers and send writes. */
   readonly allowedOrigins: readonly string[];
   /** How requests without a token are treated. */
-  readonly anonymous: 'asCoreSays' | 'refused';
+  readonly anonymous: 'asConfigured' | 'refused';
   readonly version: string;
   /** Null to serve HTTP alone. */
   readonly secure: SecureConnections | null;
@@ -242,8 +242,8 @@ function refuseBrokenHttp(
   socket: Socket,
   before: ServerResponse | undefined,
 ): void {
-  const amid = before !== undefined && !before.writableFinished && (before.headersSent || before.req.complete);
-  if (error.code === 'ECONNRESET' || !socket.writable || amid) {
+  const isMidResponse = before !== undefined && !before.writableFinished && (before.headersSent || before.req.complete);
+  if (error.code === 'ECONNRESET' || !socket.writable || isMidResponse) {
     socket.destroy();
     return;
   }

@@ -19,14 +19,14 @@ export function shareWithOrigin(
   { method, headers }: IncomingMessage,
   response: ServerResponse,
   allowed: ReadonlySet<string>,
-): 'answered' | 'goOn' {
+): 'answered' | 'continue' {
   response.setHeader('vary', 'origin');
   const { origin } = headers;
-  if (origin === undefined || !allowed.has(origin)) return 'goOn';
+  if (origin === undefined || !allowed.has(origin)) return 'continue';
   response.setHeader('access-control-allow-origin', origin);
   if (method !== 'OPTIONS' || headers['access-control-request-method'] === undefined) {
     response.setHeader('access-control-expose-headers', EXPOSED);
-    return 'goOn';
+    return 'continue';
   }
   response.writeHead(204, PREFLIGHT_HEADERS).end();
   return 'answered';

@@ -59,7 +59,7 @@ export async function createHttpServer(dependencies: HttpDependencies, options: 
   const app = await createApp(dependencies, {
     allowedHosts: options.allowedHosts,
     allowedOrigins: options.allowedOrigins ?? [],
-    anonymous: loopback ? 'asCoreSays' : 'refused',
+    anonymous: loopback ? 'asConfigured' : 'refused',
     version: options.version ?? '0.0.0',
     secure,
   });

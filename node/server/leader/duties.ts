@@ -10,7 +10,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { LoadOf } from '../../../src/scheduling/measured-load.ts';
 import { CronLines } from '../cron/cron-line.ts';
 import { createDeadlineTimer } from './deadline-timer.ts';
-import { decidesAboutQueuedJobs } from './decides-about-queued-jobs.ts';
+import { affectsPlacement } from './affects-placement.ts';
 import type { DueTimer } from './due-timer.ts';
 import { createScheduleTimer, type ScheduleTimerDependencies } from './schedule-timer.ts';
 import type { ClusterClock } from './cluster-clock.ts';
@@ -79,7 +79,7 @@ export class LeaderDuties {
     });
     this.#comparer = new StateComparer(
       { replica, logger, registry, members: comparison, now: () => performance.now() },
-      { intervalMs: timing.compareMs, askAgainMs: LEADER_TIMES.askForDigestMs },
+      { intervalMs: timing.compareMs, pollMs: LEADER_TIMES.digestPollMs },
     );
     this.leases = new Leases(replica, logger, timing);
   }
@@ -106,7 +106,7 @@ export class LeaderDuties {
 
   changed(events: readonly ChangeEvent[]): void {
     if (this.#timer === null) return;
-    if (events.some(decidesAboutQueuedJobs)) this.#placer.wake();
+    if (events.some(affectsPlacement)) this.#placer.wake();
     if (events.some(({ kind }) => kind === 'node')) void this.#voters.review();
     this.#deadlines.review();
     this.#schedules.review();

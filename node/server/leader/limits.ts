@@ -42,6 +42,6 @@ export const LEADER_TIMES = {
   /** When a new leader first has the members compare their states, and after an upgrade. */
   firstComparisonMs: 30_000,
   /** How often members are asked again while they compute the digests of their states, and for how long. */
-  askForDigestMs: 500,
-  digestPatienceMs: 5 * 60 * 1000,
+  digestPollMs: 500,
+  digestTimeoutMs: 5 * 60 * 1000,
 } as const;

@@ -28,7 +28,7 @@ export interface PurgerOptions {
 }
 
 /** The state of one period of leadership. Work that began in an earlier period is ignored. */
-interface Watch {
+interface Tenure {
   /** The number of final jobs in the database, or null if they must be counted. */
   kept: number | null;
   countedAt: number;
@@ -45,7 +45,7 @@ interface Watch {
 export class Purger {
   readonly #parts: PurgerDependencies;
   readonly #options: PurgerOptions;
-  #watch: Watch | null = null;
+  #tenure: Tenure | null = null;
 
   constructor(dependencies: PurgerDependencies, options: PurgerOptions) {
     this.#parts = dependencies;
@@ -53,73 +53,73 @@ export class Purger {
   }
 
   start(): void {
-    if (this.#watch !== null) return;
-    this.#watch = { kept: null, countedAt: 0, state: 'waiting', wakeAt: Infinity, timer: null };
-    this.#wakeAt(this.#watch, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs);
+    if (this.#tenure !== null) return;
+    this.#tenure = { kept: null, countedAt: 0, state: 'waiting', wakeAt: Infinity, timer: null };
+    this.#wakeAt(this.#tenure, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs);
   }
 
   stop(): void {
-    const timer = this.#watch?.timer ?? null;
+    const timer = this.#tenure?.timer ?? null;
     if (timer !== null) clearTimeout(timer);
-    this.#watch = null;
+    this.#tenure = null;
   }
 
   changed(events: readonly ChangeEvent[]): void {
-    const watch = this.#watch;
-    if (watch === null) return;
+    const tenure = this.#tenure;
+    if (tenure === null) return;
     let wakeAt = Infinity;
     for (const event of events) {
-      if (event.kind === 'purged') count(watch, -1);
+      if (event.kind === 'purged') count(tenure, -1);
       if (event.kind !== 'job') continue;
       if (isFinal(event.job)) {
-        count(watch, 1);
+        count(tenure, 1);
         wakeAt = Math.min(wakeAt, keptUntil(event.job));
-      } else if (event.before !== null && isFinalState(event.before)) count(watch, -1);
+      } else if (event.before !== null && isFinalState(event.before)) count(tenure, -1);
     }
     if (wakeAt === Infinity) return;
-    if (watch.kept !== null && watch.kept > this.#options.finalJobs) wakeAt = 0;
-    this.#wakeAt(watch, Math.max(wakeAt, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs));
+    if (tenure.kept !== null && tenure.kept > this.#options.finalJobs) wakeAt = 0;
+    this.#wakeAt(tenure, Math.max(wakeAt, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs));
   }
 
   /** Sets the timer to `at`, unless it is due earlier already. */
-  #wakeAt(watch: Watch, at: number): void {
-    if (watch !== this.#watch || at >= watch.wakeAt) return;
-    watch.wakeAt = at;
-    if (watch.state === 'purging') return;
-    if (watch.timer !== null) clearTimeout(watch.timer);
+  #wakeAt(tenure: Tenure, at: number): void {
+    if (tenure !== this.#tenure || at >= tenure.wakeAt) return;
+    tenure.wakeAt = at;
+    if (tenure.state === 'purging') return;
+    if (tenure.timer !== null) clearTimeout(tenure.timer);
     const wait = Math.min(Math.max(at - this.#parts.clock.reached(), 0), LEADER_TIMES.recountMs);
-    watch.timer = setTimeout(() => void this.#wake(watch), wait);
+    tenure.timer = setTimeout(() => void this.#wake(tenure), wait);
   }
 
-  async #wake(watch: Watch): Promise<void> {
-    watch.timer = null;
-    watch.state = 'purging';
-    watch.wakeAt = Infinity;
+  async #wake(tenure: Tenure): Promise<void> {
+    tenure.timer = null;
+    tenure.state = 'purging';
+    tenure.wakeAt = Infinity;
     let next: number;
     try {
-      next = await this.#purge(watch);
+      next = await this.#purge(tenure);
     } catch (error) {
-      if (watch === this.#watch) this.#parts.logger.warn({ err: error }, 'final jobs were not purged; trying again');
+      if (tenure === this.#tenure) this.#parts.logger.warn({ err: error }, 'final jobs were not purged; trying again');
       next = this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs;
     }
-    watch.state = 'waiting';
-    next = Math.min(next, watch.wakeAt, this.#parts.clock.reached() + LEADER_TIMES.recountMs);
-    watch.wakeAt = Infinity;
-    this.#wakeAt(watch, next);
+    tenure.state = 'waiting';
+    next = Math.min(next, tenure.wakeAt, this.#parts.clock.reached() + LEADER_TIMES.recountMs);
+    tenure.wakeAt = Infinity;
+    this.#wakeAt(tenure, next);
   }
 
   /** @returns the time at which there is more to do */
-  async #purge(watch: Watch): Promise<number> {
+  async #purge(tenure: Tenure): Promise<number> {
     const { replica } = this.#parts;
     const { finalJobs, batch } = this.#options;
-    if (this.#parts.clock.reached() - watch.countedAt >= LEADER_TIMES.recountMs) watch.kept = null;
-    if (watch.kept === null) {
-      watch.kept = await replica.applier.read((store) => store.countFinal());
-      watch.countedAt = this.#parts.clock.reached();
+    if (this.#parts.clock.reached() - tenure.countedAt >= LEADER_TIMES.recountMs) tenure.kept = null;
+    if (tenure.kept === null) {
+      tenure.kept = await replica.applier.read((store) => store.countFinal());
+      tenure.countedAt = this.#parts.clock.reached();
     }
     const first = await replica.applier.read((store) => store.firstToGo(batch + 1));
-    if (watch !== this.#watch) return Infinity;
-    const due = toPurge(first, { now: this.#parts.clock.reached(), surplus: watch.kept - finalJobs }).slice(0, batch);
+    if (tenure !== this.#tenure) return Infinity;
+    const due = toPurge(first, { now: this.#parts.clock.reached(), surplus: tenure.kept - finalJobs }).slice(0, batch);
     if (due.length > 0) throwIfRefused(await replica.propose(SYSTEM, [await this.#purgeCommand(due)]));
     const next = due.length === batch ? 0 : (first[due.length]?.until ?? Infinity);
     return Math.max(next, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs);
@@ -143,6 +143,6 @@ function toPurge(
   return first.filter(({ until }, position) => until <= now || position < surplus);
 }
 
-function count(watch: Watch, change: 1 | -1): void {
-  if (watch.kept !== null) watch.kept += change;
+function count(tenure: Tenure, change: 1 | -1): void {
+  if (tenure.kept !== null) tenure.kept += change;
 }

@@ -28,7 +28,7 @@ export interface StateComparerOptions {
   /** Between two comparisons. */
   readonly intervalMs: number;
   /** How often a member is asked again while it computes its digest. */
-  readonly askAgainMs: number;
+  readonly pollMs: number;
 }
 
 /** One period of leadership. */
@@ -129,18 +129,18 @@ export class StateComparer {
     const { members, now } = this.#parts;
     const digests = new Map<NodeId, TableDigests>();
     const missing = new Set(this.#members());
-    const deadline = now() + LEADER_TIMES.digestPatienceMs;
+    const deadline = now() + LEADER_TIMES.digestTimeoutMs;
     for (;;) {
-      const asked = [...missing];
-      const answers = await Promise.all(asked.map((member) => members.ask(member, index)));
-      for (const [i, member] of asked.entries()) {
+      const pending = [...missing];
+      const answers = await Promise.all(pending.map((member) => members.ask(member, index)));
+      for (const [i, member] of pending.entries()) {
         const answer = answers[i] ?? 'none';
         if (answer === 'computing') continue;
         missing.delete(member);
         if (answer !== 'none') digests.set(member, answer);
       }
       if (missing.size === 0 || now() >= deadline || ended.signal.aborted) return digests;
-      await sleep(this.#options.askAgainMs);
+      await sleep(this.#options.pollMs);
     }
   }
 

@@ -88,8 +88,8 @@ export class Upgrader {
     try {
       const members = this.#members();
       // The first member that prepares can no longer be downgraded, so all of them are asked before.
-      await this.#askAll(members, level, 'check');
-      await this.#askAll(members, level, 'prepare');
+      await this.#prepareAll(members, level, 'check');
+      await this.#prepareAll(members, level, 'prepare');
       // A member that was added meanwhile has not prepared. The next review asks it, too.
       if (this.#members().some((member) => !members.includes(member))) return;
       throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'raiseLevel', level }]));
@@ -101,7 +101,7 @@ export class Upgrader {
   }
 
   /** @throws Rejection `needsUpgrade` with the reason of each member that is not ready */
-  async #askAll(members: readonly NodeId[], level: number, mode: LevelRequest): Promise<void> {
+  async #prepareAll(members: readonly NodeId[], level: number, mode: LevelRequest): Promise<void> {
     const reasons = await Promise.all(members.map((member) => this.#parts.prepare(member, level, mode)));
     const missing = members.flatMap((member, i) => (reasons[i] === null ? [] : [`${member} ${reasons[i]}`]));
     if (missing.length > 0) throw new Rejection('needsUpgrade', `not all members are ready: ${missing.join('; ')}`);
@@ -127,11 +127,11 @@ export class Upgrader {
 
   /** @throws Rejection `memberUnreachable` */
   #requireAll(): void {
-    const away = this.#members().filter((member) => !this.#parts.isAlive(member));
-    if (away.length === 0) return;
+    const unreachable = this.#members().filter((member) => !this.#parts.isAlive(member));
+    if (unreachable.length === 0) return;
     throw new Rejection(
       'memberUnreachable',
-      `all members must be there for an upgrade, and these are not: ${away.join(', ')}; start or remove them`,
+      `all members must be there for an upgrade, and these are not: ${unreachable.join(', ')}; start or remove them`,
     );
   }
 

@@ -47,8 +47,8 @@ function leaving({ configuration, desiredRoleOf }: VoterPicture): PlannedChange[
 }
 
 function demotions({ configuration, desiredRoleOf }: VoterPicture): PlannedChange[] {
-  const unwilling = configuration.voters.filter((node) => desiredRoleOf(node) === 'learner');
-  return unwilling.map((node) => ({ why: 'demote', nodes: [node], change: { kind: 'demote', node } }));
+  const demoted = configuration.voters.filter((node) => desiredRoleOf(node) === 'learner');
+  return demoted.map((node) => ({ why: 'demote', nodes: [node], change: { kind: 'demote', node } }));
 }
 
 /**
@@ -84,18 +84,18 @@ function promotions(picture: VoterPicture): PlannedChange[] {
 /** A dead voter becomes a learner: it keeps its data, catches up when it returns, and can be promoted again. */
 function replacements(picture: VoterPicture): PlannedChange[] {
   const { configuration, replaceDeadAfterMs, desiredRoleOf, isAlive, silentMs } = picture;
-  const [heir] = candidates(picture);
-  if (heir === undefined) return [];
+  const [replacement] = candidates(picture);
+  if (replacement === undefined) return [];
   const dead = configuration.voters.filter((node) => !isAlive(node));
   const isDue = (node: NodeId): boolean =>
-    desiredRoleOf(heir) === 'voter' || (replaceDeadAfterMs !== null && silentMs(node) >= replaceDeadAfterMs);
+    desiredRoleOf(replacement) === 'voter' || (replaceDeadAfterMs !== null && silentMs(node) >= replaceDeadAfterMs);
   return dead.filter(isDue).map((node) => ({
     why: 'replaceDead',
-    nodes: [node, heir],
+    nodes: [node, replacement],
     change: {
       kind: 'replace',
-      voters: [...configuration.voters.filter((voter) => voter !== node), heir],
-      learners: [...configuration.learners.filter((learner) => learner !== heir), node],
+      voters: [...configuration.voters.filter((voter) => voter !== node), replacement],
+      learners: [...configuration.learners.filter((learner) => learner !== replacement), node],
     },
   }));
 }

@@ -40,7 +40,7 @@ export interface LogArchiverOptions {
 interface Lane {
   readonly waiting: Map<string, AttemptKey>;
   /** Attempts in one request. */
-  readonly atOnce: number;
+  readonly batchSize: number;
   readonly backoff: Backoff;
   state: 'idle' | 'busy';
 }
@@ -76,7 +76,7 @@ export class LogArchiver {
 
   /** Finds the logs that an earlier process did not archive. */
   start(): void {
-    void this.#lookForMissed();
+    void this.#findMissed();
   }
 
   stop(): void {
@@ -100,8 +100,8 @@ export class LogArchiver {
 
   async #work(lane: Lane): Promise<void> {
     while (lane.waiting.size > 0 && !this.#stopped.signal.aborted) {
-      if (lane.waiting.size < lane.atOnce) await this.#pause(this.#limits.gatherMs);
-      const attempts = [...lane.waiting.values().take(lane.atOnce)];
+      if (lane.waiting.size < lane.batchSize) await this.#pause(this.#limits.gatherMs);
+      const attempts = [...lane.waiting.values().take(lane.batchSize)];
       try {
         const done = await this.#archive(attempts);
         for (const attempt of done) lane.waiting.delete(attemptName(attempt));
@@ -111,7 +111,7 @@ export class LogArchiver {
       }
     }
     lane.state = 'idle';
-    if (this.#missed && lane === this.#small) void this.#lookForMissed();
+    if (this.#missed && lane === this.#small) void this.#findMissed();
   }
 
   /** @returns the attempts that are done in this lane */
@@ -132,8 +132,8 @@ export class LogArchiver {
   async #failed(lane: Lane, attempts: readonly AttemptKey[], error: unknown): Promise<void> {
     if (this.#stopped.signal.aborted) return;
     const { logger } = this.#parts;
-    const mayPass = error instanceof Fault;
-    if (!mayPass && attempts.length > 1) {
+    const isTransient = error instanceof Fault;
+    if (!isTransient && attempts.length > 1) {
       logger.info({ err: error, count: attempts.length }, 'could not archive logs together; archiving them one by one');
       for (const attempt of attempts) {
         lane.waiting.delete(attemptName(attempt));
@@ -142,7 +142,7 @@ export class LogArchiver {
       return;
     }
     const delayMs = lane.backoff.nextDelayMs();
-    if (!mayPass && lane.backoff.failures >= this.#limits.tries) {
+    if (!isTransient && lane.backoff.failures >= this.#limits.tries) {
       logger.error({ err: error, count: attempts.length }, 'could not archive logs; only this machine has them');
       for (const attempt of attempts) lane.waiting.delete(attemptName(attempt));
       lane.backoff.reset();
@@ -152,7 +152,7 @@ export class LogArchiver {
     }
   }
 
-  async #lookForMissed(): Promise<void> {
+  async #findMissed(): Promise<void> {
     this.#missed = false;
     try {
       await this.#parts.replica.barrier();
@@ -168,7 +168,7 @@ export class LogArchiver {
       if (this.#stopped.signal.aborted) return;
       this.#parts.logger.info({ err: error }, 'could not search for logs that are not archived');
       await this.#pause(this.#limits.retryMs);
-      if (!this.#stopped.signal.aborted) void this.#lookForMissed();
+      if (!this.#stopped.signal.aborted) void this.#findMissed();
     }
   }
 
@@ -177,8 +177,8 @@ export class LogArchiver {
   }
 }
 
-function newLane(atOnce: number, { retryMs: minMs, retryMsMax: maxMs }: LogArchiveLimits): Lane {
-  return { waiting: new Map(), atOnce, backoff: new Backoff(Math.random, { minMs, maxMs }), state: 'idle' };
+function newLane(batchSize: number, { retryMs: minMs, retryMsMax: maxMs }: LogArchiveLimits): Lane {
+  return { waiting: new Map(), batchSize, backoff: new Backoff(Math.random, { minMs, maxMs }), state: 'idle' };
 }
 
 export function registerLogMetrics(registry: Registry, archiver: Pick<LogArchiver, 'figures'>): void {

@@ -94,9 +94,9 @@ export class LogMirror {
     const live = await this.#liveElsewhere(Date.now());
     const byRunner = Map.groupBy(live, ({ runner }) => runner);
     const connected = new Set(this.#parts.network.connected());
-    const asked = [...byRunner].filter(([runner]) => connected.has(runner));
-    if (await this.#hasRoom(asked.length * this.#limits.copyBytes))
-      await Promise.all(asked.map(([runner, attempts]) => this.#copyFrom(runner, attempts)));
+    const reachable = [...byRunner].filter(([runner]) => connected.has(runner));
+    if (await this.#hasRoom(reachable.length * this.#limits.copyBytes))
+      await Promise.all(reachable.map(([runner, attempts]) => this.#copyFrom(runner, attempts)));
     const running = new Set(live.map(attemptName));
     for (const [name, copy] of this.#copies) if (!running.has(name)) await this.#settle(name, copy);
   }
@@ -115,13 +115,13 @@ export class LogMirror {
     const { self, state } = this.#parts;
     const { allocationList, jobs, runners, nodes } = state();
     const live: Live[] = [];
-    let looked = 0;
+    let scanned = 0;
     const candidates = [...nodes.keys()].filter((id) => id === self || runners.get(id)?.state !== 'lost');
     for (const { record, jobs: ids } of allocationList) {
       if (record.id === self || record.state === 'lost') continue;
       const others = candidates.filter((id) => id !== record.id);
       for (const id of ids) {
-        if ((looked += 1) % this.#limits.jobsPerTurn === 0) await nextTurn();
+        if ((scanned += 1) % this.#limits.jobsPerTurn === 0) await nextTurn();
         const job = jobs.get(id);
         if (job?.state !== 'running' || job.current.state !== 'running') continue;
         if (now - job.current.startedAt < this.#limits.copyAfterMs || keeperOf(id, others) !== self) continue;

@@ -27,7 +27,7 @@ export class CapacityGossip {
     this.#limits = limits;
     const { pubsub } = dependencies.host.services;
     pubsub.addEventListener('message', ({ detail }) => {
-      if (detail.topic === dependencies.topic && detail.type === 'signed') this.#hear(detail.from, detail.data);
+      if (detail.topic === dependencies.topic && detail.type === 'signed') this.#receive(detail.from, detail.data);
     });
     pubsub.subscribe(dependencies.topic);
     this.#repair = setInterval(() => this.#reintroduce(), limits.gossipRepairMs);
@@ -53,7 +53,7 @@ export class CapacityGossip {
   }
 
   /** Handles an advert. Its author signed it, so any peer may forward it. */
-  #hear(author: PeerId, advert: Uint8Array): void {
+  #receive(author: PeerId, advert: Uint8Array): void {
     const from = author.toString();
     if (!this.#dependencies.gate.isMember(from) || advert.length > this.#limits.gossipMessageBytes) return;
     for (const handler of this.#handlers) handler(from, advert);
@@ -65,11 +65,11 @@ export class CapacityGossip {
    */
   #reintroduce(): void {
     for (const connection of this.#dependencies.connections()) {
-      if (!this.#speaksWith(connection.remotePeer)) this.#dependencies.gate.introduce(connection);
+      if (!this.#hasStreamTo(connection.remotePeer)) this.#dependencies.gate.introduce(connection);
     }
   }
 
-  #speaksWith(peer: PeerId): boolean {
+  #hasStreamTo(peer: PeerId): boolean {
     return this.#dependencies.host
       .getConnections(peer)
       .some(({ streams }) =>

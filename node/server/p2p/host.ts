@@ -14,7 +14,7 @@ import { CapacityGossip } from './capacity-gossip.ts';
 import { DuplexStream, readFirstFrame, writeFirstFrame } from '../../platform/libp2p/duplex-stream.ts';
 import { asError, FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import { Gate } from '../../platform/libp2p/gate.ts';
-import { askToJoin, type JoinHandler, JoinResponder } from './join-protocol.ts';
+import { requestJoin, type JoinHandler, JoinResponder } from './join-protocol.ts';
 import { type Host, startHost, stopHost } from '../../platform/libp2p/libp2p-host.ts';
 import { type NetworkLimits, withLimits } from '../../platform/libp2p/limits.ts';
 import { LinkMetrics } from './link-metrics.ts';
@@ -239,7 +239,7 @@ class Libp2pNetwork implements PeerNetwork {
   }
 
   async join(addresses: readonly string[], body: Uint8Array): Promise<Uint8Array> {
-    return await askToJoin(this.#joinParts(), addresses, body, this.#limits);
+    return await requestJoin(this.#joinParts(), addresses, body, this.#limits);
   }
 
   stats(): NetworkStats {

@@ -79,7 +79,7 @@ export class JoinResponder {
  * @throws Rejection as the member answered or `invalidRequest` for an address; Fault as a member answered, else
  *   `peerUnreachable` with what each address said
  */
-export async function askToJoin(
+export async function requestJoin(
   parts: JoinParts,
   addresses: readonly string[],
   body: Uint8Array,
@@ -90,7 +90,7 @@ export async function askToJoin(
   let answered: Fault | null = null;
   for (const { text, address } of targets) {
     try {
-      return await parts.gate.whileJoining(() => askOne(parts, address, body, limits));
+      return await parts.gate.whileJoining(() => requestAt(parts, address, body, limits));
     } catch (error) {
       if (error instanceof Rejection) throw error;
       if (error instanceof Fault && error.code !== 'peerUnreachable') answered = error;
@@ -102,7 +102,7 @@ export async function askToJoin(
   throw new Fault('peerUnreachable', `no member was reached. ${reasons.join('; ')}`);
 }
 
-async function askOne(parts: JoinParts, address: Multiaddr, body: Uint8Array, limits: NetworkLimits) {
+async function requestAt(parts: JoinParts, address: Multiaddr, body: Uint8Array, limits: NetworkLimits) {
   const connection = await dial(parts.host, address, limits);
   parts.gate.admit(connection);
   const caller = await openCaller(parts, connection, limits);

@@ -37,7 +37,7 @@ export class LongLivedStream {
   }
 
   /** Resets the delays after the stream has proved to work. */
-  proved(): void {
+  resetBackoff(): void {
     this.#backoff.reset();
   }
 
@@ -64,21 +64,21 @@ export class LongLivedStream {
       const timeout = AbortSignal.timeout(this.#limits.streamOpenTimeoutMs);
       const stream = await this.#dependencies.open(onClose, AbortSignal.any([this.#stopped.signal, timeout]));
       if (this.#stopped.signal.aborted) return stream.abort(asError(this.#stopped.signal.reason));
-      if (ended !== null) return this.#again((ended as { readonly error: Error | null }).error);
+      if (ended !== null) return this.#reopenLater((ended as { readonly error: Error | null }).error);
       this.#current = stream;
       this.#dependencies.onOpen(stream);
     } catch (error) {
-      this.#again(asError(error));
+      this.#reopenLater(asError(error));
     }
   }
 
   #broke(error: Error | null): void {
     this.#current = null;
     this.#dependencies.onBreak(error ?? new Error('the peer closed the stream'));
-    this.#again(error);
+    this.#reopenLater(error);
   }
 
-  #again(error: Error | null): void {
+  #reopenLater(error: Error | null): void {
     if (this.#stopped.signal.aborted) return;
     const delayMs = this.#backoff.nextDelayMs();
     if (this.#backoff.failures > this.#limits.reopenTries) {

@@ -161,7 +161,7 @@ export class PeerLink {
     if (this.#opening !== session) return;
     this.#opening = null;
     this.#foreignAnswers = 0;
-    this.#redial.proved();
+    this.#redial.resetBackoff();
     const before = this.#current;
     this.#current = session;
     if (before === null) this.#dependencies.onState('up', session.connection);

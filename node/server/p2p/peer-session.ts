@@ -159,11 +159,11 @@ export class PeerSession {
   }
 
   #pong(channel: Channel): void {
-    this.#callers[channel].stream.proved();
+    this.#callers[channel].stream.resetBackoff();
     if (channel !== 'control' || this.#ended) return;
     this.#unanswered = 0;
     // A refused Raft stream causes no error here. The answer to a ping proves that the peer accepts this node.
-    if (this.#raft.current !== null) this.#raft.proved();
+    if (this.#raft.current !== null) this.#raft.resetBackoff();
     if (this.#ready) return;
     this.#ready = true;
     clearTimeout(this.#readyTimer);

@@ -40,7 +40,7 @@ export class Redial {
   }
 
   /** Resets the delays after the peer has responded. */
-  proved(): void {
+  resetBackoff(): void {
     this.#backoff.reset();
   }
 

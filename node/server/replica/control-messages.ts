@@ -9,7 +9,7 @@ import { REPLICA_LIMITS } from './limits.ts';
 const { entryProposals, proposalBytes } = REPLICA_LIMITS;
 const proposal = z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= proposalBytes);
 
-const shownToken = z.object({ id: text.transform((id) => id as TokenId), secret: text }).readonly();
+const presentedToken = z.object({ id: text.transform((id) => id as TokenId), secret: text }).readonly();
 
 /**
  * Requests on the `control` stream: from any member to the leader or another member, or from the leader to a follower.
@@ -19,7 +19,7 @@ const request = z.discriminatedUnion('kind', [
     kind: z.literal('propose'),
     proposals: z.array(proposal).max(entryProposals).readonly(),
     /** Members of version 0.1 send none. */
-    tokens: z.array(shownToken).max(entryProposals).readonly().default([]),
+    tokens: z.array(presentedToken).max(entryProposals).readonly().default([]),
   }),
   z.object({ kind: z.literal('changeMembership'), node: nodeId, role: z.enum(['voter', 'learner', 'none']) }),
   z.object({ kind: z.literal('transfer'), to: nodeId }),

@@ -11,7 +11,7 @@ const LEVEL = 2;
 const OUTDATED_SECRETS = 1_000;
 
 /** What a client has shown to a node. The state has only hashes of secrets. */
-export interface ShownToken {
+export interface PresentedToken {
   readonly id: TokenId;
   readonly secret: string;
 }
@@ -37,7 +37,7 @@ export class ForwardedPrincipals {
   }
 
   /** Must be called when a client has authenticated at this node. */
-  remember({ id, secret }: ShownToken): void {
+  remember({ id, secret }: PresentedToken): void {
     if (this.#secrets.has(id)) return;
     const { tokens } = this.#dependencies.state();
     if (this.#secrets.size >= tokens.size + OUTDATED_SECRETS) {
@@ -47,7 +47,7 @@ export class ForwardedPrincipals {
   }
 
   /** The tokens behind these proposals of this node, for the leader. */
-  tokensOf(proposals: readonly Uint8Array[]): readonly ShownToken[] {
+  tokensOf(proposals: readonly Uint8Array[]): readonly PresentedToken[] {
     const ids = new Set(proposals.map((proposal) => this.#reader.read(proposal)?.token ?? null));
     return [...ids].flatMap((id) => {
       const secret = id === null ? undefined : this.#secrets.get(id);
@@ -61,7 +61,7 @@ export class ForwardedPrincipals {
    */
   async check(
     from: NodeId,
-    { proposals, tokens }: { readonly proposals: readonly Uint8Array[]; readonly tokens: readonly ShownToken[] },
+    { proposals, tokens }: { readonly proposals: readonly Uint8Array[]; readonly tokens: readonly PresentedToken[] },
   ): Promise<readonly Uint8Array[]> {
     const { state, logger, catchUp } = this.#dependencies;
     if (levelOf(state()) < LEVEL) return proposals;
@@ -70,7 +70,7 @@ export class ForwardedPrincipals {
     // The member may already have applied that the token was created.
     if ([...ids].some((id) => !state().tokens.has(id))) await catchUp();
     const secrets = new Map(tokens.map(({ id, secret }) => [id, secret]));
-    const forged = new Set([...ids].filter((id) => !this.#isShown(id, secrets.get(id))));
+    const forged = new Set([...ids].filter((id) => !this.#hasSecret(id, secrets.get(id))));
     const authentic = proposals.filter((_, at) => {
       const principal = principals[at] ?? null;
       return principal !== null && (principal.token === null || !forged.has(principal.token));
@@ -86,7 +86,7 @@ export class ForwardedPrincipals {
   }
 
   /** A token that does not exist, for example because it was revoked, is refused when the proposal is applied. */
-  #isShown(id: TokenId, secret: string | undefined): boolean {
+  #hasSecret(id: TokenId, secret: string | undefined): boolean {
     const record = this.#dependencies.state().tokens.get(id);
     if (record === undefined) return true;
     if (secret === undefined) return false;

@@ -113,7 +113,7 @@ export class RaftDriver {
     if (this.#stopped) return;
     try {
       this.#clock.catchUp();
-      if (asksToRead(input) && this.#watch?.hasLostTime(this.#dependencies.runtime.now()) === true) {
+      if (isRead(input) && this.#watch?.hasLostTime(this.#dependencies.runtime.now()) === true) {
         this.#carryOut(this.#raft.step({ kind: 'stalled' }));
       }
       this.#carryOut(this.#raft.step(input));
@@ -220,6 +220,6 @@ export class RaftDriver {
   }
 }
 
-function asksToRead(input: Input): boolean {
+function isRead(input: Input): boolean {
   return input.kind === 'read' || (input.kind === 'message' && input.message.kind === 'readIndex');
 }

@@ -234,7 +234,7 @@ export class Replica {
    *   `timedOut` when the outcome is unknown
    */
   async changeMembership(node: NodeId, role: 'voter' | 'learner' | 'none'): Promise<void> {
-    await this.#askLeader({ kind: 'changeMembership', node, role });
+    await this.#requestAtLeader({ kind: 'changeMembership', node, role });
   }
 
   /** Makes any membership change that the core supports. Only for the leader. @throws as `changeMembership` */
@@ -244,12 +244,12 @@ export class Replica {
 
   /** Asks the leader to transfer leadership to a voter. Resolves before the transfer, which may still fail. */
   async transfer(to: NodeId): Promise<void> {
-    await this.#askLeader({ kind: 'transfer', to });
+    await this.#requestAtLeader({ kind: 'transfer', to });
   }
 
   /** Returns the members that another member knows, including itself, with their addresses. */
   async askMembers(of: NodeId): Promise<ReadonlyMap<NodeId, readonly string[]>> {
-    const answer = await this.#ask(of, { kind: 'members' }, this.#times.forwardTimeoutMs);
+    const answer = await this.#request(of, { kind: 'members' }, this.#times.forwardTimeoutMs);
     return new Map(answer.kind === 'members' ? answer.members : []);
   }
 
@@ -302,33 +302,33 @@ export class Replica {
 
   async #forward(to: NodeId, proposals: readonly Uint8Array[]): Promise<'taken' | 'refused'> {
     const tokens = this.principals.tokensOf(proposals);
-    const answer = await this.#ask(to, { kind: 'propose', proposals, tokens }, this.#times.forwardTimeoutMs);
+    const answer = await this.#request(to, { kind: 'propose', proposals, tokens }, this.#times.forwardTimeoutMs);
     return answer.kind === 'taken' ? 'taken' : 'refused';
   }
 
-  async #askLeader(request: ControlRequest): Promise<ControlAnswer> {
+  async #requestAtLeader(request: ControlRequest): Promise<ControlAnswer> {
     const leader = this.leader;
     if (leader === null) throw new Fault('noLeader', 'no leader is known at this node');
-    if (leader === this.#dependencies.self) return this.#carryOut(leader, request);
-    return this.#ask(leader, request, this.#times.proposalDeadlineMs);
+    if (leader === this.#dependencies.self) return this.#handle(leader, request);
+    return this.#request(leader, request, this.#times.proposalDeadlineMs);
   }
 
-  async #ask(to: NodeId, request: ControlRequest, timeoutMs: number): Promise<ControlAnswer> {
+  async #request(to: NodeId, request: ControlRequest, timeoutMs: number): Promise<ControlAnswer> {
     return decodeControlAnswer(
       await this.#dependencies.network.request(to, 'control', encodeControl(request), { timeoutMs }),
     );
   }
 
   async #answer(from: NodeId, request: ControlRequest): Promise<Uint8Array> {
-    return encodeControl(await this.#carryOut(from, request));
+    return encodeControl(await this.#handle(from, request));
   }
 
-  async #carryOut(from: NodeId, request: ControlRequest): Promise<ControlAnswer> {
+  async #handle(from: NodeId, request: ControlRequest): Promise<ControlAnswer> {
     switch (request.kind) {
       case 'propose':
         return { kind: this.#proposer.takeForwarded(await this.principals.check(from, request)) };
       case 'changeMembership':
-        return { kind: 'changed', index: await this.#giveRole(request.node, request.role) };
+        return { kind: 'changed', index: await this.#setRole(request.node, request.role) };
       case 'transfer':
         this.#driver.step({ kind: 'transfer', to: request.to });
         return { kind: 'taken' };
@@ -347,7 +347,7 @@ export class Replica {
     return [...ids].map((id) => [id, this.state.nodes.get(id)?.addresses ?? []]);
   }
 
-  async #giveRole(node: NodeId, role: 'voter' | 'learner' | 'none'): Promise<Index> {
+  async #setRole(node: NodeId, role: 'voter' | 'learner' | 'none'): Promise<Index> {
     const change = membershipChange(this.#driver.core.configuration, node, role);
     return change === null ? this.#applier.applied : this.#changeHere(change);
   }

@@ -35,7 +35,7 @@ export class SnapshotTransfer {
   #received: { readonly meta: SnapshotMeta; readonly snapshot: ReceivedSnapshot } | null = null;
   #fetching = false;
   #offers = 0;
-  #underWay: Index | null = null;
+  #inFlight: Index | null = null;
   /** How often in a row each follower could not fetch a snapshot. */
   readonly #failures = new Map<NodeId, number>();
 
@@ -46,7 +46,7 @@ export class SnapshotTransfer {
 
   /** On the leader: the index of the oldest snapshot that a follower is fetching, or null if none is. */
   get underWay(): Index | null {
-    return this.#underWay;
+    return this.#inFlight;
   }
 
   /**
@@ -69,7 +69,7 @@ export class SnapshotTransfer {
       if (error instanceof Fault && error.code === 'peerUnreachable') this.#failures.delete(to);
     }
     this.#offers -= 1;
-    if (this.#offers === 0) this.#underWay = null;
+    if (this.#offers === 0) this.#inFlight = null;
     if (result === 'failed') await this.#pauseAfterFailure(to);
     driver.step({ kind: 'snapshotResult', peer: to, result });
   }
@@ -88,7 +88,7 @@ export class SnapshotTransfer {
    */
   async *bytes(): AsyncIterable<Uint8Array> {
     const dump = await this.#parts.applier.read((store) => store.dump());
-    if (this.#offers > 0) this.#underWay = Math.min(this.#underWay ?? dump.applied, dump.applied);
+    if (this.#offers > 0) this.#inFlight = Math.min(this.#inFlight ?? dump.applied, dump.applied);
     try {
       yield encodeSnapshotMeta(this.#parts.driver.core.snapshotMeta(dump.applied));
       yield* dump.chunks;

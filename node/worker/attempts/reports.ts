@@ -16,7 +16,7 @@ const END_DELAY_MS = { free: 2, passedOn: 8 } as const;
  * The share of active attempts whose ends are proposed without further delay. With few active attempts, idle capacity
  * would cost more than the log entry.
  */
-const ENDS_TOGETHER = { free: 1 / 4, passedOn: 1 / 2 } as const;
+const END_BATCH_SHARE = { free: 1 / 4, passedOn: 1 / 2 } as const;
 /** If all ending attempts were at most this long, further jobs are assigned before there is capacity for them. */
 const SHORT_MS = 20;
 const RETRY_MS = 200;
@@ -54,7 +54,7 @@ export class Reports {
    * Only one proposal of ends is made at a time, so that the next jobs are chosen from a state that includes the
    * earlier ends.
    */
-  #endsUnderWay = false;
+  #endsInFlight = false;
   /** When the waiting ends are proposed at the latest. */
   #endsDueAt = Infinity;
   /** Whether successors have taken over the capacity of all waiting ends. */
@@ -114,9 +114,9 @@ export class Reports {
   }
 
   #reviewEnds(): void {
-    if (this.#stopped || this.#endsUnderWay || this.#ends.size === 0) return;
+    if (this.#stopped || this.#endsInFlight || this.#ends.size === 0) return;
     const leftMs = this.#endsDueAt - performance.now();
-    if (leftMs <= 0 || this.#ends.size >= this.#active() * ENDS_TOGETHER[this.#room]) return this.#flushSoon();
+    if (leftMs <= 0 || this.#ends.size >= this.#active() * END_BATCH_SHARE[this.#room]) return this.#flushSoon();
     if (this.#endTimer !== null) clearTimeout(this.#endTimer);
     this.#endTimer = setTimeout(() => {
       this.#endsDueAt = 0;
@@ -154,7 +154,7 @@ export class Reports {
   }
 
   #takeEnds(): readonly (readonly [string, EndedEvent])[] {
-    if (this.#endsUnderWay) return [];
+    if (this.#endsInFlight) return [];
     if (this.#endTimer !== null) clearTimeout(this.#endTimer);
     this.#endTimer = null;
     this.#endsDueAt = Infinity;
@@ -190,7 +190,7 @@ export class Reports {
   }
 
   async #proposeEnds(ends: readonly (readonly [string, EndedEvent])[]): Promise<void> {
-    this.#endsUnderWay = true;
+    this.#endsInFlight = true;
     try {
       const events = ends.map(([, event]) => event);
       const results = await this.#sink.ended(events, events.every(wasShort) ? 'some' : 'none');
@@ -210,7 +210,7 @@ export class Reports {
         }
       }, this.#backoff.nextDelayMs());
     } finally {
-      this.#endsUnderWay = false;
+      this.#endsInFlight = false;
       this.#reviewEnds();
     }
   }

@@ -36,7 +36,7 @@ interface Session {
   readonly pid: number;
   abilities: RunnerAbilities;
   /** Stays `no` while its machine cannot run every job that it may get. */
-  registered: 'no' | 'asking' | 'yes';
+  registered: 'no' | 'pending' | 'yes';
 }
 
 const RETRY_PAUSE_MS = 500;
@@ -76,7 +76,7 @@ export class RunnerHost {
   /** Attempts that the runner holds and has not reported since the connection was made. */
   readonly #unreported = new Set<string>();
   /** The jobs of ended attempts whose outputs are being stored, which may take any time. The keys are attempts. */
-  readonly #keeping = new Map<string, JobId>();
+  readonly #storing = new Map<string, JobId>();
   /** Resolves once the state includes everything from before the restart: the state on disk may be older. */
   #caughtUp: Promise<void> = Promise.resolve();
   #stopped = false;
@@ -156,7 +156,7 @@ export class RunnerHost {
       if (isToStop(job)) this.#stop(job);
     }
     for (const attempt of held) {
-      if (!wanted.has(attemptName(attempt)) && !this.#keeping.has(attemptName(attempt)))
+      if (!wanted.has(attemptName(attempt)) && !this.#storing.has(attemptName(attempt)))
         supervisor.stop(attempt, 'lost');
     }
   }
@@ -186,13 +186,13 @@ export class RunnerHost {
 
   async #register(held: readonly AttemptKey[] = []): Promise<void> {
     const session = this.#session;
-    if (session === null || session.registered === 'asking') return;
+    if (session === null || session.registered === 'pending') return;
     if (session.registered === 'no') {
       this.#logObstacle();
       // Attempts that it holds need the lease that follows. It offers no resources then.
       if (this.obstacle !== null && held.length === 0) return;
     }
-    session.registered = 'asking';
+    session.registered = 'pending';
     if (held.length > 0) {
       await this.#caughtUp;
       await this.#awaitReports();
@@ -211,7 +211,7 @@ export class RunnerHost {
   /** While it is being tried what the machine offers, the runner process keeps the job until that is known. */
   #isolationOf(spec: JobSpec): Isolation | Obstacle {
     const { obstacle } = this;
-    const isKnown = obstacle !== null && obstacle.kind !== 'trying';
+    const isKnown = obstacle !== null && obstacle.kind !== 'probing';
     return isKnown ? obstacle : isolationHere(spec, this.#options.isolations);
   }
 
@@ -286,7 +286,7 @@ export class RunnerHost {
     const total = this.obstacle === null ? this.#options.total : ZERO;
     const labels = { ...this.#options.labels, ...isolationLabels(this.#session?.abilities.isolations ?? []) };
     const sentAt = performance.now();
-    const ended = [...this.#keeping.values(), ...this.#reports.uncommitted];
+    const ended = [...this.#storing.values(), ...this.#reports.uncommitted];
     try {
       const result = await reports.register({ incarnation, total, labels, ended });
       if (!result.ok) {
@@ -363,16 +363,16 @@ export class RunnerHost {
   /** Frees the attempt's capacity immediately, and reports the end once the outputs are stored. */
   async #ended(event: EndedEvent): Promise<void> {
     const name = attemptName(event);
-    if (this.#keeping.has(name)) return;
+    if (this.#storing.has(name)) return;
     const room = this.#startQueue.ended(event);
     const job = this.#jobOf(event);
     const isEarly = job === undefined && this.#session?.registered !== 'yes';
     if (isEarly || mayHaveOutputs(event, job)) {
-      this.#keeping.set(name, event.job);
+      this.#storing.set(name, event.job);
       if (isEarly) await this.#caughtUp;
       this.#unreported.delete(name);
       const end = await this.#endWithOutputs(event);
-      this.#keeping.delete(name);
+      this.#storing.delete(name);
       this.#reports.ended({ ...event, end }, room);
     } else {
       this.#reports.ended(event, room);

@@ -34,12 +34,12 @@ export interface StartQueueDependencies {
 export class StartQueue {
   readonly #dependencies: StartQueueDependencies;
   /** Attempts that were sent to the runner. */
-  readonly #begun = new Set<string>();
+  readonly #started = new Set<string>();
   /**
    * Attempts that started and ended here and are still in the state. An attempt may stay in this set if a snapshot
    * replaced the entry that removed it.
    */
-  readonly #over = new Set<string>();
+  readonly #ended = new Set<string>();
   readonly #waiting = new Map<JobId, { readonly job: LiveJob; readonly since: number }>();
   readonly #backoff = new Backoff(Math.random, { minMs: RETRY_MS, maxMs: RETRY_MS_MAX });
   #timer: NodeJS.Timeout | null = null;
@@ -53,15 +53,15 @@ export class StartQueue {
   assigned(job: LiveJob): void {
     const { takesOverFrom } = job.current;
     this.#waiting.delete(job.id);
-    if (this.#begun.has(attemptName(attemptOf(job)))) return;
-    if (takesOverFrom === undefined || this.#isOver(takesOverFrom.job)) return this.#begin(job);
+    if (this.#started.has(attemptName(attemptOf(job)))) return;
+    if (takesOverFrom === undefined || this.#hasEnded(takesOverFrom.job)) return this.#begin(job);
     this.#waiting.set(job.id, { job, since: performance.now() });
     this.#arm();
   }
 
   /** The state already contained this assignment. @param held whether the runner holds the attempt */
   found(job: LiveJob, held: 'held' | 'notHeld'): void {
-    if (this.#begun.has(attemptName(attemptOf(job)))) return;
+    if (this.#started.has(attemptName(attemptOf(job)))) return;
     this.#waiting.delete(job.id);
     if (job.current.takesOverFrom === undefined || held === 'held') this.#begin(job);
     else void this.#handBack([job]);
@@ -69,8 +69,8 @@ export class StartQueue {
 
   /** Handles the end of an attempt. @returns `passedOn` if a successor started on its capacity */
   ended(attempt: AttemptKey): 'passedOn' | 'free' {
-    if (!this.#begun.has(attemptName(attempt))) return 'free';
-    this.#over.add(attemptName(attempt));
+    if (!this.#started.has(attemptName(attempt))) return 'free';
+    this.#ended.add(attemptName(attempt));
     const next = this.#dependencies.assignments.successorOf(attempt.job);
     const waiting = next === undefined ? undefined : this.#waiting.get(next);
     if (waiting === undefined) return 'free';
@@ -87,14 +87,14 @@ export class StartQueue {
   /** The attempt is no longer in the state. */
   gone(attempt: AttemptKey): void {
     this.#waiting.delete(attempt.job);
-    this.#over.delete(attemptName(attempt));
-    this.#begun.delete(attemptName(attempt));
+    this.#ended.delete(attemptName(attempt));
+    this.#started.delete(attemptName(attempt));
   }
 
   /** Forgets all attempts, for a new runner process that has started none. */
   clear(): void {
-    this.#begun.clear();
-    this.#over.clear();
+    this.#started.clear();
+    this.#ended.clear();
     this.#waiting.clear();
   }
 
@@ -103,13 +103,13 @@ export class StartQueue {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  #isOver(id: JobId): boolean {
+  #hasEnded(id: JobId): boolean {
     const job = this.#dependencies.assignments.job(id);
-    return job !== undefined && isLive(job) && this.#over.has(attemptName(attemptOf(job)));
+    return job !== undefined && isLive(job) && this.#ended.has(attemptName(attemptOf(job)));
   }
 
   #begin(job: LiveJob): void {
-    this.#begun.add(attemptName(attemptOf(job)));
+    this.#started.add(attemptName(attemptOf(job)));
     this.#dependencies.begin(job);
   }
 

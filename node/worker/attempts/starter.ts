@@ -52,7 +52,7 @@ export class Starter {
   /**
    * Attempts with secrets or a preparation that were started, and all attempts that the runner held when it was connected.
    */
-  readonly #taken = new Set<string>();
+  readonly #claimed = new Set<string>();
   /** Attempts that wait until the runner process of an earlier version is replaced. */
   readonly #heldBack = new Map<string, LiveJob>();
 
@@ -63,14 +63,14 @@ export class Starter {
 
   /** A runner process that holds these attempts was connected. */
   connected(held: readonly AttemptKey[]): void {
-    this.#taken.clear();
+    this.#claimed.clear();
     this.#heldBack.clear();
-    for (const attempt of held) this.#taken.add(attemptName(attempt));
+    for (const attempt of held) this.#claimed.add(attemptName(attempt));
   }
 
   begin(job: LiveJob): void {
     const name = attemptName(attemptOf(job));
-    if (this.#taken.has(name)) return;
+    if (this.#claimed.has(name)) return;
     const { inputs, caches, secrets, image, commandLine } = job.spec;
     const isolation = this.#options.isolation(job.spec);
     if (typeof isolation !== 'string' && isolation.kind === 'outdated') {
@@ -78,7 +78,7 @@ export class Starter {
       return;
     }
     const isReady = inputs === undefined && caches === undefined && image === undefined && commandLine !== true;
-    if (!isReady || secrets !== undefined) this.#taken.add(name);
+    if (!isReady || secrets !== undefined) this.#claimed.add(name);
     if (isReady) this.#handOver(job, {}, isolation);
     else void this.#startPrepared(job, isolation);
   }
@@ -97,7 +97,7 @@ export class Starter {
 
   ended(attempt: AttemptKey): void {
     this.#dependencies.images.ended(attempt);
-    this.#taken.delete(attemptName(attempt));
+    this.#claimed.delete(attemptName(attempt));
     this.#heldBack.delete(attemptName(attempt));
   }
 

@@ -64,7 +64,7 @@ export class JobFiles {
   readonly #staging: string;
   readonly #attempts: string;
   readonly #preparing = new Map<string, AbortController>();
-  #isDiskUnable = false;
+  #isDiskFailing = false;
   #checking: Promise<void> | null = null;
 
   private constructor(dependencies: JobFilesDependencies, folders: { staging: string; attempts: string }) {
@@ -165,7 +165,7 @@ export class JobFiles {
         return await trees.keep(places);
       } catch (err) {
         if (!isMachineFault(err)) throw err;
-        this.#isDiskUnable = true;
+        this.#isDiskFailing = true;
         logger.info({ err, work: places.work }, 'the outputs of a job cannot be stored yet');
         // The disk is checked first, because each try reads all outputs.
         do {
@@ -178,16 +178,16 @@ export class JobFiles {
 
   /** Whether this machine can write inputs and store outputs. It is checked only after that has failed. */
   async canStore(): Promise<boolean> {
-    if (!this.#isDiskUnable) return true;
+    if (!this.#isDiskFailing) return true;
     this.#checking ??= this.#checkDisk().finally(() => (this.#checking = null));
     await this.#checking;
-    return !this.#isDiskUnable;
+    return !this.#isDiskFailing;
   }
 
   async #checkDisk(): Promise<void> {
     try {
       await this.#dependencies.trees.checkDisk();
-      this.#isDiskUnable = false;
+      this.#isDiskFailing = false;
     } catch (err) {
       this.#dependencies.logger.info({ err }, 'this machine still cannot store files');
     }
@@ -205,7 +205,7 @@ export class JobFiles {
         ? end
         : { ...end, reason: `${end.reason}; the files of the job take ${bytes} bytes of the disk` };
     } catch {
-      this.#isDiskUnable = true;
+      this.#isDiskFailing = true;
       return { ...end, causedBy };
     }
   }

@@ -42,7 +42,7 @@ interface ReadManifest extends Omit<LayoutImage, 'storedAs' | 'manifest'> {
 }
 
 /** As many layers of an image as docker pulls at once. */
-const FETCHES_AT_ONCE = 3;
+const CONCURRENT_FETCHES = 3;
 /** Nobody can have a registry of this name. */
 const STORED_UNDER = 'quorate.invalid';
 
@@ -115,7 +115,7 @@ export class ClusterImages {
     const read = (manifest: BlobName) => mirror.manifest(repository, formatName(manifest));
     const image = await this.#forThisMachine(read, name);
     const { config, layers } = image.manifest;
-    const fetches = new Semaphore(FETCHES_AT_ONCE);
+    const fetches = new Semaphore(CONCURRENT_FETCHES);
     const parts = new Set([config, ...layers.filter((layer) => !isForeign(layer))].map(({ digest }) => digest));
     await Promise.all([...parts].map((part) => fetches.run(() => mirror.provide(repository, 'blob', parseName(part)))));
     return image;

@@ -9,7 +9,7 @@ const IMAGES = 'imagedb/content/sha256';
 export class DockerRecords {
   readonly #folder: string;
   /** Null until an image was found. It may have none, as with the storage of containerd, or be on another machine. */
-  #areHere: boolean | null = null;
+  #isLocal: boolean | null = null;
 
   /** @param root the folder of the daemon @param driver the name of its storage driver */
   constructor({ root, driver }: { readonly root: string; readonly driver: string }) {
@@ -18,12 +18,12 @@ export class DockerRecords {
 
   /** @param id of an image that the daemon has. By its file the folder is known to be that of this daemon */
   async find(id: string): Promise<void> {
-    this.#areHere ??= (await fileVersion(join(this.#folder, IMAGES, id))) !== null;
+    this.#isLocal ??= (await fileVersion(join(this.#folder, IMAGES, id))) !== null;
   }
 
   /** As that of an `ImageEngine`. */
   async version(): Promise<string | null> {
-    if (this.#areHere !== true) return null;
+    if (this.#isLocal !== true) return null;
     const versions = await Promise.all([NAMES, IMAGES].map((path) => fileVersion(join(this.#folder, path))));
     return versions.includes(null) ? null : versions.join('\n');
   }

@@ -70,10 +70,10 @@ const REFUSALS = [
 /** The last line has the error; podman and docker write what they try before it. */
 function errorOf(error: unknown): Rejection | Fault {
   const { stderr = '', killed = false } = error as { readonly stderr?: string; readonly killed?: boolean };
-  const said = (stderr.trim().split('\n').at(-1) ?? '').replace(/^Error: /, '');
-  const message = (said || String(error)).slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed();
+  const lastLine = (stderr.trim().split('\n').at(-1) ?? '').replace(/^Error: /, '');
+  const message = (lastLine || String(error)).slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed();
   if (killed) return new Fault('timedOut', `podman or docker did not finish in time: ${message}`);
-  return REFUSALS.some((refusal) => refusal.test(said))
+  return REFUSALS.some((refusal) => refusal.test(lastLine))
     ? new Rejection('invalidRequest', message, { field: 'image' })
     : new Fault('blobUnavailable', message);
 }

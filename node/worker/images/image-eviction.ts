@@ -8,7 +8,7 @@ import type { ImageRecords } from './image-records.ts';
 
 const MIB = 1024 * 1024;
 /** Images are removed while less than this is free. Jobs are ended much later. */
-export const IMAGES_LEAVE: DiskShare = { part: 0.1, bytes: 4096 * MIB };
+export const IMAGES_MIN_FREE: DiskShare = { part: 0.1, bytes: 4096 * MIB };
 
 export interface ImageEvictionDependencies {
   readonly records: ImageRecords;
@@ -31,7 +31,7 @@ export class ImageEviction {
   }
 
   get isNeeded(): boolean {
-    return this.#dependencies.rooms().some((room) => isFreeBelow(room, IMAGES_LEAVE));
+    return this.#dependencies.rooms().some((room) => isFreeBelow(room, IMAGES_MIN_FREE));
   }
 
   /** @param goal `enough`: as few as necessary. @returns how many were removed */

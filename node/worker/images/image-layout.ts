@@ -34,7 +34,7 @@ export async function writeImageLayout(
   folder: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const { name, bytes, manifest, storedAs } = await withUsualManifest(blobs, image);
+  const { name, bytes, manifest, storedAs } = await withOciManifest(blobs, image);
   const size = bytes.length;
   const { config } = manifest;
   const layers = await storedLayers(blobs, manifest);
@@ -64,7 +64,7 @@ const OCI_TYPES: Readonly<Record<string, string>> = {
  * Podman names images by the SHA-256 of their config, and refuses a config that its manifest names in another way. Such
  * manifests, and those with the types of Docker, are replaced.
  */
-async function withUsualManifest(blobs: LayoutBlobs, image: LayoutImage): Promise<LayoutImage> {
+async function withOciManifest(blobs: LayoutBlobs, image: LayoutImage): Promise<LayoutImage> {
   const { config, layers } = image.manifest;
   const name = parseName(config.digest);
   const type = mediaTypeOf(image.manifest);

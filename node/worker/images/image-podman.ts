@@ -12,7 +12,7 @@ import {
   withLogin,
 } from './image-calls.ts';
 import { fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
-import { LeftLayers, LOADING } from './left-layers.ts';
+import { LeftoverLayers, LOADING } from './leftover-layers.ts';
 
 /**
  * Podman with a storage of its own, so that nothing else removes what jobs use, and nothing is removed that others use.
@@ -25,11 +25,11 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const storage = ['--root', own, '--runroot', join(folder, 'run'), '--storage-driver', 'overlay'];
   // Otherwise it leaves a mount that keeps the folder from being removed.
   storage.push('--storage-opt', 'overlay.skip_mount_home=true');
-  const usual = await usualStorage({ ...options, env });
+  const usual = await defaultStorage({ ...options, env });
   if (usual !== null) storage.push('--storage-opt', `overlay.imagestore=${usual}`);
   const call = callsOf({ ...options, env }, storage);
-  const leftLayers = new LeftLayers({ call }, { storage: own, temporary });
-  await leftLayers.remove();
+  const leftoverLayers = new LeftoverLayers({ call }, { storage: own, temporary });
+  await leftoverLayers.remove();
 
   return {
     folders: [folder],
@@ -43,7 +43,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
     async pull(name, { credentials, signal }) {
       const full = nameInRegistry(name);
       const pull = (more: readonly string[]) =>
-        leftLayers.after(() =>
+        leftoverLayers.after(() =>
           call(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeout: PULL_TIMEOUT_MS }),
         );
       if (credentials === null) return void (await pull([]));
@@ -57,7 +57,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       const path = join(dirname(folder), LOADING);
       await rename(folder, path);
       const limits = { cwd: dirname(folder), signal, timeout: PULL_TIMEOUT_MS };
-      await leftLayers.after(async () => {
+      await leftoverLayers.after(async () => {
         const id = (await call(['pull', '--quiet', `oci:${LOADING}:${name}`], limits)).trim();
         await call(['tag', id, name]);
         await call(['untag', id, `localhost/${LOADING}`]).catch(() => undefined);
@@ -69,7 +69,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
 }
 
 /** Null if its images cannot be shared. */
-async function usualStorage(options: EngineOptions): Promise<string | null> {
+async function defaultStorage(options: EngineOptions): Promise<string | null> {
   const format = '{{.Store.GraphDriverName}}:{{.Store.GraphRoot}}';
   const found = (await callsOf(options, [])(['info', '--format', format])).trim();
   // A comma separates options.

@@ -9,7 +9,7 @@ import type { Room } from '../../platform/fs/disk-room.ts';
 import type { ContainerImages } from '../../runner/protocol/container-image.ts';
 import { failed, machineFailed, machineUnable, preparationFailed } from '../../runner/launch/launch-failure.ts';
 import { attemptOf, type Secrets } from '../control/control.ts';
-import { BegunPulls } from './begun-pulls.ts';
+import { PendingPulls } from './pending-pulls.ts';
 import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
 import { messageOf } from '../files/file-failures.ts';
@@ -41,7 +41,7 @@ export class JobImages {
   readonly #dependencies: JobImagesDependencies;
   readonly #folder: string;
   readonly #records: ImageRecords;
-  readonly #begun: BegunPulls;
+  readonly #pending: PendingPulls;
   readonly #preparing = new Map<string, AbortController>();
   /** The images of attempts that have not ended, as far as this process has prepared them. */
   readonly #reserved = new Map<string, readonly string[]>();
@@ -61,7 +61,7 @@ export class JobImages {
     this.#folder = imagesFolder(dataDir);
     this.#folders = [dataDir];
     this.#records = new ImageRecords({ folder: join(this.#folder, 'used') });
-    this.#begun = new BegunPulls({ records: this.#records }, { folder: join(this.#folder, 'pulls') });
+    this.#pending = new PendingPulls({ records: this.#records }, { folder: join(this.#folder, 'pulls') });
     this.#eviction = new ImageEviction(
       {
         records: this.#records,
@@ -109,13 +109,13 @@ export class JobImages {
   }
 
   /** Called every few seconds. Removes images while disk space is low. Never rejects. */
-  async look(): Promise<void> {
+  async evictIfNeeded(): Promise<void> {
     if (this.#isFreeing || !this.#eviction.isNeeded) return;
     this.#isFreeing = true;
     try {
-      if ((await this.#records.leastUsed()).length === 0 && (await this.#begun.isEmpty())) return;
+      if ((await this.#records.leastUsed()).length === 0 && (await this.#pending.isEmpty())) return;
       const engine = await this.#openEngine();
-      await this.#begun.complete((name) => this.#find(engine, name));
+      await this.#pending.complete((name) => this.#find(engine, name));
       await this.#free(engine, 'enough');
     } catch (err) {
       this.#dependencies.logger.warn({ err }, 'images that no job uses could not be removed');
@@ -203,17 +203,17 @@ export class JobImages {
     this.#dependencies.logger.info({ image: name }, 'pulling an image');
     const before = (await engine.inspect(name))?.id ?? null;
     const access = credentials === null ? 'everyone' : 'credentials';
-    const begun = await this.#begun.add({ name, access, before });
+    const pending = await this.#pending.add({ name, access, before });
     try {
       await this.#pullWithRoom(engine, source, signal);
     } catch (error) {
       // What was stopped may have stored the image all the same.
-      if (!signal.aborted && !isTimeout(error)) await this.#begun.remove(begun);
+      if (!signal.aborted && !isTimeout(error)) await this.#pending.remove(pending);
       throw error;
     }
     const image = await engine.inspect(name);
     if (image !== null && image.id !== before) await this.#records.add(image.id, { access, names: [name] });
-    await this.#begun.remove(begun);
+    await this.#pending.remove(pending);
     if (image === null) return;
     const entitled = this.#entitled.get(image.id) ?? new Set();
     this.#entitled.set(image.id, entitled.add(credentials));
@@ -251,7 +251,7 @@ export class JobImages {
   async #mayUse(engine: ImageEngine, { id }: StoredImage, credentials: string | null): Promise<boolean> {
     let record = await this.#records.get(id);
     if (record === null) {
-      await this.#begun.complete((name) => this.#find(engine, name));
+      await this.#pending.complete((name) => this.#find(engine, name));
       record = await this.#records.get(id);
     }
     return record?.access !== 'credentials' || this.#entitled.get(id)?.has(credentials) === true;

@@ -98,7 +98,7 @@ async function* readLog(layout: AttemptLayout, query: LogQuery, options: ReadOpt
     for (let marks = await readMarks(layout.times, begin); ; marks = []) {
       // This is checked before reading, so that everything written before the end is still read.
       const ended = hasEnded(layout);
-      const extents = await Promise.all(Array.from(files.values(), (file) => file.look()));
+      const extents = await Promise.all(Array.from(files.values(), (file) => file.unread()));
       for (const part of partsInOrder(extents, marks)) yield* files.get(part.stream)?.read(part, signal) ?? [];
       if (signal.aborted || changes === null || ended) return;
       await changes.next();
@@ -134,14 +134,14 @@ class OutputFile {
 
   /** Moves the offset to the start of the last lines. @returns the new offset */
   async seek(lines: number): Promise<number> {
-    const { size } = await this.look();
+    const { size } = await this.unread();
     const handle = this.#handle;
     if (handle !== null) this.#offset = await findTail((start, end) => readRange(handle, start, end), size, lines);
     return this.#offset;
   }
 
   /** Returns the range that is written but not read yet. */
-  async look(): Promise<OutputExtent> {
+  async unread(): Promise<OutputExtent> {
     const { size, writtenAt } = await this.#stat();
     // The job truncated the file, as `> /dev/stdout` does: everything in it is new.
     if (size < this.#offset) this.#offset = 0;
@@ -153,7 +153,7 @@ class OutputFile {
     while (this.#offset < end && !signal.aborted && this.#handle !== null) {
       const offset = this.#offset;
       const data = await readRange(this.#handle, offset, Math.min(end, offset + CHUNK_BYTES));
-      if (data.length === 0 || (await this.#isOfAnother())) return;
+      if (data.length === 0 || (await this.#isReused())) return;
       this.#offset += data.length;
       yield { stream: this.#stream, at: writtenAt, data, offset };
     }
@@ -168,7 +168,7 @@ class OutputFile {
    * read, so that output of the other attempt is never returned. A file that was deleted after its retention time has
    * no links left.
    */
-  async #isOfAnother(): Promise<boolean> {
+  async #isReused(): Promise<boolean> {
     return !existsSync(this.#path) && (await this.#handle?.stat())?.nlink !== 0;
   }
 
@@ -201,7 +201,7 @@ class Changes {
   constructor(folder: string, signal: AbortSignal) {
     this.#signal = signal;
     this.#watcher = this.#watch(folder);
-    signal.addEventListener('abort', this.#notice);
+    signal.addEventListener('abort', this.#onChange);
   }
 
   async next(): Promise<void> {
@@ -215,10 +215,10 @@ class Changes {
 
   close(): void {
     this.#watcher?.close();
-    this.#signal.removeEventListener('abort', this.#notice);
+    this.#signal.removeEventListener('abort', this.#onChange);
   }
 
-  readonly #notice = (): void => {
+  readonly #onChange = (): void => {
     this.#changed = true;
     this.#wake?.();
   };
@@ -227,7 +227,7 @@ class Changes {
   #watch(folder: string): ReturnType<typeof watch> | null {
     if (process.platform !== 'linux') return null;
     try {
-      const watcher = watch(folder, { persistent: false }, this.#notice);
+      const watcher = watch(folder, { persistent: false }, this.#onChange);
       watcher.on('error', () => watcher.close());
       return watcher;
     } catch {

@@ -40,7 +40,7 @@ export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Iso
 
 /** Why jobs cannot run. `trying`: it is not known yet whether they can. `outdated`: once the runner process is replaced. */
 export interface Obstacle {
-  readonly kind: 'trying' | 'outdated' | 'missing';
+  readonly kind: 'probing' | 'outdated' | 'missing';
   readonly reason: string;
 }
 
@@ -55,7 +55,7 @@ export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): 
   if (runner.isolations.includes(isolation)) return null;
   const missing = runner.missing[isolation];
   return missing === undefined
-    ? { kind: 'trying', reason: `it is being tried whether jobs can run here with the isolation "${isolation}"` }
+    ? { kind: 'probing', reason: `it is being tried whether jobs can run here with the isolation "${isolation}"` }
     : { kind: 'missing', reason: `jobs cannot run here with the isolation "${isolation}": ${missing}` };
 }
 

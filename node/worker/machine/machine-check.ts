@@ -9,7 +9,7 @@ import type { Assignments } from '../control/control.ts';
 const PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 60_000;
 /** After this time without a pause, the next one is short again. */
-const CALM_MS = 10 * 60_000;
+const BACKOFF_RESET_MS = 10 * 60_000;
 const TIMEOUT_MS = 30_000;
 
 /** The program that exists on every machine of a cluster is Node itself. */
@@ -55,7 +55,7 @@ export class MachineCheck {
     const reason = assignments.pauseReason();
     if (reason !== null && this.#timer === null && !this.#stopped) {
       logger.error({ reason }, 'this machine cannot run jobs, and gets none until it can');
-      if (performance.now() - this.#resumedAt > CALM_MS) this.#backoff.reset();
+      if (performance.now() - this.#resumedAt > BACKOFF_RESET_MS) this.#backoff.reset();
       this.#checkLater();
     }
     if (reason === null && this.#timer !== null) {

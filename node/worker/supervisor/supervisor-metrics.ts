@@ -4,16 +4,16 @@ import type { AttemptEvent } from '../../runner/protocol/messages.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 
 export interface SupervisorMetrics {
-  asked(key: AttemptKey): void;
-  saw(event: AttemptEvent): void;
-  forgot(key: AttemptKey): void;
+  startRequested(key: AttemptKey): void;
+  observe(event: AttemptEvent): void;
+  forget(key: AttemptKey): void;
   lostRunner(): void;
 }
 
 /** Repeated events are counted once. */
 export function createSupervisorMetrics(registry: Registry | null): SupervisorMetrics {
   const registers = registry === null ? [] : [registry];
-  const askedAt = new Map<string, number>();
+  const requestedAt = new Map<string, number>();
   const running = new Set<string>();
   const ended = new Set<string>();
   const attempts: Gauge = new Gauge({
@@ -40,34 +40,34 @@ export function createSupervisorMetrics(registry: Registry | null): SupervisorMe
   const losses = new Counter({ name: 'quorate_runner_losses_total', help: 'Runner processes that died.', registers });
 
   return {
-    asked(key) {
+    startRequested(key) {
       const name = attemptName(key);
-      if (!running.has(name) && !ended.has(name) && !askedAt.has(name)) askedAt.set(name, performance.now());
+      if (!running.has(name) && !ended.has(name) && !requestedAt.has(name)) requestedAt.set(name, performance.now());
     },
-    saw(event) {
+    observe(event) {
       const name = attemptName(event);
-      const asked = askedAt.get(name);
-      askedAt.delete(name);
-      const isNews = !running.has(name) && !ended.has(name);
-      if (isNews && (event.kind === 'started' || event.startedAt !== null)) {
+      const since = requestedAt.get(name);
+      requestedAt.delete(name);
+      const isNew = !running.has(name) && !ended.has(name);
+      if (isNew && (event.kind === 'started' || event.startedAt !== null)) {
         starts.inc();
-        if (asked !== undefined) latency.observe((performance.now() - asked) / 1000);
+        if (since !== undefined) latency.observe((performance.now() - since) / 1000);
       }
       if (event.kind === 'started') {
-        if (isNews) running.add(name);
+        if (isNew) running.add(name);
         return;
       }
       running.delete(name);
       if (!ended.has(name)) outcomes.inc({ outcome: event.end.outcome });
       ended.add(name);
     },
-    forgot(key) {
+    forget(key) {
       ended.delete(attemptName(key));
     },
     lostRunner() {
       losses.inc();
       running.clear();
-      askedAt.clear();
+      requestedAt.clear();
     },
   };
 }

@@ -117,7 +117,7 @@ class Supervisor implements RunnerSupervisor {
       this.#logger.warn({ job, attempt }, 'an assignment for a runner process that is gone was dropped');
       return;
     }
-    this.#metrics.asked(assignment);
+    this.#metrics.startRequested(assignment);
     this.#live.add(attemptName(assignment));
     this.#starts.set(attemptName(assignment), assignment);
     // A runner process that was asked to exit would start it and end it as lost. The next one gets it.
@@ -132,7 +132,7 @@ class Supervisor implements RunnerSupervisor {
 
   forget({ job, attempt }: AttemptKey): void {
     const key = { job, attempt };
-    this.#metrics.forgot(key);
+    this.#metrics.forget(key);
     this.#link?.send({ kind: 'forget', key });
   }
 
@@ -239,7 +239,7 @@ class Supervisor implements RunnerSupervisor {
       this.#stops.delete(name);
       this.#live.delete(name);
     }
-    this.#metrics.saw(event);
+    this.#metrics.observe(event);
     this.#emit(event);
     this.#replaceOlder();
   }

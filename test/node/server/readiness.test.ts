@@ -19,7 +19,7 @@ function readyWith(isRegistered: boolean, kind: Obstacle['kind'] | null): boolea
 
 it('a node is ready when its runner can isolate jobs as configured, also while earlier jobs run there', () => {
   expect([readyWith(false, null), readyWith(true, null)]).toEqual([false, true]);
-  expect([readyWith(false, 'missing'), readyWith(true, 'missing'), readyWith(true, 'trying')]).not.toContain(true);
+  expect([readyWith(false, 'missing'), readyWith(true, 'missing'), readyWith(true, 'probing')]).not.toContain(true);
 });
 
 it('a node is ready while jobs of an earlier version keep its runner process from being replaced', () => {

@@ -51,7 +51,7 @@ export function registeredMetrics(): readonly Metric[] {
   new TrafficMeter(registry);
   new LinkMetrics(registry, notCollected);
   new JobMetrics(registry, notCollected);
-  new QuorumWatch({ logger, registry, look: notCollected, role: notCollected });
+  new QuorumWatch({ logger, registry, members: notCollected, role: notCollected });
   createComparisonCounter(registry);
   registerReplicaMetrics(registry, {} as Replica, log as LogStore);
   registerBlobMetrics(registry, { figures: notCollected });

@@ -9,7 +9,7 @@ import type { LineNames, NamedLine } from './line-names.ts';
 import { problem } from '../requests/problem.ts';
 
 export type LineOutcome =
-  { readonly kind: 'taken'; readonly id: JobId } | { readonly kind: 'refused'; readonly error: Problem };
+  { readonly kind: 'accepted'; readonly id: JobId } | { readonly kind: 'refused'; readonly error: Problem };
 
 /** A line that was read. One without a spec is refused from the start. */
 export interface ChunkLine {
@@ -30,8 +30,8 @@ export interface ChunkDependencies {
 export function settleLine(line: ChunkLine, outcome: LineOutcome): void {
   line.outcome = outcome;
   if (line.name === null) return;
-  if (outcome.kind === 'taken') {
-    line.name.state = 'taken';
+  if (outcome.kind === 'accepted') {
+    line.name.state = 'accepted';
     line.name.id = outcome.id;
   } else {
     line.name.state = 'refused';
@@ -44,16 +44,16 @@ export function settleLine(line: ChunkLine, outcome: LineOutcome): void {
  * line that it depends on, because proposals are applied in order. If not, it is submitted again once the outcome of
  * that line is known, with the final id of its job. Never rejects: each line gets an outcome.
  *
- * @param above settles when all lines above this chunk have their outcomes
+ * @param earlier settles when all lines above this chunk have their outcomes
  */
 export async function submitChunk(
   lines: readonly ChunkLine[],
-  above: Promise<unknown>,
+  earlier: Promise<unknown>,
   dependencies: ChunkDependencies,
 ): Promise<void> {
   let open = await submitOnce(lines, dependencies);
   if (open.length === 0) return;
-  await above;
+  await earlier;
   // Each round decides at least the first undecided line, so the loop ends.
   for (let before = Infinity; open.length > 0 && open.length < before;) {
     before = open.length;
@@ -111,11 +111,12 @@ function specOf(line: ChunkLine, { names }: ChunkDependencies) {
 
 function settleByResult(line: ChunkLine, result: SubmitResult): readonly OpenLine[] {
   if (result.ok) {
-    settleLine(line, { kind: 'taken', id: result.id });
+    settleLine(line, { kind: 'accepted', id: result.id });
     return [];
   }
-  const mayCome = result.code === 'unknownDependency' && line.spec?.dependsOn?.some(({ ref }) => ref !== undefined);
-  if (mayCome === true) return [{ line, refusal: result }];
+  const mayExistLater =
+    result.code === 'unknownDependency' && line.spec?.dependsOn?.some(({ ref }) => ref !== undefined);
+  if (mayExistLater === true) return [{ line, refusal: result }];
   settleLine(line, { kind: 'refused', error: problemOfResult(result) });
   return [];
 }

@@ -11,7 +11,7 @@ import type { BatchKey } from '../../../../src/state/proposal.ts';
 import type { SubmitItem, SubmitResult } from '../../service/jobs/job-service.ts';
 import { type ChunkLine, settleLine, submitChunk } from './batch-chunk.ts';
 import { splitBatch } from './batch-splitter.ts';
-import type { BatchText, LineTrouble } from './batch-splitter.ts';
+import type { BatchText, LineError } from './batch-splitter.ts';
 import { LineNames, type NameBudget, type NamedLine } from './line-names.ts';
 import { problem, problemOf } from '../requests/problem.ts';
 import { type AnswerMemory, UnreadAnswers } from './unread-answers.ts';
@@ -96,7 +96,7 @@ export async function* runBatch(
     changed.notify();
   }
 
-  async function takeTexts(): Promise<void> {
+  async function readTexts(): Promise<void> {
     for (let text = splitter.next(); text !== null && reading === 'on'; text = splitter.next()) {
       jobs += 1;
       if (chunk.length === 0 && unread.full && !(await hasRoom())) text = UNREAD;
@@ -119,12 +119,12 @@ export async function* runBatch(
   async function read(): Promise<void> {
     for await (const { buffer, byteOffset, length } of toUtf8(input, 'the batch')) {
       splitter.push(Buffer.from(buffer, byteOffset, length));
-      await takeTexts();
+      await readTexts();
       if (reading !== 'on') break;
       if (inFlight === 0) propose();
     }
     splitter.end();
-    await takeTexts();
+    await readTexts();
   }
 
   function finishReading(): void {
@@ -175,12 +175,12 @@ export async function* runBatch(
   if (failure !== null) throw failure.error;
 }
 
-const TOO_MANY: LineTrouble = {
+const TOO_MANY: LineError = {
   kind: 'broken',
   detail: `a batch holds at most ${LIMITS.batchJobs} jobs; this one and what follows was not taken`,
 };
 
-const UNREAD: LineTrouble = {
+const UNREAD: LineError = {
   kind: 'broken',
   detail:
     'the client has not read the responses, and this node has no memory for more; this job and what follows was not taken: read while you send, or send smaller batches',
@@ -188,7 +188,7 @@ const UNREAD: LineTrouble = {
 
 /** The name of an invalid line is kept too, so that lines that refer to it are refused with the reason. */
 function readLine(text: BatchText, names: LineNames, identity: LineIdentity): ChunkLine {
-  if (typeof text !== 'string') return refusedLine(identity, null, problemOfTrouble(text));
+  if (typeof text !== 'string') return refusedLine(identity, null, problemOfLineError(text));
   let name: NamedLine | null = null;
   try {
     const value = parseJson(text);
@@ -209,8 +209,8 @@ function refusedLine(identity: LineIdentity, name: NamedLine | null, error: Prob
   return line;
 }
 
-function problemOfTrouble(trouble: LineTrouble): Problem {
-  switch (trouble.kind) {
+function problemOfLineError(error: LineError): Problem {
+  switch (error.kind) {
     case 'oversized':
       return problem('tooLarge', `the job is larger than ${LIMITS.batchLineBytes} bytes`, {
         limit: { name: 'batchLineBytes', value: LIMITS.batchLineBytes },
@@ -218,16 +218,16 @@ function problemOfTrouble(trouble: LineTrouble): Problem {
     case 'notUtf8':
       return problem('invalidRequest', 'the job is not UTF-8: save the file as UTF-8');
     case 'broken':
-      if (trouble === TOO_MANY) {
-        return problem('tooLarge', trouble.detail, { limit: { name: 'batchJobs', value: LIMITS.batchJobs } });
+      if (error === TOO_MANY) {
+        return problem('tooLarge', error.detail, { limit: { name: 'batchJobs', value: LIMITS.batchJobs } });
       }
-      if (trouble === UNREAD) {
+      if (error === UNREAD) {
         const limit = { name: 'batchUnreadBytes', value: LIMITS.batchUnreadBytes };
-        return problem('tooManyRequests', trouble.detail, { limit });
+        return problem('tooManyRequests', error.detail, { limit });
       }
-      return problem('invalidRequest', trouble.detail);
+      return problem('invalidRequest', error.detail);
     default:
-      return unreachable(trouble);
+      return unreachable(error);
   }
 }
 
@@ -236,7 +236,7 @@ function answerOf(lines: readonly ChunkLine[], { onAnswered }: BatchDependencies
   let accepted = 0;
   for (const { outcome } of lines) {
     assert(outcome !== null, 'each line of a chunk has an outcome');
-    if (outcome.kind === 'taken') {
+    if (outcome.kind === 'accepted') {
       accepted += 1;
       text += `{"id":"${outcome.id}"}\n`;
     } else text += errorLine(outcome.error);

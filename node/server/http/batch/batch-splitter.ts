@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 
 /** Text in place of a job. After `broken` the rest of the batch cannot be split any more. */
-export type LineTrouble =
+export type LineError =
   { readonly kind: 'oversized' } | { readonly kind: 'notUtf8' } | { readonly kind: 'broken'; readonly detail: string };
 
 /** The text of one job, or what is wrong with it. */
-export type BatchText = string | LineTrouble;
+export type BatchText = string | LineError;
 
 /**
  * Splits the bytes of a batch into the texts of its jobs. It keeps at most one chunk and one unfinished job.
@@ -17,8 +17,8 @@ export interface BatchSplitter {
   next(): BatchText | null;
 }
 
-const OVERSIZED: LineTrouble = { kind: 'oversized' };
-const NOT_UTF8: LineTrouble = { kind: 'notUtf8' };
+const OVERSIZED: LineError = { kind: 'oversized' };
+const NOT_UTF8: LineError = { kind: 'notUtf8' };
 
 const NEWLINE = 0x0a;
 const QUOTE = 0x22;
@@ -53,7 +53,7 @@ function splitLines(maxTextBytes: number): BatchSplitter {
   let at = 0;
   /** Lines that were cut one by one. They come before the block. */
   let single: BatchText[] = [];
-  let taken = 0;
+  let consumed = 0;
 
   function finishLine(bytes: Buffer): void {
     const line = unfinished.finish(bytes);
@@ -101,13 +101,13 @@ function splitLines(maxTextBytes: number): BatchSplitter {
       if (!unfinished.empty) finishLine(Buffer.alloc(0));
     },
     next() {
-      const line = single[taken];
+      const line = single[consumed];
       if (line !== undefined) {
-        taken += 1;
+        consumed += 1;
         return line;
       }
       single = [];
-      taken = 0;
+      consumed = 0;
       return nextOfBlock();
     },
   };
@@ -126,9 +126,9 @@ function splitArray(maxTextBytes: number): BatchSplitter {
   let inString = false;
   let escaped = false;
   let elements = 0;
-  let trouble: LineTrouble | null = null;
+  let pendingError: LineError | null = null;
 
-  function fail(detail: string): LineTrouble {
+  function fail(detail: string): LineError {
     phase = 'broken';
     return { kind: 'broken', detail };
   }
@@ -171,7 +171,7 @@ function splitArray(maxTextBytes: number): BatchSplitter {
     return text;
   }
 
-  function expectNothingMore(): LineTrouble | null {
+  function expectNothingMore(): LineError | null {
     while (at < chunk.length && isSpace(chunk[at] ?? 0)) at += 1;
     return at === chunk.length ? null : fail('something follows behind the array; it was not read');
   }
@@ -185,12 +185,12 @@ function splitArray(maxTextBytes: number): BatchSplitter {
       phase = 'elements';
     },
     end() {
-      if (phase === 'elements') trouble = fail('the array is not closed; its last element was not taken');
+      if (phase === 'elements') pendingError = fail('the array is not closed; its last element was not taken');
     },
     next() {
-      if (trouble !== null) {
-        const found = trouble;
-        trouble = null;
+      if (pendingError !== null) {
+        const found = pendingError;
+        pendingError = null;
         return found;
       }
       if (phase === 'elements') {

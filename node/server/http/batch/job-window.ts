@@ -3,13 +3,13 @@
  * these. Chunks start in the order in which they came.
  */
 export class JobWindow {
-  readonly #most: number;
+  readonly #maxJobs: number;
   readonly #waiting: { readonly jobs: number; readonly start: () => void }[] = [];
   #inFlight = 0;
 
-  /** @param most a chunk with more jobs is submitted alone */
-  constructor(most: number) {
-    this.#most = most;
+  /** @param maxJobs a chunk with more jobs is submitted alone */
+  constructor(maxJobs: number) {
+    this.#maxJobs = maxJobs;
   }
 
   async run<Result>(jobs: number, submit: () => Promise<Result>): Promise<Result> {
@@ -32,6 +32,6 @@ export class JobWindow {
   }
 
   #hasRoom(jobs: number): boolean {
-    return this.#inFlight === 0 || this.#inFlight + jobs <= this.#most;
+    return this.#inFlight === 0 || this.#inFlight + jobs <= this.#maxJobs;
   }
 }

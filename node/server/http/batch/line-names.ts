@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 
 /** The outcome of a line with a name: `open` while it is undecided, else its job, or the code of its refusal. */
 export interface NamedLine {
-  state: 'open' | 'taken' | 'refused';
+  state: 'open' | 'accepted' | 'refused';
   /** Its job; for a line that was already submitted under the same key, the job of that submission. */
   id: JobId;
   refusedAs: string | null;
@@ -33,7 +33,7 @@ export class NameBudget {
     this.#left -= 1;
   }
 
-  giveBack(names: number): void {
+  release(names: number): void {
     this.#left += names;
   }
 }
@@ -84,7 +84,7 @@ export class LineNames {
 
   /** No further names are looked up after this. */
   release(): void {
-    this.#budget.giveBack(this.#lines.size);
+    this.#budget.release(this.#lines.size);
     this.#lines.clear();
   }
 }

@@ -17,18 +17,18 @@ const LIMIT_OF = {
  * could keep out all others with requests that never end.
  */
 export class Admission {
-  readonly #underWay = { withToken: 0, publicWrite: 0, publicRead: 0, hosted: 0 };
+  readonly #inFlight = { withToken: 0, publicWrite: 0, publicRead: 0, hosted: 0 };
 
   get inFlight(): number {
-    return Object.values(this.#underWay).reduce((sum, count) => sum + count, 0);
+    return Object.values(this.#inFlight).reduce((sum, count) => sum + count, 0);
   }
 
   /** @returns `leave`: what to call at its end */
   enter(route: Route, headers: IncomingHttpHeaders): { readonly group: Group; readonly leave: () => void } {
     const group = groupOf(route, headers);
-    this.#underWay[group] += 1;
+    this.#inFlight[group] += 1;
     const leave = (): void => {
-      this.#underWay[group] -= 1;
+      this.#inFlight[group] -= 1;
     };
     return { group, leave };
   }
@@ -39,7 +39,7 @@ export class Admission {
     if (name === null) return;
     if (stopping !== null) throw stopping;
     const value = LIMITS[name];
-    if (this.#underWay[group] <= value) return;
+    if (this.#inFlight[group] <= value) return;
     const what = WHAT[group];
     throw new Rejection('tooManyRequests', `this node has too many ${what} under way`, { limit: { name, value } });
   }

@@ -32,14 +32,14 @@ export async function sendAnswer(response: ServerResponse, answer: Answer, conte
       response.end(answer.text);
       return;
     case 'empty':
-      writeHead(response, answer.status, context.index, { ...lengthOfNothing(answer.status), ...answer.headers });
+      writeHead(response, answer.status, context.index, { ...emptyBodyHeaders(answer.status), ...answer.headers });
       response.end();
       return;
     case 'webSocket':
       return;
     case 'stream':
       writeHead(response, answer.status, context.index, answer.headers);
-      if (response.req.method === 'HEAD') return await leaveOut(response, answer.pieces);
+      if (response.req.method === 'HEAD') return await discardBody(response, answer.pieces);
       response.flushHeaders();
       return await sendPieces(response, answer, context);
     default:
@@ -48,7 +48,7 @@ export async function sendAnswer(response: ServerResponse, answer: Answer, conte
 }
 
 /** Other statuses have no body in any case, or answer HEAD with the length of what GET sends. */
-function lengthOfNothing(status: number): Headers {
+function emptyBodyHeaders(status: number): Headers {
   return status === 201 || status === 202 ? { 'content-length': '0' } : {};
 }
 
@@ -93,7 +93,7 @@ async function sendPieces(
  * Ends the answer to HEAD. The pieces are begun and left, because that releases what was opened for them; an iteration that
  * never began would keep it.
  */
-async function leaveOut(response: ServerResponse, pieces: AsyncIterable<unknown>): Promise<void> {
+async function discardBody(response: ServerResponse, pieces: AsyncIterable<unknown>): Promise<void> {
   response.end();
   try {
     for await (const _ of pieces) break;

@@ -49,7 +49,7 @@ export interface ServeDependencies {
   /** Made once the bound port is known. */
   readonly guard: () => Guard;
   /** How requests without a token are treated: the cluster may accept them only on loopback. */
-  readonly anonymous: 'asCoreSays' | 'refused';
+  readonly anonymous: 'asConfigured' | 'refused';
 }
 
 /** After a refusal the rest of the body is discarded for this long, so that the client can read the answer. */
@@ -176,8 +176,8 @@ export class Serving {
   async #checkProject(route: Route, identity: Identity, params: unknown): Promise<void> {
     const { scope } = route;
     if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
-    const thing = thingIn(projectRuleOf(route), params);
-    if (thing !== null) await this.#dependencies.core.projectAccess.check(identity, scope, thing);
+    const target = targetOf(projectRuleOf(route), params);
+    if (target !== null) await this.#dependencies.core.projectAccess.check(identity, scope, target);
   }
 
   #logError(error: unknown, route: RefusedRoute, requestId: string): void {
@@ -222,7 +222,7 @@ function projectRuleOf({ own, project }: Pick<Route, 'own' | 'project'>): Projec
   return own === 'job' || own === 'group' ? own : null;
 }
 
-function thingIn(rule: ProjectRule | null, params: unknown): InProject | null {
+function targetOf(rule: ProjectRule | null, params: unknown): InProject | null {
   const { id = '', name = '' } = (params ?? {}) as { readonly id?: string; readonly name?: string };
   switch (rule) {
     case 'job':

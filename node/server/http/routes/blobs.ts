@@ -65,7 +65,7 @@ export async function bytesOf(
     case 'whole': {
       const { stream } = await blobs.open(name);
       const headers = { ...own, 'content-length': String(size) };
-      return { kind: 'stream', status: 200, headers, pieces: withheld(stream) };
+      return { kind: 'stream', status: 200, headers, pieces: holdBackLastChunk(stream) };
     }
     case 'part': {
       const { start, end } = range;
@@ -94,7 +94,7 @@ function isUnmodified(headers: IncomingHttpHeaders, etag: string): boolean {
 /**
  * Sends the last piece only after the store has checked the whole blob, so that a damaged one never arrives complete.
  */
-async function* withheld(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+async function* holdBackLastChunk(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let last: Uint8Array | null = null;
   for await (const piece of stream) {
     if (last !== null) yield last;

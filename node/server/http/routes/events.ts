@@ -10,7 +10,7 @@ import type { Followers } from '../../../platform/followers.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
-import { limitOf } from './limit-of.ts';
+import { projectFilter } from './project-filter.ts';
 import { handle, type Route } from '../requests/route.ts';
 
 const NEEDED: Readonly<Record<EventKind, Scope>> = {
@@ -75,7 +75,7 @@ function filterOf(
     ...given,
     kinds: new Set(kinds ?? EVENT_KINDS.filter((kind) => mayFollow(identity, kind))),
     states: state && new Set(state),
-    ...limitOf(identity, 'jobs:read'),
+    ...projectFilter(identity, 'jobs:read'),
     labels,
   };
 }

@@ -20,7 +20,7 @@ import { problemOf } from '../requests/problem.ts';
 import { refusedRequest } from '../requests/refused-request.ts';
 import { handle, type Route } from '../requests/route.ts';
 import { acceptWebSocket } from '../requests/web-socket.ts';
-import { cutSilent, messagesOf, send, untilReceived, type WebSocketMessage } from './web-socket-messages.ts';
+import { closeWhenSilent, messagesOf, send, untilReceived, type WebSocketMessage } from './web-socket-messages.ts';
 
 /** Of a message of a client: a command with its arguments, or a part of the input. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
@@ -39,7 +39,7 @@ export function execRoutes(core: Core): readonly Route[] {
   return [
     handle(execInJob, async ({ raw, identity, params, requestId, signal, reauthorize }) => {
       const socket = await acceptWebSocket(raw, { protocol: EXEC_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX });
-      const stopPings = cutSilent(socket, { pingMs: EXEC_ALIVE_MS, silentMs: LIMITS.execSilentMs });
+      const stopPings = closeWhenSilent(socket, { pingMs: EXEC_ALIVE_MS, silentMs: LIMITS.execSilentMs });
       const refused = new AbortController();
       const alive = setInterval(() => {
         void answer(socket, { type: 'alive' });

@@ -16,7 +16,7 @@ import { toRejection } from '../../../../src/base/refusal.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { limitOf, onlyProject } from './limit-of.ts';
+import { projectFilter, onlyProject } from './project-filter.ts';
 import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
 
 export function jobRoutes(core: Core): readonly Route[] {
@@ -26,7 +26,7 @@ export function jobRoutes(core: Core): readonly Route[] {
       await core.jobTokenAccess.check(identity, ownPart(filter));
       const project = filter.project ?? onlyProject(identity, 'jobs:read');
       const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
-      return json(await core.jobs.list({ ...wanted, ...limitOf(identity, 'jobs:read') }, consistency));
+      return json(await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency));
     }),
     handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),
     handle(waitForJob, async ({ params, query, signal }) => {

@@ -44,26 +44,26 @@ const NO_BYTES = new Uint8Array(0);
 
 /** A character may be split between two events of a stream; it is sent with the second one. */
 class TextEvents {
-  readonly #parted: Record<Stream, Uint8Array> = { stdout: NO_BYTES, stderr: NO_BYTES };
+  readonly #partial: Record<Stream, Uint8Array> = { stdout: NO_BYTES, stderr: NO_BYTES };
   #lastAt = '';
 
   encode({ stream, at, data, next }: LogEvent): string {
     this.#lastAt = at;
-    const before = this.#parted[stream];
+    const before = this.#partial[stream];
     const bytes = before.length === 0 ? data : Buffer.concat([before, data]);
-    const whole = bytes.length - partedBytes(bytes);
-    this.#parted[stream] = bytes.slice(whole);
-    return textEvent(stream, at, textOf(bytes.subarray(0, whole)), next && this.#behindText(next));
+    const whole = bytes.length - partialBytes(bytes);
+    this.#partial[stream] = bytes.slice(whole);
+    return textEvent(stream, at, textOf(bytes.subarray(0, whole)), next && this.#withoutPartial(next));
   }
 
   finish(): string {
-    const { stdout, stderr } = this.#parted;
+    const { stdout, stderr } = this.#partial;
     return textEvent('stdout', this.#lastAt, textOf(stdout)) + textEvent('stderr', this.#lastAt, textOf(stderr));
   }
 
   /** A reader that reconnects has not received the bytes that were held back. */
-  #behindText({ attempt, stdout, stderr }: LogPosition): LogPosition {
-    const { stdout: out, stderr: err } = this.#parted;
+  #withoutPartial({ attempt, stdout, stderr }: LogPosition): LogPosition {
+    const { stdout: out, stderr: err } = this.#partial;
     return { attempt, stdout: Math.max(0, stdout - out.length), stderr: Math.max(0, stderr - err.length) };
   }
 }
@@ -73,7 +73,7 @@ function textOf(bytes: Uint8Array): string {
 }
 
 /** How many bytes at the end belong to an incomplete character of UTF-8. */
-function partedBytes(bytes: Uint8Array): number {
+function partialBytes(bytes: Uint8Array): number {
   for (let back = 1; back <= Math.min(3, bytes.length); back += 1) {
     const byte = bytes[bytes.length - back] ?? 0;
     if (byte < 0x80) return 0;

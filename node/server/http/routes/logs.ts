@@ -20,7 +20,13 @@ export function logRoutes(core: Core, followers: Followers): readonly Route[] {
       const { requestId } = input;
       const signal = input.signal();
       if (follow) followers.admit(signal);
-      const query: LogQuery = { stream, follow, tail: tail ?? null, attempt: attempt ?? null, ...goneOn(input) };
+      const query: LogQuery = {
+        stream,
+        follow,
+        tail: tail ?? null,
+        attempt: attempt ?? null,
+        ...resumePosition(input),
+      };
       const events = await core.logs.read(id, query, signal);
       const encoding = wantedEvents(input);
       if (encoding !== null) return serverSentEvents(eventStream(events, signal, { encoding }), requestId);
@@ -30,7 +36,7 @@ export function logRoutes(core: Core, followers: Followers): readonly Route[] {
 }
 
 /** Reads the position from the id of the last event that the client received. @throws Rejection `invalidRequest` */
-function goneOn({ headers }: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): Pick<LogQuery, 'from'> {
+function resumePosition({ headers }: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): Pick<LogQuery, 'from'> {
   const id = headers['last-event-id'];
   if (id === undefined || id === '') return {};
   const [, attempt, stdout, stderr] = /^([1-9]\d{0,14})\.(\d{1,15})\.(\d{1,15})$/.exec(String(id)) ?? [];

@@ -29,7 +29,7 @@ export interface NameDependencies {
 /** Files and folders that are read before other work of this thread continues, such as consensus. */
 const ENTRIES_PER_TURN = 1000;
 /** Sizes of blobs that are asked for concurrently. */
-const STATS_AT_ONCE = 16;
+const CONCURRENT_STATS = 16;
 
 /** Names for content. What only lists them is in their definition. */
 export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly Route[] {
@@ -104,7 +104,7 @@ async function expectContent(
   const named = content === 'tree' ? others : [root, ...others];
   await expectAll(blobs, named);
   const sizes = Readable.from(named).map(async (name: WantedBlob) => (await blobs.stat(name))?.size ?? 0, {
-    concurrency: STATS_AT_ONCE,
+    concurrency: CONCURRENT_STATS,
   });
   const bytes = await sizes.reduce((sum: number, size: number) => sum + size, 0);
   return content === 'tree' ? bytes + (await expectTree(blobs, root)) : bytes;

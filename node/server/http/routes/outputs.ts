@@ -20,17 +20,17 @@ const STEPS_PER_TURN = 1000;
 
 /** The outputs of jobs, listed from their trees and read as blobs, at any node. */
 export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
-  const open: LeftBlobs['open'] = (name, range) => blobs.open(name, range).catch(throwGone('what the job left'));
+  const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(throwGone('what the job left'));
   // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
-  const left: LeftBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
+  const left: OutputBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
   return [listRoute(core, left), readRoute(core, left)];
 }
 
-interface LeftBlobs extends Pick<ServedBlobs, 'open'> {
+interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
   readonly folders: TreeFolders;
 }
 
-function listRoute(core: Core, blobs: LeftBlobs): Route {
+function listRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(listOutputs, async ({ params, query }) => {
     const outputs = outputsOf(await core.jobs.get(params.id, query.consistency), query.attempt);
     if (query.format === 'tar') return asTar(blobs, outputs, params.id);
@@ -52,7 +52,7 @@ function listRoute(core: Core, blobs: LeftBlobs): Route {
   });
 }
 
-function readRoute(core: Core, blobs: LeftBlobs): Route {
+function readRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(readOutput, async ({ params, query, ...request }) => {
     const outputs = outputsOf(await core.jobs.get(params.id, query.consistency), query.attempt);
     const { digest } = await findFile(blobs, outputs, params['*']);
@@ -68,7 +68,7 @@ function outputsOf(job: JobView, wanted: number | undefined): Outputs | null {
   return found.outputs;
 }
 
-async function* walk({ folders }: LeftBlobs, outputs: Outputs | null, skip = 0): AsyncGenerator<TreeEntry, void> {
+async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0): AsyncGenerator<TreeEntry, void> {
   if (outputs === null) return;
   let steps = 0;
   // Consensus runs in this thread, and cached folders are returned without waiting: so the loop has to yield by itself.
@@ -86,7 +86,7 @@ async function* walk({ folders }: LeftBlobs, outputs: Outputs | null, skip = 0):
 }
 
 /** Reads only the folders on the path. @throws Rejection `notFound` unless it is a file */
-async function findFile({ folders }: LeftBlobs, outputs: Outputs | null, path: string): Promise<FileNode> {
+async function findFile({ folders }: OutputBlobs, outputs: Outputs | null, path: string): Promise<FileNode> {
   if (outputs === null) throw new Rejection('notFound', 'the job left nothing');
   let folder: BlobName = parseName(outputs.rootDigest);
   const names = path.split('/');
@@ -105,7 +105,7 @@ async function findFile({ folders }: LeftBlobs, outputs: Outputs | null, path: s
   throw new Rejection('notFound', `there is no ${path} in what the job left`);
 }
 
-function asTar(blobs: LeftBlobs, outputs: Outputs | null, id: JobId): Answer<never> {
+function asTar(blobs: OutputBlobs, outputs: Outputs | null, id: JobId): Answer<never> {
   return {
     kind: 'stream',
     status: 200,

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/api/endpoints/schedules.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { limitOf } from './limit-of.ts';
+import { projectFilter } from './project-filter.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
 export function scheduleRoutes(core: Core): readonly Route[] {
@@ -21,7 +21,7 @@ export function scheduleRoutes(core: Core): readonly Route[] {
       return { kind: 'json', status: existed ? 200 : 201, body: schedule, headers: { location } };
     }),
     handle(listSchedules, async ({ query: { limit, cursor = null, consistency }, identity }) => {
-      return json(await core.schedules.list({ limit, cursor, ...limitOf(identity, 'jobs:read') }, consistency));
+      return json(await core.schedules.list({ limit, cursor, ...projectFilter(identity, 'jobs:read') }, consistency));
     }),
     handle(getSchedule, async ({ params, query }) => json(await core.schedules.get(params.name, query.consistency))),
     handle(setSchedule, async ({ params, body, identity }) =>

@@ -48,7 +48,7 @@ interface SilenceOptions {
  * not acknowledged; it does not if a proxy keeps the connection open.
  * @returns what stops it
  */
-export function cutSilent(socket: WebSocket, { pingMs, silentMs }: SilenceOptions): () => void {
+export function closeWhenSilent(socket: WebSocket, { pingMs, silentMs }: SilenceOptions): () => void {
   let unanswered = 0;
   const heard = (): void => void (unanswered = 0);
   socket.on('pong', heard).on('message', heard);

@@ -77,12 +77,12 @@ export class AuditLog {
         'newestFirst',
       ),
     );
-    let looked = 0;
+    let scanned = 0;
     for await (const entry of older) {
       position[entry.chain] = entry.number;
-      looked += 1;
+      scanned += 1;
       if (matchesAudit(entry, filter)) items.push(toAuditView(entry));
-      if (items.length >= limit || looked >= LIMITS.listScanMax) {
+      if (items.length >= limit || scanned >= LIMITS.listScanMax) {
         return { items, nextCursor: formatAuditPosition(position), ends };
       }
       if (filter.since !== undefined && entry.at < filter.since) break;

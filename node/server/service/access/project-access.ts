@@ -32,55 +32,55 @@ export class ProjectAccess {
    * @throws Rejection `forbidden` without the scope in the project. What is in a project of which the caller may read
    *   nothing is refused as if it did not exist
    */
-  async check(identity: Identity, scope: Scope, thing: InProject): Promise<void> {
-    const project = await this.#findProject(thing);
+  async check(identity: Identity, scope: Scope, target: InProject): Promise<void> {
+    const project = await this.#findProject(target);
     if (allowsIn(identity, scope, project)) return;
-    if (!isVisibleTo(identity, project)) throw unknown(thing);
+    if (!isVisibleTo(identity, project)) throw unknown(target);
     throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${project}`);
   }
 
   /** @throws Rejection as for everybody, when it does not exist */
-  async #findProject(thing: InProject): Promise<string> {
+  async #findProject(target: InProject): Promise<string> {
     // Only the project of a schedule can change.
-    const known = thing.kind === 'schedule' ? null : await this.#projectOf(thing).catch(() => null);
+    const known = target.kind === 'schedule' ? null : await this.#projectOf(target).catch(() => null);
     if (known !== null) return known;
     // This node may not have applied yet that it was created through another one.
     await this.#replica.barrier();
-    return await this.#projectOf(thing);
+    return await this.#projectOf(target);
   }
 
-  async #projectOf(thing: InProject): Promise<string> {
+  async #projectOf(target: InProject): Promise<string> {
     const { state } = this.#replica;
-    switch (thing.kind) {
+    switch (target.kind) {
       case 'job':
-        return (await this.#jobs.get(thing.id)).plan.project;
+        return (await this.#jobs.get(target.id)).plan.project;
       case 'group':
-        return findGroup(state, thing.id).project;
+        return findGroup(state, target.id).project;
       case 'schedule': {
-        const schedule = state.schedules.get(thing.name);
-        if (schedule === undefined) throw unknown(thing);
+        const schedule = state.schedules.get(target.name);
+        if (schedule === undefined) throw unknown(target);
         return projectOfSpec(schedule.spec);
       }
       case 'build':
-        return findInvocation(state, thing.id).project;
+        return findInvocation(state, target.id).project;
       default:
-        return unreachable(thing);
+        return unreachable(target);
     }
   }
 }
 
 /** The same as for what does not exist. */
-function unknown(thing: InProject): Rejection {
-  switch (thing.kind) {
+function unknown(target: InProject): Rejection {
+  switch (target.kind) {
     case 'job':
-      return new Rejection('notFound', `no job has the id ${thing.id}`);
+      return new Rejection('notFound', `no job has the id ${target.id}`);
     case 'group':
-      return new Rejection('unknownGroup', `no group has the id ${thing.id}`);
+      return new Rejection('unknownGroup', `no group has the id ${target.id}`);
     case 'schedule':
-      return new Rejection('unknownSchedule', `there is no schedule ${thing.name}`);
+      return new Rejection('unknownSchedule', `there is no schedule ${target.name}`);
     case 'build':
-      return new Rejection('notFound', `no build has the invocation id ${thing.id}`);
+      return new Rejection('notFound', `no build has the invocation id ${target.id}`);
     default:
-      return unreachable(thing);
+      return unreachable(target);
   }
 }

@@ -19,8 +19,8 @@ const REPEAT_MS = 10_000;
 /** Older reports are ignored. */
 const STALE_MS = 30_000;
 /** Smaller changes, as parts of the whole, are not reported. */
-const REAL_CHANGE = 0.1;
-const REAL_HEAP_CHANGE = 0.05;
+const SIGNIFICANT_CHANGE = 0.1;
+const SIGNIFICANT_HEAP_CHANGE = 0.05;
 
 const advertSchema = z.strictObject({
   /** The session of the sender: a restarted node starts its sequence again. */
@@ -50,7 +50,7 @@ export class CapacityView {
   readonly #parts: CapacityViewDependencies;
   readonly #session = randomBytes(9).toString('base64url');
   readonly #dataDir: string;
-  readonly #heard = new Map<NodeId, { readonly advert: Advert; readonly at: number }>();
+  readonly #adverts = new Map<NodeId, { readonly advert: Advert; readonly at: number }>();
   #timer: NodeJS.Timeout | null = null;
   #sequence = 0;
   #published: { readonly load: Measured; readonly at: number } | null = null;
@@ -61,7 +61,7 @@ export class CapacityView {
   }
 
   start(): void {
-    this.#parts.network.onCapacity((from, bytes) => this.#hear(from, bytes));
+    this.#parts.network.onCapacity((from, bytes) => this.#receive(from, bytes));
     this.#timer = setInterval(() => void this.#sample(), SAMPLE_MS);
   }
 
@@ -70,7 +70,7 @@ export class CapacityView {
   }
 
   loadOf(node: NodeId): Load | null {
-    const heard = this.#heard.get(node);
+    const heard = this.#adverts.get(node);
     if (heard === undefined || performance.now() - heard.at > STALE_MS) return null;
     const { load1, memoryFree, diskFree } = heard.advert;
     return { load1, memoryFree, diskFree };
@@ -79,14 +79,14 @@ export class CapacityView {
   /** How much less each runner has free than the state says, by the last report of its machine. */
   loadBeyondJobs({ allocations }: Pick<ClusterState, 'allocations'>, runner: NodeId): number {
     const load = this.loadOf(runner);
-    const processors = this.#heard.get(runner)?.advert.processors ?? null;
+    const processors = this.#adverts.get(runner)?.advert.processors ?? null;
     return loadBeyondJobs(load === null ? null : { ...load, processors }, allocations.get(runner));
   }
 
   /** The current value of this node, and the last reported ones of the others. */
   *heaps(): Generator<HeapUse, undefined> {
     yield { node: this.#parts.self, share: heapShare() };
-    for (const [node, { advert, at }] of this.#heard) {
+    for (const [node, { advert, at }] of this.#adverts) {
       if (node === this.#parts.self || advert.heap === undefined || performance.now() - at > STALE_MS) continue;
       yield { node, share: advert.heap };
     }
@@ -94,7 +94,7 @@ export class CapacityView {
   }
 
   changed(events: readonly ChangeEvent[]): void {
-    for (const event of events) if (event.kind === 'node' && event.node === null) this.#heard.delete(event.id);
+    for (const event of events) if (event.kind === 'node' && event.node === null) this.#adverts.delete(event.id);
   }
 
   async #sample(): Promise<void> {
@@ -111,16 +111,16 @@ export class CapacityView {
     this.#published = { load, at: now };
     this.#sequence += 1;
     const advert: Advert = { session: this.#session, sequence: this.#sequence, processors: PROCESSORS, ...load };
-    this.#heard.set(this.#parts.self, { advert, at: now });
+    this.#adverts.set(this.#parts.self, { advert, at: now });
     this.#parts.network.publishCapacity(encodeVersioned(advert));
   }
 
-  #hear(from: NodeId, bytes: Uint8Array): void {
+  #receive(from: NodeId, bytes: Uint8Array): void {
     const advert = readAdvert(bytes);
     if (advert === null || !this.#parts.isMember(from)) return;
-    const known = this.#heard.get(from)?.advert;
+    const known = this.#adverts.get(from)?.advert;
     if (known?.session === advert.session && known.sequence >= advert.sequence) return;
-    this.#heard.set(from, { advert, at: performance.now() });
+    this.#adverts.set(from, { advert, at: performance.now() });
   }
 }
 
@@ -134,9 +134,9 @@ function readAdvert(bytes: Uint8Array): Advert | null {
 
 function differs(a: Measured, b: Measured): boolean {
   return (
-    Math.abs(a.load1 - b.load1) > Math.max(REAL_CHANGE, b.load1 * REAL_CHANGE) ||
-    Math.abs(a.memoryFree - b.memoryFree) > b.memoryFree * REAL_CHANGE ||
-    Math.abs(a.diskFree - b.diskFree) > b.diskFree * REAL_CHANGE ||
-    Math.abs(a.heap - b.heap) > REAL_HEAP_CHANGE
+    Math.abs(a.load1 - b.load1) > Math.max(SIGNIFICANT_CHANGE, b.load1 * SIGNIFICANT_CHANGE) ||
+    Math.abs(a.memoryFree - b.memoryFree) > b.memoryFree * SIGNIFICANT_CHANGE ||
+    Math.abs(a.diskFree - b.diskFree) > b.diskFree * SIGNIFICANT_CHANGE ||
+    Math.abs(a.heap - b.heap) > SIGNIFICANT_HEAP_CHANGE
   );
 }

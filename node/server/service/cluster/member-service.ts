@@ -195,18 +195,23 @@ export class MemberService {
     }
   }
 
-  #settled(otherwise: string, isSo: () => boolean): Promise<void> {
-    return waitFor(isSo, this.#times.changeMs, this.#times.pollMs, () => {
-      return `${otherwise}; the request is stored, and the leader carries it out as soon as it is safe`;
+  #settled(timeoutMessage: string, isDone: () => boolean): Promise<void> {
+    return waitFor(isDone, this.#times.changeMs, this.#times.pollMs, () => {
+      return `${timeoutMessage}; the request is stored, and the leader carries it out as soon as it is safe`;
     });
   }
 }
 
 /** @throws Fault `timedOut` */
-async function waitFor(isSo: () => boolean, timeoutMs: number, pollMs: number, otherwise: () => string): Promise<void> {
+async function waitFor(
+  isDone: () => boolean,
+  timeoutMs: number,
+  pollMs: number,
+  timeoutMessage: () => string,
+): Promise<void> {
   const deadline = performance.now() + timeoutMs;
-  while (!isSo()) {
-    if (performance.now() > deadline) throw new Fault('timedOut', otherwise());
+  while (!isDone()) {
+    if (performance.now() > deadline) throw new Fault('timedOut', timeoutMessage());
     await sleep(pollMs);
   }
 }

@@ -6,12 +6,12 @@ import { clusterWarnings, faultTolerance, type MemberPicture } from './cluster-w
 
 const REVIEW_MS = 1_000;
 /** A warning that is seen fewer times in a row may resolve itself, as after a restart or an election. */
-const SEEN_BEFORE_REPORTED = 3;
+const REVIEWS_BEFORE_WARNING = 3;
 
 export interface QuorumWatchDependencies {
   readonly logger: Logger;
   readonly registry: Registry;
-  readonly look: () => MemberPicture;
+  readonly members: () => MemberPicture;
   /** The leader warns, and nodes without a leader do. */
   readonly role: () => 'leads' | 'follows' | 'leaderless';
 }
@@ -25,7 +25,7 @@ export class QuorumWatch {
 
   constructor(dependencies: QuorumWatchDependencies) {
     this.#parts = dependencies;
-    registerGauges(dependencies.registry, dependencies.look);
+    registerGauges(dependencies.registry, dependencies.members);
   }
 
   start(): void {
@@ -38,27 +38,27 @@ export class QuorumWatch {
   }
 
   review(): void {
-    const { look, role } = this.#parts;
+    const { members, role } = this.#parts;
     if (role() === 'follows') {
       this.#seen.clear();
       this.#reported.clear();
       return;
     }
-    const now = new Map(clusterWarnings(look()).map((warning) => [keyOf(warning), warning]));
-    this.#takeBack(now);
+    const now = new Map(clusterWarnings(members()).map((warning) => [keyOf(warning), warning]));
+    this.#clearResolved(now);
     for (const [key, warning] of now) this.#see(key, warning);
   }
 
   #see(key: string, warning: WarningView): void {
     const times = (this.#seen.get(key)?.times ?? 0) + 1;
     this.#seen.set(key, { warning, times });
-    if (times < SEEN_BEFORE_REPORTED || this.#reported.has(key)) return;
+    if (times < REVIEWS_BEFORE_WARNING || this.#reported.has(key)) return;
     this.#reported.set(key, warning);
     const { code, detail, member } = warning;
     this.#parts.logger.warn({ code, detail, member }, 'the cluster needs attention');
   }
 
-  #takeBack(now: ReadonlyMap<string, WarningView>): void {
+  #clearResolved(now: ReadonlyMap<string, WarningView>): void {
     for (const key of this.#seen.keys()) if (!now.has(key)) this.#seen.delete(key);
     for (const [key, { code, member }] of this.#reported) {
       if (now.has(key)) continue;
@@ -72,25 +72,25 @@ function keyOf({ code, member }: WarningView): string {
   return `${code} ${member ?? ''}`;
 }
 
-function registerGauges(registry: Registry, look: () => MemberPicture): void {
+function registerGauges(registry: Registry, members: () => MemberPicture): void {
   const { gauge, gaugeBy } = collectedMetrics(registry);
   gauge(
     'quorate_cluster_fault_tolerance',
     'Voters that may still fail before the cluster stops accepting changes, as this node sees it.',
-    () => faultTolerance(look()),
+    () => faultTolerance(members()),
   );
   gaugeBy(
     'health',
     'quorate_cluster_voters',
     'Voters, by whether this node can reach them; the leader is the most reliable source.',
     () => {
-      const { configuration, isAlive } = look();
+      const { configuration, isAlive } = members();
       const alive = configuration.voters.filter(isAlive).length;
       return Object.entries({ alive, unreachable: configuration.voters.length - alive });
     },
   );
   gaugeBy('code', 'quorate_cluster_warnings', 'Warnings about the members, by code, as this node sees them.', () => {
-    const warnings = clusterWarnings(look());
+    const warnings = clusterWarnings(members());
     return warningView.shape.code.options.map((code) => [code, warnings.filter((one) => one.code === code).length]);
   });
 }

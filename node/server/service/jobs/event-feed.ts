@@ -19,7 +19,7 @@ export interface FeedLimits {
   /** Events sent at once. */
   readonly batch: number;
   /** Events that are filtered before the event loop may do other work. */
-  readonly looks: number;
+  readonly scans: number;
 }
 
 export interface FeedTimes {
@@ -28,7 +28,7 @@ export interface FeedTimes {
   readonly aliveMs: number;
 }
 
-export const FEED_LIMITS: FeedLimits = { weight: 100_000, batch: 256, looks: 2_000 };
+export const FEED_LIMITS: FeedLimits = { weight: 100_000, batch: 256, scans: 2_000 };
 export const FEED_TIMES: FeedTimes = { gatherMs: 10, aliveMs: 15_000 };
 
 /** The position of one reader. */
@@ -62,7 +62,7 @@ export class EventFeed {
   constructor(applied: number, limits: FeedLimits = FEED_LIMITS, times: FeedTimes = FEED_TIMES) {
     this.#limits = limits;
     this.#times = times;
-    this.#since = this.#last = behind(applied);
+    this.#since = this.#last = endOfEntry(applied);
   }
 
   /** @param at the time of the entry */
@@ -76,7 +76,7 @@ export class EventFeed {
       this.#events.push(kept);
       this.#weight += weightOf(kept);
     }
-    this.#last = behind(index);
+    this.#last = endOfEntry(index);
     if (ordinal === 0) return;
     while (this.#weight > this.#limits.weight && this.#size > 1) this.#forgetFirst();
     this.#wakeSoon();
@@ -88,7 +88,7 @@ export class EventFeed {
     this.#events.length = 0;
     this.#head = 0;
     this.#weight = 0;
-    this.#since = this.#last = behind(applied);
+    this.#since = this.#last = endOfEntry(applied);
     this.#wakeSoon();
   }
 
@@ -114,7 +114,7 @@ export class EventFeed {
     filter: EventFilter,
     signal: AbortSignal,
   ): AsyncGenerator<readonly FeedItem[], void> {
-    const reader: Reader = { place: after, number: this.#numberBehind(after) };
+    const reader: Reader = { place: after, number: this.#numberAfter(after) };
     yield [{ kind: 'alive', id: formatPosition(after) }];
     while (!signal.aborted) {
       const begun = reader.number;
@@ -138,7 +138,7 @@ export class EventFeed {
       reader.place = this.#since;
     }
     reader.number = Math.max(reader.number, this.#forgotten);
-    for (let looks = 0; looks < this.#limits.looks && items.length < this.#limits.batch; looks += 1) {
+    for (let scans = 0; scans < this.#limits.scans && items.length < this.#limits.batch; scans += 1) {
       const event = this.#events[this.#head + reader.number - this.#forgotten];
       if (event === undefined) break;
       reader.number += 1;
@@ -173,7 +173,7 @@ export class EventFeed {
   }
 
   /** The number of the first kept event after the position. */
-  #numberBehind(place: EventPosition): number {
+  #numberAfter(place: EventPosition): number {
     let low = this.#head;
     let high = this.#events.length;
     while (low < high) {
@@ -194,7 +194,7 @@ export class EventFeed {
   }
 }
 
-function behind(index: number): EventPosition {
+function endOfEntry(index: number): EventPosition {
   return { index, ordinal: Infinity };
 }
 

@@ -79,7 +79,7 @@ export class JobService {
   /**
    * Submissions that are not applied yet. Apply sees earlier ones first, so they need not be read from the database.
    */
-  readonly #underWay = new Set<JobId>();
+  readonly #inFlight = new Set<JobId>();
 
   constructor(dependencies: JobServiceDependencies) {
     this.#replica = dependencies.replica;
@@ -97,14 +97,14 @@ export class JobService {
       id: item.id ?? (uuidv7() as JobId),
       spec: parent === undefined ? item.spec : { parent, ...item.spec },
     }));
-    for (const { id } of items) this.#underWay.add(id);
+    for (const { id } of items) this.#inFlight.add(id);
     try {
-      const far = dependenciesOf(items).filter((id) => !this.#underWay.has(id) && !this.#replica.state.jobs.has(id));
-      const first = await this.#submitOnce(identity, items, await this.#endsOf(far, identity));
+      const stored = dependenciesOf(items).filter((id) => !this.#inFlight.has(id) && !this.#replica.state.jobs.has(id));
+      const first = await this.#submitOnce(identity, items, await this.#endsOf(stored, identity));
       const results = await this.#submitLate(identity, items, first);
       return await Promise.all(results.map((result, i) => this.#checkRepeated(items[i] as IdentifiedItem, result)));
     } finally {
-      for (const { id } of items) this.#underWay.delete(id);
+      for (const { id } of items) this.#inFlight.delete(id);
     }
   }
 
@@ -112,8 +112,8 @@ export class JobService {
   async batchBase({ principal }: Identity, key: string): Promise<JobId> {
     await this.#replica.barrier();
     const { state } = this.#replica;
-    const asker = identify(state, principal, state.cluster?.clock ?? 0);
-    const known = 'code' in asker ? undefined : state.idempotency.get(idempotencyKey(state, asker, key));
+    const caller = identify(state, principal, state.cluster?.clock ?? 0);
+    const known = 'code' in caller ? undefined : state.idempotency.get(idempotencyKey(state, caller, key));
     return known !== undefined && 'batch' in known ? known.batch : batchBase(uuidv7() as JobId);
   }
 
@@ -149,9 +149,9 @@ export class JobService {
       const refused = items.filter((_, i) => isUnknownDependency(results[i]));
       const known = ends.size;
       for (const [id, end] of await this.#endsOf(dependenciesOf(refused), identity)) ends.set(id, end);
-      const coming = this.#withKnownDependencies(refused, ends);
-      if (coming.size === 0 || (round > 1 && ends.size === known)) return results;
-      const again = items.filter(({ id }) => coming.has(id));
+      const resubmittable = this.#withKnownDependencies(refused, ends);
+      if (resubmittable.size === 0 || (round > 1 && ends.size === known)) return results;
+      const again = items.filter(({ id }) => resubmittable.has(id));
       const further = new Map(
         (await this.#submitOnce(identity, again, ends)).map((result, i) => [again[i]?.id, result]),
       );
@@ -161,10 +161,11 @@ export class JobService {
   }
 
   #withKnownDependencies(refused: readonly IdentifiedItem[], ends: ReadonlyMap<JobId, KnownEnd>): ReadonlySet<JobId> {
-    const coming = new Set<JobId>();
-    const isKnown = (id: JobId) => ends.has(id) || coming.has(id) || this.#replica.state.jobs.has(id);
-    for (const { id, spec } of refused) if (spec.dependsOn?.every(({ job }) => isKnown(job)) === true) coming.add(id);
-    return coming;
+    const resubmittable = new Set<JobId>();
+    const isKnown = (id: JobId) => ends.has(id) || resubmittable.has(id) || this.#replica.state.jobs.has(id);
+    for (const { id, spec } of refused)
+      if (spec.dependsOn?.every(({ job }) => isKnown(job)) === true) resubmittable.add(id);
+    return resubmittable;
   }
 
   /** @param ends how jobs ended that are final */
@@ -189,7 +190,7 @@ export class JobService {
 
   /**
    * Returns how the final ones of these jobs ended.
-   * @param asks the job whose token the caller uses, which may see only itself and its children
+   * The token of a job may see only the children of that job.
    */
   async #endsOf(jobs: readonly JobId[], { principal, ...rights }: Identity): Promise<ReadonlyMap<JobId, KnownEnd>> {
     const ends = new Map<JobId, KnownEnd>();
@@ -198,10 +199,10 @@ export class JobService {
     for (const id of new Set(jobs)) {
       const job = await this.#jobs.find(id);
       if (job === null || !isFinal(job)) continue;
-      const asks = principal.job?.id;
+      const callerJob = principal.job?.id;
       const { parent, project } = job.plan;
       const mayRead = allowsIn(rights, 'jobs:read', project) || allowsIn(rights, 'jobs:write', project);
-      const isVisible = asks === undefined ? mayRead : parent === asks;
+      const isVisible = callerJob === undefined ? mayRead : parent === callerJob;
       if (isVisible) ends.set(id, { job: id, state: job.state });
     }
     return ends;

@@ -65,11 +65,11 @@ export class JobStore {
     const page = await this.#replica.applier.read((store) =>
       readPage(candidates(store, this.#replica.state, query), query),
     );
-    return { ...page, jobs: page.jobs.map((job) => this.#asItWaits(job)) };
+    return { ...page, jobs: page.jobs.map((job) => this.#withLiveDependencies(job)) };
   }
 
   /** The database is not updated each time that a job has fewer dependencies to wait for, so this uses the live job. */
-  #asItWaits(stored: Job): Job {
+  #withLiveDependencies(stored: Job): Job {
     if (!isUnmet(stored)) return stored;
     const live = this.#replica.state.jobs.get(stored.id);
     return live !== undefined && isUnmet(live) ? live : stored;
@@ -129,16 +129,16 @@ function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | nu
 
 async function readPage(jobsInOrder: AsyncIterable<Job> | Iterable<Job>, query: ListQuery): Promise<JobPage> {
   const jobs: Job[] = [];
-  let looked = 0;
+  let scanned = 0;
   let characters = 0;
   for await (const job of jobsInOrder) {
-    looked += 1;
+    scanned += 1;
     if (query.sees?.(job.plan.project) !== false && matches(job, query.filter)) {
       jobs.push(job);
       characters += sizeOf(job);
     }
     const isFull = jobs.length >= query.limit || characters >= LIMITS.listCharacters;
-    if (isFull || looked >= LIMITS.listScanMax) return { jobs, nextCursor: job.id };
+    if (isFull || scanned >= LIMITS.listScanMax) return { jobs, nextCursor: job.id };
   }
   return { jobs, nextCursor: null };
 }

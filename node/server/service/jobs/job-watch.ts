@@ -19,13 +19,13 @@ export class JobWatch {
   }
 
   /**
-   * Calls `look` now and at every change until it returns a value. Undefined: look again at the next change.
+   * Calls `check` now and at every change until it returns a value. Undefined: look again at the next change.
    * @returns null once the signal is aborted
    */
   async until<Found>(
     id: string,
     signal: AbortSignal,
-    look: (changed: Job | null) => Promise<Found | undefined> | Found | undefined,
+    check: (changed: Job | null) => Promise<Found | undefined> | Found | undefined,
   ): Promise<Found | null> {
     let wake: (() => void) | null = null;
     let latest: Job | null = null;
@@ -38,9 +38,9 @@ export class JobWatch {
     signal.addEventListener('abort', onAbort);
     try {
       while (!signal.aborted) {
-        // Created before the call of `look`, so that a change during it is not missed.
+        // Created before the call of `check`, so that a change during it is not missed.
         const changed = new Promise<void>((resolve) => (wake = resolve));
-        const found = await look(latest);
+        const found = await check(latest);
         if (found !== undefined) return found;
         if (!signal.aborted) await changed;
       }

@@ -36,7 +36,7 @@ export interface ScheduleServiceDependencies {
 }
 
 /** How many next times are shown of one schedule. */
-const TIMES_TOLD = 5;
+const NEXT_TIMES = 5;
 
 export class ScheduleService {
   readonly #parts: ScheduleServiceDependencies;
@@ -55,13 +55,13 @@ export class ScheduleService {
     room.expectRoom();
     lines.expectToFire(settings.cron, settings.timeZone, now());
     const result = await this.#propose(identity, { kind: 'createSchedule', name, settings });
-    return { schedule: this.#view(name, TIMES_TOLD), existed: result.ok && result.existed === true };
+    return { schedule: this.#view(name, NEXT_TIMES), existed: result.ok && result.existed === true };
   }
 
   /** @throws Rejection `unknownSchedule`, as do the other methods */
   async get(name: string, consistency: Consistency): Promise<ScheduleView> {
     await this.#settle(consistency);
-    return this.#view(name, TIMES_TOLD);
+    return this.#view(name, NEXT_TIMES);
   }
 
   /** Sorted by name. */
@@ -87,7 +87,7 @@ export class ScheduleService {
       lines.expectToFire(cron, timeZone, now());
     }
     await this.#propose(identity, { kind: 'setSchedule', name, change });
-    return this.#view(name, TIMES_TOLD);
+    return this.#view(name, NEXT_TIMES);
   }
 
   /** Fires it at once. @throws Rejection `schedulePaused`, `scheduleBusy`, or why its job was refused */

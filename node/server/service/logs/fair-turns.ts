@@ -6,7 +6,7 @@ export class FairTurns {
   readonly #perTurn: number;
   #waiting: (() => void)[] = [];
   #left: number;
-  #planned = false;
+  #scheduled = false;
 
   constructor(options: { readonly perTurn: number }) {
     this.#perTurn = options.perTurn;
@@ -14,7 +14,7 @@ export class FairTurns {
   }
 
   take(): Promise<void> {
-    this.#plan();
+    this.#schedule();
     if (this.#left > 0) {
       this.#left -= 1;
       return Promise.resolve();
@@ -22,17 +22,17 @@ export class FairTurns {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  #plan(): void {
-    if (this.#planned) return;
-    this.#planned = true;
+  #schedule(): void {
+    if (this.#scheduled) return;
+    this.#scheduled = true;
     setImmediate(() => this.#turn());
   }
 
   #turn(): void {
-    this.#planned = false;
+    this.#scheduled = false;
     const next = this.#waiting.splice(0, this.#perTurn);
     this.#left = this.#perTurn - next.length;
-    for (const goOn of next) goOn();
-    if (next.length > 0) this.#plan();
+    for (const resume of next) resume();
+    if (next.length > 0) this.#schedule();
   }
 }

@@ -119,9 +119,9 @@ export class LogService {
   async *#open(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     const { stream, follow, tail, from: position } = query;
     const name: LogName = { runner: attempt.via ?? attempt.runner, job: id, attempt: attempt.attempt, stream, follow };
-    const isGoneOn = position?.attempt === attempt.attempt;
-    const last = tail === null || isGoneOn ? BEGINNING : await this.#sources.tail(name, tail, signal);
-    const from = isGoneOn ? position : last;
+    const isResumed = position?.attempt === attempt.attempt;
+    const last = tail === null || isResumed ? BEGINNING : await this.#sources.tail(name, tail, signal);
+    const from = isResumed ? position : last;
     // A request for what exists by now differs for each reader; all others share one log.
     if (follow || attempt.state === 'ended') yield* this.#shared.read(name, from, signal);
     else yield* this.#sources.open(name, { from, maxBytes: null }, signal);

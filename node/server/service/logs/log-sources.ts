@@ -26,7 +26,7 @@ interface LogRange {
 }
 
 /** Longer than it takes until a machine counts as lost and the copied part of its logs is archived. */
-const PATIENCE_MS = 30_000;
+const UNREACHABLE_WAIT_MS = 30_000;
 const RETRY_MS = 500;
 
 /** `machine`: the one that ran the attempt, this one or another. `archive`: the blobs, wherever they are. */
@@ -46,7 +46,7 @@ export class LogSources {
    */
   async *open(wanted: LogName, range: LogRange, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
     let { from, maxBytes } = range;
-    let giveUpAt = performance.now() + PATIENCE_MS;
+    let giveUpAt = performance.now() + UNREACHABLE_WAIT_MS;
     for (;;) {
       let failure: unknown = null;
       const name = { ...wanted, runner: this.#parts.movedTo(wanted) ?? wanted.runner };
@@ -55,17 +55,17 @@ export class LogSources {
           for await (const piece of this.#openAt(source, name, { from, maxBytes }, signal)) {
             from = { ...from, [piece.stream]: piece.offset + piece.data.length };
             if (maxBytes !== null) maxBytes = Math.max(0, maxBytes - piece.data.length);
-            giveUpAt = performance.now() + PATIENCE_MS;
+            giveUpAt = performance.now() + UNREACHABLE_WAIT_MS;
             yield piece;
           }
           return;
         } catch (error) {
           if (signal.aborted || maxBytes === 0) return;
-          failure = worse(failure, error);
+          failure = moreSpecific(failure, error);
         }
       }
-      const isAway = failure instanceof Fault && failure.code === 'peerUnreachable';
-      if (!name.follow || !isAway || performance.now() > giveUpAt) throw unavailable(failure);
+      const isUnreachable = failure instanceof Fault && failure.code === 'peerUnreachable';
+      if (!name.follow || !isUnreachable || performance.now() > giveUpAt) throw unavailable(failure);
       await sleepOrAbort(RETRY_MS, { signal });
     }
   }
@@ -78,7 +78,7 @@ export class LogSources {
         return await this.#tailAt(source, name, lines, signal);
       } catch (error) {
         signal.throwIfAborted();
-        failure = worse(failure, error);
+        failure = moreSpecific(failure, error);
       }
     }
     throw unavailable(failure);
@@ -128,15 +128,18 @@ function offsetsOf({ stdout, stderr }: LogOffsets): LogOffsets {
 }
 
 /** The error of the machine says more than that the log is not archived. */
-function worse(before: unknown, error: unknown): unknown {
+function moreSpecific(before: unknown, error: unknown): unknown {
   return before === null || before instanceof NotArchived ? error : before;
 }
 
 function unavailable(cause: unknown): Error {
   if (cause instanceof Fault && cause.code === 'logUnavailable') return cause;
-  const isAway = cause instanceof Fault && (cause.code === 'peerUnreachable' || cause.code === 'blobUnavailable');
-  const isNowhere = cause instanceof Rejection && cause.code === 'notFound';
-  if (!isAway && !isNowhere && cause instanceof Error) return cause;
-  const why = isAway ? 'the machine that holds this log cannot be reached' : 'no machine has this log any longer';
+  const isUnreachable =
+    cause instanceof Fault && (cause.code === 'peerUnreachable' || cause.code === 'blobUnavailable');
+  const isMissing = cause instanceof Rejection && cause.code === 'notFound';
+  if (!isUnreachable && !isMissing && cause instanceof Error) return cause;
+  const why = isUnreachable
+    ? 'the machine that holds this log cannot be reached'
+    : 'no machine has this log any longer';
   return new Fault('logUnavailable', why, { cause });
 }

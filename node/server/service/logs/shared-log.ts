@@ -82,7 +82,7 @@ export class SharedLog {
         for await (const piece of open(place, signal)) {
           slot.touch();
           bytes += piece.data.length;
-          const next = behind(place, piece);
+          const next = placeAfter(place, piece);
           const { stdout, stderr } = next;
           const withNext = { ...piece, next: { attempt: this.#attempt, stdout, stderr } };
           this.#runs.delete(keyOf(place));
@@ -125,7 +125,7 @@ function keyOf({ stdout, stderr, emptied }: LogPlace): string {
   return `${stdout}/${stderr}/${emptied}`;
 }
 
-function behind(place: LogPlace, { stream, data, offset }: LogPiece): LogPlace {
+function placeAfter(place: LogPlace, { stream, data, offset }: LogPiece): LogPlace {
   const emptied = place.emptied + (offset === place[stream] ? 0 : 1);
   return { ...place, [stream]: offset + data.length, emptied };
 }

@@ -13,7 +13,7 @@ function setUp(used: readonly (readonly [name: string, bytes: number, digest?: s
     core.replica.at += 1;
     core.replica.local(changeNames(['cache', 'web', name], { bytes, digest: `sha256:${digest}` }));
   }
-  const look = async (space: {
+  const trim = async (space: {
     capacityBytes: number;
     free?: number;
     members?: number;
@@ -29,24 +29,24 @@ function setUp(used: readonly (readonly [name: string, bytes: number, digest?: s
       },
       { copies: 2 },
     );
-    await trimmer.look();
+    await trimmer.trim();
     return [...core.replica.state.names.values()].filter(({ space: kind }) => kind === 'cache').map(({ name }) => name);
   };
-  return { core, look };
+  return { core, trim };
 }
 
 describe('caches', () => {
   it('stay while they use at most half of the space for blobs', async () => {
-    const { core, look } = setUp([
+    const { core, trim } = setUp([
       ['a', 60],
       ['b', 40],
     ]);
-    expect(await look({ capacityBytes: 200 })).toEqual(['a', 'b']);
+    expect(await trim({ capacityBytes: 200 })).toEqual(['a', 'b']);
     expect(core.proposed).toEqual([]);
   });
 
   it('are removed in the order of their last use, and no images', async () => {
-    const { core, look } = setUp([
+    const { core, trim } = setUp([
       ['a', 60],
       ['b', 30],
       ['c', 40],
@@ -54,7 +54,7 @@ describe('caches', () => {
     ]);
     core.replica.at += 1;
     core.replica.local({ kind: 'useName', space: 'cache', project: 'web', name: 'b' });
-    expect(await look({ capacityBytes: 200 })).toEqual(['b', 'c', 'd']);
+    expect(await trim({ capacityBytes: 200 })).toEqual(['b', 'c', 'd']);
     expect(core.replica.state.names.size).toBe(4);
   });
 
@@ -63,7 +63,7 @@ describe('caches', () => {
       await setUp([
         ['a', 60],
         ['b', 101],
-      ]).look({ capacityBytes: 200 }),
+      ]).trim({ capacityBytes: 200 }),
     ).toEqual(['a']);
   });
 
@@ -72,7 +72,7 @@ describe('caches', () => {
       await setUp([
         ['a', 60, 'x'],
         ['b', 60, 'x'],
-      ]).look({ capacityBytes: 200 }),
+      ]).trim({ capacityBytes: 200 }),
     ).toEqual(['a', 'b']);
   });
 
@@ -81,19 +81,19 @@ describe('caches', () => {
       await setUp([
         ['a', 60],
         ['b', 30],
-      ]).look({ capacityBytes: 200, free: 30 }),
+      ]).trim({ capacityBytes: 200, free: 30 }),
     ).toEqual(['b']);
     expect(
       await setUp([
         ['a', 60],
         ['b', 60],
-      ]).look({ capacityBytes: 100, members: 2 }),
+      ]).trim({ capacityBytes: 100, members: 2 }),
     ).toEqual([]);
     expect(
       await setUp([
         ['a', 60],
         ['b', 60],
-      ]).look({ capacityBytes: 100, members: 6 }),
+      ]).trim({ capacityBytes: 100, members: 6 }),
     ).toEqual(['a', 'b']);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { answerStranger, requestStanding, join } from '../../../../node/server/cluster/joining.ts';
+import { answerNonMember, requestStanding, join } from '../../../../node/server/cluster/joining.ts';
 import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
@@ -48,7 +48,7 @@ function setUp(asker: NodeId, onPropose: () => unknown = () => undefined) {
     accessNotes: { refused: (request: RefusedRequest) => void refusals.push(request) },
   };
   const network = {
-    join: (_addresses: readonly string[], body: Uint8Array) => answerStranger(parts, asker, body),
+    join: (_addresses: readonly string[], body: Uint8Array) => answerNonMember(parts, asker, body),
   } as unknown as PeerNetwork;
   return { network, state, configuration, proposed, added, refusals };
 }

@@ -8,7 +8,7 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 
 const SELF = 'self' as NodeId;
 const LEADER = 'leader' as NodeId;
-const LONG = 10 * REMOVAL_WATCH_TIMES.askAgainMs;
+const LONG = 10 * REMOVAL_WATCH_TIMES.pollMs;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -9,7 +9,7 @@ import { FakeCore } from './fake-core.ts';
 export async function routesOfApp(): Promise<readonly Route[]> {
   const app = await createApp(
     { core: new FakeCore(), blobs: new FakeBlobs(), metrics: new Registry(), logger: pino({ level: 'silent' }) },
-    { allowedHosts: [], allowedOrigins: [], anonymous: 'asCoreSays', version: '1', secure: null },
+    { allowedHosts: [], allowedOrigins: [], anonymous: 'asConfigured', version: '1', secure: null },
   );
   await app.fastify.close();
   return app.routes;

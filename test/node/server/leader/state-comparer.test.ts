@@ -44,7 +44,7 @@ function setUp({ level = 2, voters = 'abc' } = {}) {
   const registry = new Registry();
   const comparer = new StateComparer(
     { replica, members, logger, registry, now: () => time.now },
-    { intervalMs: INTERVAL_MS, askAgainMs: 0 },
+    { intervalMs: INTERVAL_MS, pollMs: 0 },
   );
   comparer.start();
   const reviewAfter = async (ms: number): Promise<void> => {

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { decodeControlAnswer, encodeControl } from '../../../../node/server/replica/control-messages.ts';
-import type { ShownToken } from '../../../../node/server/replica/forwarded-principals.ts';
+import type { PresentedToken } from '../../../../node/server/replica/forwarded-principals.ts';
 import { raftOptions, REPLICA_LIMITS, REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
 import { Reactions } from '../../../../node/server/reactions.ts';
 import { Replica } from '../../../../node/server/replica/replica.ts';
@@ -129,7 +129,7 @@ describe('a leader to which a member forwards proposals', () => {
         commands: [{ kind: 'setQueue', name: `of-${by}`, change: { weight: 2 } }],
       }),
     );
-    const request = encodeControl({ kind: 'propose', proposals, tokens: tokens as readonly ShownToken[] });
+    const request = encodeControl({ kind: 'propose', proposals, tokens: tokens as readonly PresentedToken[] });
     expect(decodeControlAnswer(await answer(OTHER, request))).toEqual({ kind: 'taken' });
     await opened.propose(SYSTEM, [createToken('last', 'x')]);
     return [...opened.state.queues.keys()];

@@ -174,7 +174,7 @@ describe('RunnerHost', () => {
   it('registers only once its machine can run jobs that leave their isolation open', async () => {
     const { host, proposed, emit } = setUp([SELF], [], { isolations: ['sandbox', 'process'] });
     await host.start();
-    expect(host.obstacle).toMatchObject({ kind: 'trying' });
+    expect(host.obstacle).toMatchObject({ kind: 'probing' });
     emit({ kind: 'offers', isolations: ['process'], missing: { sandbox: 'install bubblewrap' } });
     expect(host.obstacle).toMatchObject({ kind: 'missing' });
     await new Promise((resolve) => setImmediate(resolve));

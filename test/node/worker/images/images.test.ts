@@ -204,7 +204,7 @@ describe('the images of jobs', () => {
     expect(await next.prepare(jobWith({ image: 'private/app@sha256:1' }))).toMatchObject(refused);
     expect(await next.prepare(jobWith({ image: 'private/app' }))).toMatchObject(refused);
     disk.free = 5;
-    await next.look();
+    await next.evictIfNeeded();
     expect(engine.stored.size).toBe(0);
   });
 
@@ -219,11 +219,11 @@ describe('the images of jobs', () => {
     writeFileSync(join(container, 'images'), 'running\nother');
     for (const name of names.filter((other) => other !== 'waiting')) images.ended(at(name));
     names.forEach((name, index) => utimesSync(join(dataDir, 'images/used', name), index + 1, index + 1));
-    await images.look();
+    await images.evictIfNeeded();
     expect(engine.stored.size).toBe(5);
     disk.free = 5;
     engine.onRemove = () => (disk.free += 3);
-    await images.look();
+    await images.evictIfNeeded();
     expect([...engine.stored.keys()]).toEqual(['running', 'waiting', 'last']);
   });
 
@@ -237,7 +237,7 @@ describe('the images of jobs', () => {
     images.ended({ job: job.id, attempt: 1 });
     disk.free = 5;
     const { length } = engine.inspected;
-    await images.look();
+    await images.evictIfNeeded();
     expect(engine.removed).toEqual([['built']]);
     await prepare({ image: 'built' });
     expect(engine.inspected.length).toBeGreaterThan(length);
@@ -250,7 +250,7 @@ describe('the images of jobs', () => {
     await images.prepare(job);
     images.ended({ job: job.id, attempt: 1 });
     disk.free = 5;
-    await images.look();
+    await images.evictIfNeeded();
     expect(engine.removed).toEqual([]);
   });
 

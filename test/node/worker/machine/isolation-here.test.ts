@@ -26,7 +26,7 @@ it('runs jobs that leave it open in the first way that needs no image, and other
 it('finds out whether a machine can run jobs that leave it open', () => {
   const sandboxes = { isolations: ['sandbox', 'process'], jobUser: null } as const;
   const runner = { level: 2, isolations: ['process'], missing: {} } as const;
-  expect(findObstacle(sandboxes, runner)).toMatchObject({ kind: 'trying' });
+  expect(findObstacle(sandboxes, runner)).toMatchObject({ kind: 'probing' });
   expect(findObstacle(sandboxes, { ...runner, missing: { sandbox: 'install bubblewrap' } })).toMatchObject({
     kind: 'missing',
     reason: expect.stringContaining('install bubblewrap'),

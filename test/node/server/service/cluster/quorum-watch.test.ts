@@ -15,7 +15,7 @@ function setUp() {
   const watch = new QuorumWatch({
     logger,
     registry,
-    look: () => ({
+    members: () => ({
       configuration: { voters: ids('abc'), outgoing: [], learners: [], learnersNext: [] },
       isAlive: (node) => alive.includes(node),
       desiredRoleOf: () => null,

@@ -133,7 +133,7 @@ describe('the feed of events', () => {
   });
 
   it('lets the event loop turn among events that a reader does not want', async () => {
-    const feed = new EventFeed(0, { ...FEED_LIMITS, looks: 10 }, { ...TIMES, aliveMs: 1000 });
+    const feed = new EventFeed(0, { ...FEED_LIMITS, scans: 10 }, { ...TIMES, aliveMs: 1000 });
     change(feed, 1, 95);
     feed.changed([{ kind: 'runner', id: 'r', runner: null } as unknown as ChangeEvent], 2, 0);
     let turns = 0;
@@ -166,7 +166,7 @@ describe('the feed of events', () => {
         fc.nat(30),
         fc.nat(30),
         async (sizes, weight, start, begin) => {
-          const feed = new EventFeed(0, { weight, batch: 3, looks: 2 }, TIMES);
+          const feed = new EventFeed(0, { weight, batch: 3, scans: 2 }, TIMES);
           const all: string[] = [];
           const entry = (index: number): void => {
             const count = sizes[index - 1] ?? 0;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { decidesAboutQueuedJobs } from '../../../../node/server/leader/decides-about-queued-jobs.ts';
+import { affectsPlacement } from '../../../../node/server/leader/affects-placement.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import {
   assign,
@@ -17,7 +17,7 @@ import {
   TestReplica,
 } from '../../../src/builders.ts';
 
-const wakes = ({ last }: TestReplica) => last.events.some(decidesAboutQueuedJobs);
+const wakes = ({ last }: TestReplica) => last.events.some(affectsPlacement);
 
 describe('the scheduler', () => {
   it.each<readonly [string, boolean, Command]>([

@@ -3,7 +3,7 @@ import type { ChangeEvent } from '../../../src/state/apply.ts';
 /**
  * Whether the scheduler may be able to place more jobs after this event: a job was queued, or capacity became free.
  */
-export function decidesAboutQueuedJobs(event: ChangeEvent): boolean {
+export function affectsPlacement(event: ChangeEvent): boolean {
   if (event.kind === 'runner' || event.kind === 'queue' || event.kind === 'project') return true;
   if (event.kind !== 'job') return false;
   const { job, before, claim } = event;

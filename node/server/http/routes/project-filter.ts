@@ -3,7 +3,7 @@ import { allowsIn } from '../../../../src/access/grants.ts';
 import type { Sees } from '../../../../src/access/grants.ts';
 
 /** What limits a list to the projects of a token; nothing for a token with the scope in the whole cluster. */
-export function limitOf(identity: Identity, scope: Scope): { readonly sees?: Sees } {
+export function projectFilter(identity: Identity, scope: Scope): { readonly sees?: Sees } {
   return allows(identity.scopes, scope) ? {} : { sees: (project) => allowsIn(identity, scope, project) };
 }
 

@@ -5,7 +5,7 @@ import { writeDurably } from '../../platform/fs/durable-file.ts';
 import type { StoredImage } from './image-engine.ts';
 import type { ImageRecord, ImageRecords } from './image-records.ts';
 
-interface BegunPull extends Pick<ImageRecord, 'access'> {
+interface PendingPull extends Pick<ImageRecord, 'access'> {
   readonly name: string;
   /** The id of the image that had this name before; null for none. */
   readonly before: string | null;
@@ -18,7 +18,7 @@ const PULL_MS_MAX = 24 * 60 * 60_000;
  * Pulls whose images may be stored without a record, because podman and docker continue when this node ends or the job is
  * stopped. There is one file for each.
  */
-export class BegunPulls {
+export class PendingPulls {
   readonly #records: ImageRecords;
   readonly #folder: string;
 
@@ -28,7 +28,7 @@ export class BegunPulls {
   }
 
   /** @returns its id, once it is written durably */
-  async add(pull: BegunPull): Promise<string> {
+  async add(pull: PendingPull): Promise<string> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     const id = randomUUID();
     await writeDurably(join(this.#folder, id), JSON.stringify(pull), 0o600);
@@ -64,11 +64,11 @@ export class BegunPulls {
   }
 
   /** Null: it was removed meanwhile. */
-  async #read(id: string): Promise<(BegunPull & { readonly id: string; readonly at: number }) | null> {
+  async #read(id: string): Promise<(PendingPull & { readonly id: string; readonly at: number }) | null> {
     const path = join(this.#folder, id);
     try {
       const [text, { mtimeMs }] = await Promise.all([readFile(path, 'utf8'), stat(path)]);
-      return { ...(JSON.parse(text) as BegunPull), id, at: mtimeMs };
+      return { ...(JSON.parse(text) as PendingPull), id, at: mtimeMs };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
       throw error;

@@ -26,7 +26,7 @@ interface Image {
  * Images that were not pulled or loaded completely, and their layers. Podman keeps them for the next try, but never removes them, which
  * on a full disk is needed most. It removes the layers of an image together with it, so they are made one first.
  */
-export class LeftLayers {
+export class LeftoverLayers {
   readonly #call: Call;
   readonly #storage: string;
   readonly #temporary: string;
