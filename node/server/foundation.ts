@@ -20,7 +20,7 @@ import { LogRoom } from './storage/log-room.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
 import { Reactions } from './reactions.ts';
 
-/** What every part of a running node stands on. */
+/** The dependencies that all parts of a running node share. */
 export interface Foundation {
   readonly config: NodeConfig;
   readonly logger: Logger;
@@ -48,7 +48,7 @@ export async function openFoundation(
   shutdown.defer(() => room.close());
   room.keepReserve();
   const founding = await findCluster(folder, config);
-  // After it, because a rejoin that was cut short moves both notes away.
+  // After `findCluster`, which completes an interrupted rejoin and so moves both marker files away.
   await expectNotRemoved(folder);
   await expectNotWrong(folder);
   const metrics = createRegistry();

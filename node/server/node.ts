@@ -39,8 +39,8 @@ export interface RunningNode {
 }
 
 /**
- * The one composition root: opens what the data folder holds, connects the parts, and takes them down in the reverse
- * order. @throws Rejection or Fault when the node cannot start; nothing is left running then
+ * The one composition root: opens the data folder, connects the parts, and stops them in reverse order. @throws
+ * Rejection or Fault when the node cannot start; nothing is left running then
  */
 export async function startNode(config: NodeConfig, logger: Logger, layers: LayerPort): Promise<RunningNode> {
   const shutdown = new AsyncDisposableStack();
@@ -153,7 +153,7 @@ async function serveHttp(
   return shutdown.adopt(server, (opened) => opened.close());
 }
 
-/** The cluster says whether a token is needed; until it has said so, the way this node was started does. */
+/** The cluster's state decides whether a token is needed; until it has arrived, the mode of this node does. */
 function authOf({ config }: Foundation, replica: Replica): 'required' | 'loopbackOpen' {
   return replica.state.cluster?.auth ?? (config.mode === 'dev' ? 'loopbackOpen' : 'required');
 }

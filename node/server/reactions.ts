@@ -82,7 +82,7 @@ export class Reactions implements ReplicaListener {
     neededBlobs.changed(changes);
     // As the leader: place jobs, fire schedules, expire and purge.
     duties.changed(changes);
-    // Publish events to those who follow them.
+    // Publish events to their followers.
     feed.changed(changes, index, replica.state.cluster?.clock ?? 0);
     audit.changed();
     // Answer requests that wait for a job or a group.
@@ -101,7 +101,7 @@ export class Reactions implements ReplicaListener {
     this.#running?.host.changed(changes);
   }
 
-  /** The leader has asked this node before, unless it joined in the same moment. */
+  /** The leader has already prepared this node for the level, unless the node joined at the same time. */
   #followLevel(): void {
     if (this.#parts === null) return;
     const level = levelOf(this.#parts.replica.state);
@@ -115,7 +115,7 @@ export class Reactions implements ReplicaListener {
     this.#running?.archiver.ended(attempt);
   }
 
-  /** The voters or learners of the cluster are others, committed or not. */
+  /** The voters or learners of the cluster have changed, whether or not that is committed. */
   configuration(configuration: Configuration): void {
     if (this.#parts === null) return;
     const { membership, duties, removal, blobMembers } = this.#parts;
@@ -125,7 +125,7 @@ export class Reactions implements ReplicaListener {
     removal.configurationChanged(configuration);
   }
 
-  /** This node leads or follows, or another one leads. */
+  /** The role of this node or the leader has changed. */
   roleChanged(change: RoleChange): void {
     if (this.#parts === null) return;
     const { logger, duties } = this.#parts;

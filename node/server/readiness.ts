@@ -16,12 +16,12 @@ export function readinessOf(
 ): Readiness {
   const missing: string[] = [];
   const foreign = replica.leader === null ? network.foreign() : [];
-  if (foreign.length > 0) missing.push(`${foreign.join(', ')} went on as another cluster: see \`quorate rejoin\``);
+  if (foreign.length > 0) missing.push(`${foreign.join(', ')} now belongs to another cluster: see \`quorate rejoin\``);
   if (replica.leader === null) missing.push('no leader is known');
   if (replica.state.cluster === null) missing.push('the state of the cluster has not arrived yet');
   const obstacle = runner?.obstacle ?? null;
-  // An outdated runner process is replaced by itself, but only once its jobs have ended, which may take days. Until then
-  // the upgrade of the other nodes can continue.
+  // An outdated runner process is replaced by itself, but only once its jobs have ended, which may take days. Until
+  // then the upgrade of the other nodes can continue.
   const isAble = obstacle === null || obstacle.kind === 'outdated';
   if (config.runner !== null && (runner?.isRegistered !== true || !isAble)) {
     missing.push(obstacle?.reason ?? 'the runner has no live session yet');

@@ -62,7 +62,7 @@ import { TokenExchanges } from './identity/token-exchanges.ts';
 import { InputWaits } from '../worker/files/input-waits.ts';
 import { archiveHostedLogs, mirrorLogs } from './open-archivers.ts';
 
-/** What serves requests: of clients, of other members and of jobs. */
+/** The parts that serve the requests of clients, other members and jobs. */
 export interface Services {
   readonly jobs: JobStore;
   readonly jobTokens: JobTokens;
@@ -214,7 +214,7 @@ function trimCaches(
   return new CacheTrimmer({ state: core.state, blobs, members, room, logger }, config.blobs);
 }
 
-/** Whether this node is a member still, and whether enough others are alive. */
+/** Watches whether this node is still a member, and whether enough others are alive. */
 function watchMembers(
   { network, logger, registry }: Foundation,
   replica: Replica,

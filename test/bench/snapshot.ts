@@ -36,7 +36,7 @@ async function measureJoin(cluster: TestCluster, leader: NodeProcess, figures: F
   await longestDelayMs(leader.api);
   const node = await cluster.join();
   const received = await loggedBy(node, 'received a snapshot');
-  const installed = await loggedBy(node, 'a snapshot took the place of the state');
+  const installed = await loggedBy(node, 'installed a snapshot');
   const mib = Number(received['bytes']) / BYTES_OF_MIB;
   figures.record('mib', mib);
   figures.record('rate', (mib / Number(received['ms'])) * 1000);

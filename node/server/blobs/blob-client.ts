@@ -185,7 +185,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     return await this.#call({ method: 'checkDisk', removable });
   }
 
-  /** @param core answers at this side what the edge asks. @throws as `listenError` */
+  /** @param core the port on which this thread answers the calls of the gRPC edge. @throws as `listenError` */
   async serveGrpc(options: GrpcEdgeOptions, core: MessagePort): Promise<{ readonly port: number }> {
     return await this.#call({ method: 'serveGrpc', options, core }, [core]);
   }
@@ -226,7 +226,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
       // An error of the source is thrown as it was, not as it came back from the thread.
       throw failure ?? error;
     } finally {
-      // It may have failed with the source half read, which is left then; not waited for, since nothing may come any more.
+      // After a failure the source may be half read. It is closed without waiting, because it may never yield again.
       this.#streams.onMessage({ kind: 'leave', stream: id });
     }
   }

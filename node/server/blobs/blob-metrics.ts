@@ -16,20 +16,20 @@ export function registerBlobMetrics(registry: Registry, blobs: { figures(): Prom
   counter('quorate_blobs_evicted_total', 'Blobs that were removed to free space.', read('evicted'));
   counter('quorate_blobs_damaged_total', 'Blobs of this node that were found damaged.', read('damaged'));
   counter('quorate_blob_scrubbed_bytes_total', 'Bytes read to verify stored blobs.', read('scrubbedBytes'));
-  counter('quorate_blob_copies_made_total', 'Copies of new blobs made at other members.', read('copied'));
-  counter('quorate_blob_repairs_total', 'Copies made at other members to replace missing ones.', read('repaired'));
+  counter('quorate_blob_copies_made_total', 'Copies of new blobs made on other members.', read('copied'));
+  counter('quorate_blob_repairs_total', 'Copies made on other members to replace missing ones.', read('repaired'));
   counter('quorate_blobs_mended_total', 'Lost or damaged blobs of this node that were restored.', read('restored'));
   counter(
     'quorate_blobs_surplus_removed_total',
     'Copies that were removed because enough other members have one.',
     read('surplusRemoved'),
   );
-  gauge('quorate_blob_copies_missing', 'Blobs of this node that lack a copy at another member.', read('copiesMissing'));
+  gauge('quorate_blob_copies_missing', 'Blobs of this node that lack a copy on another member.', read('copiesMissing'));
   counter('quorate_blob_remote_reads_total', 'Reads of blobs that this node does not store.', read('readElsewhere'));
-  counter('quorate_blob_sent_bytes_total', 'Bytes sent to members on the network for blobs.', read('bytesSent'));
+  counter('quorate_blob_sent_bytes_total', 'Bytes sent to members over the bulk network.', read('bytesSent'));
   counter(
     'quorate_blob_received_bytes_total',
-    'Bytes received from members on the network for blobs.',
+    'Bytes received from members over the bulk network.',
     read('bytesReceived'),
   );
 }

@@ -23,7 +23,7 @@ const CACHE_SHARE = 0.5;
 
 /**
  * Removes caches before they fill the space for blobs of this node: their blobs are never evicted, so uploads would be
- * refused and jobs would fail. Those that were not used for longest go first, of all projects.
+ * refused and jobs would fail. The least recently used caches of all projects are removed first.
  */
 export class CacheTrimmer {
   readonly #dependencies: CacheTrimmerDependencies;
@@ -57,7 +57,10 @@ export class CacheTrimmer {
     const maxBytes = (CACHE_SHARE * space * all) / Math.min(this.#copies, all);
     const deleted = leastUsed(caches, maxBytes).slice(0, LIMITS.namesAtOnce);
     if (deleted.length === 0) return;
-    logger.warn({ caches: deleted.length, space }, 'removing the least recently used caches: they fill the blobs');
+    logger.warn(
+      { caches: deleted.length, space },
+      'removing the least recently used caches: they use too much blob space',
+    );
     const identity = { principal: SYSTEM, scopes: [] };
     await state.propose(identity, { kind: 'changeNames', set: [], deleted, owner: null }, () => undefined);
   }
@@ -67,7 +70,7 @@ function isCache({ space }: ContentName): boolean {
   return space === CACHE_SPACE;
 }
 
-/** Those that do not fit into the space beside the ones that were used later. Equal content counts once. */
+/** Returns the caches that do not fit beside the more recently used ones. Equal content counts once. */
 function leastUsed(caches: readonly ContentName[], space: number) {
   const kept = new Set<string>();
   let left = space;

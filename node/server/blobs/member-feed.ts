@@ -12,7 +12,7 @@ const RETRY_MS = 1000;
 export interface MemberFeedDependencies {
   readonly self: NodeId;
   readonly network: Pick<PeerNetwork, 'connected' | 'onConnectivity' | 'request'>;
-  /** All but this node. */
+  /** All members except this node. */
   readonly members: () => KnownMembers;
   readonly isLeaving: (id: NodeId) => boolean;
   readonly blobs: { setMembers(members: readonly BlobMember[], selfLeaves: boolean): Promise<void> };

@@ -17,8 +17,8 @@ import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
 
 /**
- * While the cluster has this many names for content, no tag is added: a client that reads many would leave no room for images
- * that are pushed and for caches.
+ * While the cluster has this many names for content, no tag is added: a client that reads many would leave no room for
+ * images that are pushed and for caches.
  */
 const NAMES_MAX = LIMITS.contentNames / 2;
 
@@ -36,9 +36,9 @@ export interface MirroredManifest {
 }
 
 /**
- * Images of other registries, which the cluster fetches when they are first used and then keeps. A tag is asked for at its
- * registry each time, and remembered for when that cannot be reached. Only manifests with a remembered tag are kept in any
- * case; the rest is removed like other blobs when there is no room.
+ * Images of other registries, which the cluster fetches when they are first used and then keeps. A tag is resolved at
+ * its registry each time, and recorded in case the registry becomes unreachable. Only manifests with a recorded tag are
+ * protected from eviction.
  */
 export class MirroredImages {
   readonly #dependencies: MirroredImagesDependencies;
@@ -58,7 +58,7 @@ export class MirroredImages {
 
   /**
    * @param reference a tag, or a digest as `sha256:…`
-   * @throws as `RegistryMirror`; Rejection `needsUpgrade`, and `invalidRequest` for what is no manifest
+   * @throws as `RegistryMirror`; Rejection `needsUpgrade`, and `invalidRequest` if it is not a manifest
    */
   async manifest(repository: MirroredRepository, reference: string): Promise<MirroredManifest> {
     this.#expectLevel();
@@ -67,7 +67,7 @@ export class MirroredImages {
     const bytes = await readImageMetadata(this.#dependencies.blobs, name);
     const manifest = parseManifest(bytes);
     const mediaType = mediaTypeOf(manifest);
-    // The answer does not need it, and a cluster without a leader would delay it.
+    // Not awaited, because a cluster without a leader would delay the response.
     if (!isDigest(reference)) void this.#remember(repository, reference, { name, size: bytes.length, mediaType });
     return { name, bytes, manifest, mediaType };
   }
@@ -94,7 +94,7 @@ export class MirroredImages {
     } catch (error) {
       const known = replica.state.names.get(nameKey(referenceOf(repository, tag)));
       if (known === undefined || !(error instanceof Fault) || error.code !== 'peerUnreachable') throw error;
-      logger.info({ ...repository, tag, err: error }, 'a registry does not answer; the last known image is used');
+      logger.info({ ...repository, tag, err: error }, 'a registry is unreachable; using the last known image');
       return parseName(known.digest);
     }
   }
@@ -127,7 +127,7 @@ export class MirroredImages {
     try {
       throwIfRefused(await replica.propose(SYSTEM, [command]));
     } catch (err) {
-      logger.warn({ ...repository, tag, err }, 'the tag of another registry could not be remembered');
+      logger.warn({ ...repository, tag, err }, 'could not record the tag of a mirrored image');
     } finally {
       this.#remembering.delete(key);
     }

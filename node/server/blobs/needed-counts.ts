@@ -2,7 +2,7 @@ import type { Needed, NeededChange } from '../../blobs/local/needed-blobs.ts';
 
 type Kind = keyof Needed;
 
-/** Counts how often each tree and blob is needed, and collects what changes by that. */
+/** Counts how often each tree and blob is needed, and collects the resulting changes. */
 export class NeededCounts {
   readonly #kinds = { trees: new Counts(), blobs: new Counts() };
 

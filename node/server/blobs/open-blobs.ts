@@ -32,7 +32,7 @@ export interface OpenBlobsDependencies {
   readonly clusterId: string;
 }
 
-/** The blobs of a node, and what keeps their thread informed; `Reactions` calls both feeds. */
+/** The blob store of a node, and the feeds that update its thread; `Reactions` calls both feeds. */
 export interface OpenedBlobs {
   readonly blobs: BlobClient;
   readonly blobMembers: MemberFeed;

@@ -51,7 +51,7 @@ export async function findCluster(folder: DataFolder, config: NodeConfig): Promi
   const token = joinTokenOf(config);
   if (folder.format.clusterId !== null) {
     if (token !== null && token.clusterId !== folder.format.clusterId) {
-      throw new Rejection('wrongCluster', 'the data folder belongs to another cluster than the join token');
+      throw new Rejection('wrongCluster', 'the data folder and the join token belong to different clusters');
     }
     const key = await folder.readSecret(CLUSTER_KEY);
     if (key === null) throw new Fault('corrupt', `${CLUSTER_KEY} is missing from the data folder`);
@@ -61,7 +61,7 @@ export async function findCluster(folder: DataFolder, config: NodeConfig): Promi
   if (token !== null) return joining(token, null);
   if (config.bootstrap || config.mode === 'dev') return foundCluster(folder);
   if (config.join.length > 0) {
-    throw new Rejection('joinRefused', 'a new node needs a join token: an address alone does not carry the key');
+    throw new Rejection('joinRefused', 'a new node needs a join token: an address does not include the cluster key');
   }
   throw new Rejection('invalidRequest', 'the data folder is empty: use --bootstrap for a new cluster or --join TOKEN');
 }
@@ -187,7 +187,7 @@ async function once(folder: DataFolder, name: 'admin.token' | 'join.token', make
   return made;
 }
 
-/** Addresses beside the token are tried after those in it, which may belong to a node that is gone. */
+/** Addresses given in addition to the token are tried after those in it, which may belong to a node that is gone. */
 function joinTokenOf({ join }: NodeConfig): JoinToken | null {
   const text = join.find((item) => item.startsWith(JOIN_TOKEN_PREFIX));
   if (text === undefined) return null;

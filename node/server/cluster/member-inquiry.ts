@@ -10,19 +10,19 @@ import type { Replica } from '../replica/replica.ts';
 const REPORT_MS = 2_000;
 const POSITION_MS = 1_000;
 const ATTEMPT_MS = 1_000;
-/** Longer than a member needs to answer how much is left. */
+/** Longer than a member needs to report how many blobs remain. */
 const HAND_OVER_MS = 30_000;
 
 export interface MemberInquiryDependencies {
   readonly self: NodeId;
   readonly replica: Pick<Replica, 'leader'>;
   readonly network: Pick<PeerNetwork, 'request' | 'connected'>;
-  /** The report of this node while it leads, else null. */
+  /** The report of this node while it is the leader, otherwise null. */
   readonly reportHere: () => MemberReport | null;
   readonly waits: Pick<InputWaits, 'reasonOf'>;
 }
 
-/** Asks the leader and the members for what only they know. */
+/** Queries the leader and other members for information that is not in the replicated state. */
 export class MemberInquiry {
   readonly #parts: MemberInquiryDependencies;
 
@@ -37,7 +37,7 @@ export class MemberInquiry {
     if (leader === null) throw new Fault('noLeader', 'no leader is known at this node');
     const report =
       leader === self ? reportHere() : await dispatch(network, leader, { kind: 'reportMembers' }, REPORT_MS);
-    if (report === null) throw new Fault('notLeader', 'the leader has only just been elected; try again');
+    if (report === null) throw new Fault('notLeader', 'the leader was just elected; try again');
     return report;
   }
 
@@ -56,7 +56,7 @@ export class MemberInquiry {
     }
   }
 
-  /** What keeps an attempt from starting; null if nothing does or its member does not say. */
+  /** Why an attempt cannot start; null if there is no reason or its member does not report one. */
   async attemptWait(runner: NodeId, attempt: AttemptKey): Promise<string | null> {
     const { self, network, waits } = this.#parts;
     if (runner === self) return waits.reasonOf(attempt);

@@ -93,7 +93,7 @@ export class RemovalWatch {
     try {
       return await requestStanding(network, addresses());
     } catch (error) {
-      logger.debug({ err: error }, 'no member responded whether this node is still a member');
+      logger.debug({ err: error }, 'could not check whether this node is still a member');
       return 'unknown';
     }
   }

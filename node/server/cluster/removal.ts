@@ -33,6 +33,6 @@ export async function leaveCluster(
 function memberRemoved(path: string): Rejection {
   return new Rejection(
     'memberRemoved',
-    `this node was removed from its cluster, and the id in its data folder ${path} cannot return`,
+    `this node was removed from its cluster, and the id in its data folder ${path} cannot be used again`,
   );
 }

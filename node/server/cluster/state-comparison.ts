@@ -18,7 +18,7 @@ export interface StateComparisonDependencies {
   readonly logger: Logger;
 }
 
-/** What a member knows of its own state, and what a leader asks of the others. */
+/** Both sides of a state comparison: the digests of this member, and the leader's requests for those of others. */
 export class StateComparison {
   readonly #parts: StateComparisonDependencies;
   readonly #onWrong: (wrong: WrongState) => void;
@@ -67,7 +67,10 @@ export class StateComparison {
     try {
       await dispatch(network, member, { kind: 'reportWrongState', index, majority }, REQUEST_MS);
     } catch (error) {
-      logger.warn({ member, err: error }, 'a member with a wrong state was not reached; it is compared again');
+      logger.warn(
+        { member, err: error },
+        'could not notify a member that its state differs; it will be compared again',
+      );
     }
   }
 }

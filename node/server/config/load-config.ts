@@ -154,9 +154,9 @@ function checkTogether(config: NodeConfig): void {
       { field: '--http' },
     );
   }
-  if (http.port !== 0 && sameAddress(http, p2p)) refuse('--p2p', '--http and --p2p must be two addresses');
+  if (http.port !== 0 && sameAddress(http, p2p)) refuse('--p2p', '--http and --p2p must be different addresses');
   if (grpc.port !== 0 && (sameAddress(grpc, http) || sameAddress(grpc, p2p))) {
-    refuse('--grpc', '--grpc must be another address than --http and --p2p');
+    refuse('--grpc', '--grpc must differ from --http and --p2p');
   }
   if (timing.tickMs > timing.heartbeatMs) refuse('--tick', '--tick must not be longer than --heartbeat');
   if (timing.heartbeatMs * HEARTBEATS_PER_ELECTION > timing.electionMs) {

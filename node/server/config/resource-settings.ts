@@ -5,8 +5,8 @@ import { type Device, deviceId } from '../../../src/resources/devices.ts';
 
 const ENV = 'env.';
 const DEVICE =
-  'must be a kind, labels and at least one variable, as android,abi=x86_64,env.ANDROID_SERIAL=emulator-5554';
-const AMOUNT = 'must be a positive number, as 4';
+  'must be a kind, labels and at least one variable, such as android,abi=x86_64,env.ANDROID_SERIAL=emulator-5554';
+const AMOUNT = 'must be a positive number, such as 4';
 
 const device = text
   .max(LIMITS.deviceLength, `must have at most ${LIMITS.deviceLength} characters (deviceLength)`)
@@ -20,7 +20,7 @@ export const devices = z
   .array(device)
   .max(LIMITS.devices, `must be at most ${LIMITS.devices} devices (devices)`)
   .refine((all) => new Set(all.map(deviceId)).size === all.length, {
-    error: 'must have other variables for each device',
+    error: 'must have different variables for each device',
     when: ({ issues }) => issues.length === 0,
   });
 

@@ -32,36 +32,44 @@ function orThrow<Value>(value: Value | null): Value {
 
 const address: z.ZodType<Address> = parsedBy(
   (text) => orThrow(parseAddress(text)),
-  'HOST:PORT with a port up to 65535, as 127.0.0.1:8750',
+  'HOST:PORT with a port up to 65535, such as 127.0.0.1:8750',
 );
 
 const peer = z
   .string()
   .refine(
     (text) => text.startsWith(JOIN_TOKEN_PREFIX) || text.startsWith('/') || parseAddress(text) !== null,
-    `must be a join token (${JOIN_TOKEN_PREFIX}…), @FILE with one, or HOST:PORT`,
+    `must be a join token (${JOIN_TOKEN_PREFIX}…), @FILE containing one, or HOST:PORT`,
   );
 const advertised = z
   .string()
   .refine((text) => text.startsWith('/') || (parseAddress(text)?.port ?? 0) > 0, 'must be HOST:PORT or a multiaddr');
-const hostName = z.string().regex(/^[^\s/]+$/, 'must be the name of a host, or NAME:PORT');
+const hostName = z.string().regex(/^[^\s/]+$/, 'must be a host name or NAME:PORT');
 const registry = parsedBy(
   (text) => orThrow(parseMirroredRegistry(text)),
-  'a registry as images name it, as docker.io or registry.example:5000',
+  'a registry host, such as docker.io or registry.example:5000',
 );
 
-const cpu = z.coerce.number<string | number>('must be a number of processors, as 4 or 0.5').positive().max(100_000);
-const size = parsedBy((text) => parseSize(expandSizeUnit(text)), 'a size, as 512MiB, 8GiB or 8G').pipe(
+const cpu = z.coerce
+  .number<string | number>('must be a number of processors, such as 4 or 0.5')
+  .positive()
+  .max(100_000);
+const size = parsedBy((text) => parseSize(expandSizeUnit(text)), 'a size, such as 512MiB, 8GiB or 8G').pipe(
   z.number().positive(),
 );
-const duration = parsedBy((text) => parseDuration(text), 'a duration, as 300ms or 10s').pipe(z.number().positive());
+const duration = parsedBy((text) => parseDuration(text), 'a duration, such as 300ms or 10s').pipe(
+  z.number().positive(),
+);
 
 const COPIES = `must be a number of copies, from 1 to ${LIMITS.blobCopies}`;
 
 const LABEL_NAME = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/;
 const labels = z
   .record(z.string(), z.string().max(LIMITS.nameLength))
-  .refine((all) => Object.keys(all).every((name) => LABEL_NAME.test(name)), 'must be named by letters, digits and ._/-')
+  .refine(
+    (all) => Object.keys(all).every((name) => LABEL_NAME.test(name)),
+    'must have names of letters, digits and ._/-',
+  )
   .refine((all) => Object.keys(all).length <= LIMITS.labels, `must be at most ${LIMITS.labels} labels`);
 
 const yesOrNo = z.union([z.boolean(), z.enum(['1', 'true', 'yes', '0', 'false', 'no'])], 'must be true or false');
@@ -72,7 +80,7 @@ const origin = z
   .string()
   .refine(
     (text) => /^https?:/.test(text) && URL.canParse(text) && new URL(text).origin === text,
-    'must be an origin as https://jobs.example, without a path',
+    'must be an origin such as https://jobs.example, without a path',
   );
 
 export const settingsSchema = z

@@ -136,7 +136,7 @@ async function tokenOf(item: unknown): Promise<unknown> {
 /** @throws Rejection `invalidRequest`, `tooLarge` when the file cannot be read */
 export async function readJoinToken(item: string): Promise<string> {
   if (!item.startsWith('@')) return plainValue(item);
-  return (await readSmallFile(item.slice(1), TOKEN_FILE_MAX_BYTES, 'the file of the join token')).trim();
+  return (await readSmallFile(item.slice(1), TOKEN_FILE_MAX_BYTES, 'the join token file')).trim();
 }
 
 async function readSmallFile(path: string, maxBytes: number, what: string): Promise<string> {

@@ -5,11 +5,11 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { createLru } from '../../platform/lru.ts';
 
 /**
- * What a cron line means: times, in a time zone. It stands outside of the replicated state, since the rules of time zones
- * come with the program and change with it.
+ * A parsed cron expression in a time zone. It is not part of the replicated state, because time zone rules come with
+ * the program and differ between its versions.
  */
 export interface CronLine {
-  /** The first time behind `after`; null: there is none. */
+  /** The first time later than `after`; null: there is none. */
   next(after: Timestamp): Timestamp | null;
   /** The last time at or before `until`; null: there is none. */
   last(until: Timestamp): Timestamp | null;
@@ -35,7 +35,7 @@ export class CronLines {
   /** @throws Rejection as `read` does, and `cronNeverFires` */
   expectToFire(cron: string, timeZone: string, after: Timestamp): void {
     if (this.read(cron, timeZone).next(after) !== null) return;
-    throw new Rejection('cronNeverFires', `cron: ${JSON.stringify(cron)} names no time that is to come`, {
+    throw new Rejection('cronNeverFires', `cron: ${JSON.stringify(cron)} matches no future time`, {
       field: 'cron',
     });
   }
@@ -66,20 +66,20 @@ function parse(cron: string, timezone: string): Cron {
       limit: { name: 'cronLength', value: LIMITS.cronLength },
     });
   }
-  // The parser takes a date too, for something that happens once.
+  // The parser would also accept a date, for a single run.
   const fields = cron.trim().split(/\s+/);
   const isLine = fields.length >= FIELDS_MIN && fields.length <= FIELDS_MAX;
-  if (!isLine && !NICKNAME.test(cron.trim())) throw invalid(cron, 'it has five fields, six or seven');
+  if (!isLine && !NICKNAME.test(cron.trim())) throw invalid(cron, 'expected five, six or seven fields');
   try {
     return new Cron(cron.trim(), { timezone, domAndDow: daysMustBothMatch(fields) });
   } catch (error) {
-    throw invalid(cron, error instanceof Error ? error.message.replace(/^CronPattern: /, '') : 'it cannot be read');
+    throw invalid(cron, error instanceof Error ? error.message.replace(/^CronPattern: /, '') : 'it cannot be parsed');
   }
 }
 
 /**
- * The rule of Vixie cron: only two restricted fields are alternatives, and a field that begins with a star counts as not
- * restricted, also with a step. The parser by itself applies that to a star alone.
+ * The rule of Vixie cron: only two restricted fields are alternatives, and a field that begins with a star counts as
+ * not restricted, also with a step. The parser by itself applies that to a star alone.
  */
 function daysMustBothMatch(fields: readonly string[]): boolean {
   const seconds = fields.length === FIELDS_MIN ? 0 : 1;
@@ -87,15 +87,17 @@ function daysMustBothMatch(fields: readonly string[]): boolean {
 }
 
 function invalid(cron: string, why: string): Rejection {
-  return new Rejection('invalidCron', `cron: ${JSON.stringify(cron)} is no cron line: ${why}`, { field: 'cron' });
+  return new Rejection('invalidCron', `cron: ${JSON.stringify(cron)} is not a valid cron expression: ${why}`, {
+    field: 'cron',
+  });
 }
 
-/** A name, not an offset: that would be right for half of the year in most places. */
+/** Requires a name, because a fixed offset is wrong for half of the year in most places. */
 function expectTimeZone(timeZone: string): void {
   if (/^[A-Za-z]/.test(timeZone) && isKnown(timeZone)) return;
   throw new Rejection(
     'unknownTimeZone',
-    `timeZone: there is no time zone ${JSON.stringify(timeZone)}; it has a name such as "Europe/Stockholm" or "UTC"`,
+    `timeZone: there is no time zone ${JSON.stringify(timeZone)}; use a name such as "Europe/Stockholm" or "UTC"`,
     { field: 'timeZone' },
   );
 }

@@ -14,7 +14,7 @@ export interface HostedFilesDependencies {
   readonly findJob: (id: JobId) => Promise<Job | null>;
 }
 
-/** The inputs and outputs of jobs at hosted runners, which are in folders of this node on their way. */
+/** The inputs and outputs of jobs at hosted runners, which pass through temporary folders of this node. */
 export class HostedFiles {
   readonly #parts: HostedFilesDependencies;
   readonly #dataDir: string;
@@ -27,7 +27,7 @@ export class HostedFiles {
     this.#folder = join(dataDir, 'hosted', 'files');
   }
 
-  /** Makes an empty folder for files on their way, which is removed after the work. */
+  /** Creates an empty temporary folder, which is removed after the work. */
   async withFolder<Result>(work: (folder: string) => Promise<Result>): Promise<Result> {
     const folder = await this.makeFolder();
     try {
@@ -69,7 +69,7 @@ export class HostedFiles {
 
   /**
    * Stores the outputs of a job durably.
-   * @param work holds what its work folder had; the `outputs` of the spec decide what is kept of it
+   * @param work the contents of its work folder; the `outputs` of the spec select what is kept
    * @param outputs everything in it is kept
    * @throws as `JobTrees.keep`
    */

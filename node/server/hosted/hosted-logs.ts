@@ -28,7 +28,7 @@ import type { LogArchiver } from '../logs/log-archiver.ts';
 
 /** How often the files of archived logs are removed. */
 const SWEEP_MS = 10 * 60 * 1000;
-/** How often a reader looks whether a runner has sent again what another node had. */
+/** How often a reader checks whether a runner has resent the output that another node had. */
 const POLL_MS = 200;
 
 /** Why the rest of an output was dropped, for users. */
@@ -51,7 +51,7 @@ export class HostedLogs {
   readonly #logBytes: number;
   readonly #open = new Map<string, CopiedLog>();
   readonly #cuts = new Map<string, Map<keyof LogOffsets, string>>();
-  /** Those whose files are about to be removed or archived. */
+  /** Logs whose files are about to be removed or archived. */
   readonly #closing = new Map<string, Promise<void>>();
   #archiver: Pick<LogArchiver, 'start' | 'stop' | 'ended'> | null = null;
   #lacksLog: (key: AttemptKey) => Promise<boolean> = async () => true;
@@ -92,7 +92,7 @@ export class HostedLogs {
 
   /** Makes the log of an attempt readable, before this node is named as the one that has it. */
   async begin(key: AttemptKey): Promise<void> {
-    // The runner may come back before the files are removed that it sent here first.
+    // The runner may return to this node before its earlier files here are removed.
     await this.#closing.get(attemptName(key));
     if (this.#open.has(attemptName(key))) return;
     const layout = attemptLayout(this.folder, key);
@@ -103,8 +103,8 @@ export class HostedLogs {
   }
 
   /**
-   * Stores pieces in their order. What is there already, from before a restart of this node, is left out, and so is what
-   * exceeds `logBytes`. An output is cut when the disk has only the space that is reserved for the consensus log:
+   * Stores pieces in their order. Bytes that were stored before a restart of this node are skipped, and so are those
+   * beyond `logBytes`. An output is cut when the disk has only the space that is reserved for the consensus log:
    * otherwise the runner could not report the end of the job, which would run again.
    * @param before the size of each output before these pieces
    * @returns `gap`: this node no longer has what came before, because the runner was at another one meanwhile

@@ -39,7 +39,7 @@ export interface HostedRunnersDependencies {
   readonly now: () => number;
 }
 
-/** What layers need to give jobs to runners that are no members. */
+/** What layers need to give jobs to runners that are not members. */
 export type Hosting = Pick<
   HostedRunners,
   | 'register'
@@ -64,7 +64,7 @@ export interface HostedRegistration extends Placement {
   readonly hosted: Omit<HostedRunner, 'lostAt'>;
 }
 
-/** An attempt as its runner names it. */
+/** Identifies an attempt in the requests of its runner. */
 export interface HostedAttempt {
   readonly job: JobId;
   readonly attempt: number;
@@ -73,14 +73,14 @@ export interface HostedAttempt {
 
 type Output = [pieces: readonly LogPiece[], before: LogOffsets];
 
-/** How often an assignment is tried that apply refuses because other nodes were faster. */
+/** How often an assignment is tried while `apply` refuses it because other nodes were faster. */
 const TRIES = 5;
-/** Runners that wait for a job look again this long after a change, because many changes come together. */
+/** The delay between a change and the next search of waiting runners, because changes come in bursts. */
 const GATHER_MS = 20;
 
 /**
- * What any node does for runners that are no members. It keeps nothing that another node would need: if this one fails,
- * the runner continues at another one.
+ * What any node does for runners that are not members. It keeps nothing that another node would need: if this one
+ * fails, the runner continues at another one.
  */
 export class HostedRunners {
   readonly files: HostedFiles;
@@ -148,7 +148,10 @@ export class HostedRunners {
     throwIfRefused(await propose({ kind: 'started', ...attempt, at: this.#parts.now(), via }));
   }
 
-  /** @throws Rejection `staleAttempt` or `alreadyFinal` when the cluster has ended the attempt itself, or has this end already */
+  /**
+   * @throws Rejection `staleAttempt` or `alreadyFinal` when the cluster has ended the attempt itself, or has this end
+   *   already
+   */
   async ended(attempt: HostedAttempt, end: AttemptEnd): Promise<void> {
     const { state, propose } = this.#replica();
     const job = state.jobs.get(attempt.job);

@@ -5,12 +5,12 @@ import type { ClusterState } from '../../../src/state/tables/state.ts';
 
 /** A search that has not considered all jobs may find one later without any change. */
 const REMEMBERED_MS = 1_000;
-/** Searches in vain take at most one part in so many of the time. */
+/** Unsuccessful searches use at most 1/n of the time. */
 const SHARE_OF_TIME = 5;
 
-/** Finds jobs for hosted runners. Runners with the same labels that ask while none fits need one search together. */
+/** Finds jobs for hosted runners. While no job fits, runners with the same labels share one search. */
 export class JobSearch {
-  /** When a search was in vain, by the kind of the runner. */
+  /** The time of the last unsuccessful search, by kind of runner. */
   readonly #missedAt = new Map<string, number>();
   #spentMs = 0;
 
@@ -40,7 +40,7 @@ export class JobSearch {
   }
 }
 
-/** Runners of one kind can take the same jobs. Null: this one has an amount of free resources of its own, or no room. */
+/** Runners of one kind can run the same jobs. Null if this runner counts its free resources, or is full. */
 function kindOf({ allocations }: ClusterState, runner: NodeId): string | null {
   const { record, jobs } = allocations.get(runner) ?? {};
   if (record?.hosted?.resources !== 'uncounted' || jobs === undefined) return null;

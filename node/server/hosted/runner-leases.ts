@@ -3,7 +3,7 @@ import type { Placement } from '../../../src/jobs/job.ts';
 import { renewAtLeader } from '../p2p/renew-at-leader.ts';
 import type { HostedRunnersDependencies } from './hosted-runners.ts';
 
-/** What this node knows of the lease of a runner or of a job, while it hears of it. */
+/** This node's view of the lease of a runner or job from which it receives requests. */
 interface Lease {
   readonly silenceMs: number;
   /** When it was last renewed; at first, when this node heard of it. */
@@ -12,7 +12,7 @@ interface Lease {
   requestedAt: number;
 }
 
-/** So many of the renewals within one lease may fail. */
+/** A lease is renewed several times before it would expire, because renewals may fail. */
 const RENEWALS_PER_LEASE = 5;
 const RENEWAL_TIMEOUT_MS = 2_000;
 

@@ -30,7 +30,9 @@ export interface HttpDependencies {
   readonly blobs: ServedBlobs;
   readonly metrics: Registry;
   readonly logger: Logger;
-  /** Served beside the API: protocols of other systems. They are checked like any route and are not in its description. */
+  /**
+   * Routes for the protocols of other systems. They are checked like API routes, but are not in the OpenAPI document.
+   */
   readonly layerRoutes?: readonly Route[];
 }
 
@@ -41,7 +43,7 @@ export interface AppOptions {
   /** How requests without a token are treated. */
   readonly anonymous: 'asConfigured' | 'refused';
   readonly version: string;
-  /** Null to serve HTTP alone. */
+  /** Null to serve only HTTP. */
   readonly secure: SecureConnections | null;
 }
 
@@ -126,7 +128,7 @@ export async function createApp(dependencies: HttpDependencies, options: AppOpti
 
 const CLOSED: Guard = {
   check() {
-    throw new Rejection('forbidden', 'this node does not listen yet');
+    throw new Rejection('forbidden', 'this node is not listening yet');
   },
 };
 
@@ -164,7 +166,7 @@ function createSecureServer(handler: RequestListener, secure: SecureConnections)
   return server;
 }
 
-/** What can be read with GET can be asked about with HEAD, which runs the same handler and sends no body. */
+/** Every GET route also serves HEAD, which runs the same handler and sends no body. */
 function withHead(routes: readonly Route[]): readonly Route[] {
   const own = new Set(routes.filter(({ method }) => method === 'HEAD').map(({ path }) => path));
   const readable = routes.filter(({ method, path }) => method === 'GET' && !own.has(path));
@@ -217,7 +219,7 @@ function unknownPath(routes: readonly Route[], url: string): Error {
   const methods = routes.filter((route) => matches(route.path, path)).map((route) => route.method);
   if (methods.length === 0) return new Rejection('notFound', 'there is no such path');
   const allow = methods.toSorted().join(', ');
-  return new HttpError('methodNotAllowed', `this path takes ${allow}`, { allow });
+  return new HttpError('methodNotAllowed', `this path allows only ${allow}`, { allow });
 }
 
 function matches(pattern: string, path: string): boolean {
@@ -231,7 +233,7 @@ function matches(pattern: string, path: string): boolean {
 function routerError(error: unknown): Error {
   const status = error instanceof Error && 'statusCode' in error ? error.statusCode : null;
   if (status === 415) return new HttpError('unsupportedMediaType', 'the Content-Type is malformed');
-  if (status === 414) return new Rejection('notFound', 'there is no such path: a part of it is too long');
+  if (status === 414) return new Rejection('notFound', 'there is no such path: a segment is too long');
   if (status === 400) return new Rejection('invalidRequest', 'the path is malformed');
   return error instanceof Error ? error : new Error('the router failed', { cause: error });
 }
@@ -252,7 +254,7 @@ function refuseBrokenHttp(
     ? problem('tooLarge', 'the header is too large', {
         limit: { name: 'httpHeaderBytes', value: LIMITS.httpHeaderBytes },
       })
-    : problem('badHttp', 'this is not HTTP that can be understood, or its head came too slowly');
+    : problem('badHttp', 'the request is not valid HTTP, or its headers arrived too slowly');
   const body = JSON.stringify(answer);
   socket.end(
     `HTTP/1.1 ${answer.status} ${answer.title}\r\ncontent-type: application/problem+json\r\nconnection: close\r\n` +

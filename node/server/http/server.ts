@@ -11,11 +11,11 @@ export interface HttpOptions {
   readonly address: Address;
   /** NAME or NAME:PORT that a Host header may contain, in addition to the bound one and those of loopback. */
   readonly allowedHosts: readonly string[];
-  /** Other origins whose pages may use the API, as `https://jobs.example`; none when left out. */
+  /** Other origins whose pages may use the API, as `https://jobs.example`; none by default. */
   readonly allowedOrigins?: readonly string[];
   /** With `loopbackOpen` this refuses to start on any other than a loopback address. */
   readonly auth?: 'required' | 'loopbackOpen';
-  /** Null or left out to serve HTTP alone. */
+  /** Null or absent to serve only HTTP. */
   readonly tls?: TlsConfig | null;
   /** Shown in /openapi.json. */
   readonly version?: string;
@@ -90,7 +90,9 @@ export async function createHttpServer(dependencies: HttpDependencies, options: 
   };
 }
 
-/** Prefers the bound host, then the names in their order. If the certificate is valid for none, it is the bound host. */
+/**
+ * Prefers the bound host, then the names in their order. If the certificate is valid for none, it is the bound host.
+ */
 function urlOf(address: Address, names: readonly string[], secure: SecureConnections): string {
   const hosts = [formatAddress(address), ...names.map((name) => withPort(name, address.port))];
   const valid = hosts.find((host) => secure.isValidFor(hostnameOf(`https://${host}`)));

@@ -36,7 +36,7 @@ export interface TableDependencies {
   readonly openApi: () => { readonly openapi: string };
 }
 
-/** Every endpoint with what this node does for it: a handler, or what its definition says. */
+/** Every endpoint with its handler, or with the generic one that follows its definition. */
 export function routeTable(dependencies: TableDependencies): readonly Route[] {
   const { core } = dependencies;
   const handlers = new Map(handledRoutes(dependencies).map((route) => [nameOf(route), route]));

@@ -14,14 +14,14 @@ export interface RefusedRequest {
   readonly principal: Principal | null;
   readonly address: string | null;
   readonly action: string;
-  /** Of the object. */
+  /** The kind of the object. */
   readonly kind: string;
   /** As the request names it. */
   readonly object: string | null;
   readonly code: RejectionCode;
 }
 
-/** What a client does that changes no state. */
+/** An action of a client that changes no state. */
 export type NotedAction = Pick<Access, 'action' | 'kind' | 'objects' | 'project'>;
 
 export interface AccessNotesDependencies {
@@ -32,7 +32,7 @@ export interface AccessNotesDependencies {
 export interface AccessNotesOptions {
   /** How long refusals are collected before they are proposed. */
   readonly gatherMs: number;
-  /** Entries that are proposed then; the others wait and are counted further. */
+  /** The entries in one proposal; the others wait and continue to be counted. */
   readonly entries: number;
   /** Different refusals that may wait. Those beyond it are counted together. */
   readonly waiting: number;
@@ -42,14 +42,14 @@ export interface AccessNotesOptions {
 const OPTIONS: AccessNotesOptions = { gatherMs: 10_000, entries: 5, waiting: 1000 };
 /** How long the end of the node may be delayed. */
 const STOP_MS = 500;
-/** Objects that are named of what is refused again and again. */
+/** The number of objects that an entry lists for a repeated refusal. */
 const OBJECTS = 10;
-const MISSING = 'refused requests are missing in the audit log';
+const MISSING = 'refused requests are missing from the audit log';
 const TEXT_LENGTH = 256;
 
 type Waiting = Omit<Access, 'objects' | 'count'> & { readonly objects: Set<string>; count: number };
 
-/** Adds to the audit log what no command of a client does: access that changes no state, and refused requests. */
+/** Writes the audit entries that do not result from commands: access that changes no state, and refused requests. */
 export class AccessNotes {
   readonly #replica: Pick<Replica, 'state' | 'propose'>;
   readonly #logger: Pick<Logger, 'warn'>;

@@ -5,7 +5,7 @@ import type { IdentityProvider } from '../../../src/access/identities/identity-p
 import { LIMITS } from '../../../src/base/limits.ts';
 import { bodyOf, discard, sendRequest } from '../../blobs/mirror/web-request.ts';
 
-/** Of all requests together: a client waits for its token meanwhile. */
+/** The timeout of all requests together: a client waits for its token meanwhile. */
 const FETCH_TIMEOUT_MS = 5_000;
 
 const discovery = z.object({ issuer: z.string(), jwks_uri: z.string() });
@@ -25,11 +25,11 @@ export async function fetchKeys(
   try {
     const found = discovery.parse(await readJson(`${base}/.well-known/openid-configuration`, provider, signal));
     if (found.issuer !== provider.issuer)
-      throw new Error(`it calls itself ${found.issuer.slice(0, LIMITS.nameLength)}`);
+      throw new Error(`it reports the issuer ${found.issuer.slice(0, LIMITS.nameLength)}`);
     return keySet.parse(await readJson(found.jwks_uri, provider, signal));
   } catch (error) {
-    const cause = error instanceof z.ZodError ? new Error('its answer is malformed') : error;
-    const message = `the keys of the identity provider ${provider.name} cannot be fetched: the log of the node says why`;
+    const cause = error instanceof z.ZodError ? new Error('its response is malformed') : error;
+    const message = `the keys of the identity provider ${provider.name} cannot be fetched: see the log of the node`;
     throw new Fault('providerUnreachable', message, { cause });
   }
 }
@@ -46,11 +46,11 @@ async function readJson(address: string, { issuer, ca }: IdentityProvider, signa
     stallMs: FETCH_TIMEOUT_MS,
     ...(ca !== undefined && isOwn && { ca }),
   }).catch((error: unknown) => {
-    throw error instanceof Rejection ? new Error(`it refers to ${url.host}, which is not on the internet`) : error;
+    throw error instanceof Rejection ? new Error(`it refers to ${url.host}, which is not a public address`) : error;
   });
   if (answer.statusCode !== 200) {
     discard(answer);
-    throw new Error(`${url.host} answered with ${answer.statusCode}`);
+    throw new Error(`${url.host} responded with ${answer.statusCode}`);
   }
   const chunks: Uint8Array[] = [];
   for await (const chunk of bodyOf(answer, url, LIMITS.identityKeysLength)) chunks.push(chunk);

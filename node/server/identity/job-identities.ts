@@ -31,7 +31,7 @@ export class JobIdentities {
     this.#signingKeys = new SigningKeys(founding);
   }
 
-  /** A new key, which signs from the moment on at which the state contains it. */
+  /** A new key, which is used as soon as the state contains it. */
   createKey(): ReturnType<SigningKeys['create']> {
     return this.#signingKeys.create();
   }
@@ -57,7 +57,7 @@ export class JobIdentities {
   }
 
   /**
-   * A token for the attempt that asks, which must still run.
+   * Issues a token for the calling attempt, which must still be running.
    * @throws Rejection `notSupported` for other callers, `unauthenticated`, `notFound` without an issuer URL
    */
   async issue({ principal }: Identity, audience: string): Promise<{ token: string; expiresAt: string }> {

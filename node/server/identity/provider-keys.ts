@@ -13,7 +13,7 @@ interface Fetched {
 }
 
 interface KnownKeys {
-  /** Of the provider when these keys were fetched. */
+  /** The log index of the provider's record when these keys were fetched. */
   readonly index: number;
   fetched: Fetched | null;
   last: { readonly at: number; readonly result: Promise<Fetched> } | null;

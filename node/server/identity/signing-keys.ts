@@ -22,7 +22,7 @@ export class SigningKeys {
   open(key: SigningKey): KeyObject {
     const d = this.#cipher.decrypt(key.id, key.sealed);
     if (d === null)
-      throw new Fault('corrupt', 'the key for identities of jobs cannot be read: set the issuer URL again');
+      throw new Fault('corrupt', 'the key that signs identity tokens cannot be read: set the issuer URL again');
     return createPrivateKey({ format: 'jwk', key: { ...publicJwk(key), d } });
   }
 }

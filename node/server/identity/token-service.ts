@@ -55,14 +55,14 @@ export function formatToken(token: Pick<NewToken, 'id' | 'secret'>): string {
   return `qt_${token.id}_${token.secret}`;
 }
 
-/** The beginning by which gitlab-runner recognises a token that needs no registration token. */
+/** The prefix by which gitlab-runner recognises a token that needs no registration token. */
 const RUNNER_TOKEN_START = 'glrt-';
 
 function formatRunnerToken({ id, secret }: Pick<NewToken, 'id' | 'secret'>): string {
   return `${RUNNER_TOKEN_START}${id}_${secret}`;
 }
 
-/** A token for runners in the form of others; null: it is none. */
+/** Converts a runner token to the form of other tokens; null if it is not one. */
 export function plainRunnerToken(text: string): string | null {
   return text.startsWith(RUNNER_TOKEN_START) ? `qt_${text.slice(RUNNER_TOKEN_START.length)}` : null;
 }
@@ -139,7 +139,10 @@ export class TokenService {
     return { principal: { id: `token:${name}`, token: id, kind: 'token' }, scopes, grants };
   }
 
-  /** Waits for the newest state. Beyond the limit the state is used as it is, so that requests without a valid token do not displace reads. */
+  /**
+   * Waits for the newest state. Beyond the limit the state is used as it is, so that requests without a valid token do
+   * not displace reads.
+   */
   async catchUp(): Promise<void> {
     if (this.#catchingUp >= UNKNOWN_TOKENS_IN_FLIGHT) return;
     this.#catchingUp += 1;

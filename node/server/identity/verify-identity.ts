@@ -21,7 +21,7 @@ export function issuerOf(token: string): string {
     const { iss } = decodeJwt(token);
     if (typeof iss === 'string') return iss;
   } catch {
-    throw refused('is damaged or cut off: it must be a JSON Web Token with three parts');
+    throw refused('is malformed or truncated: it must be a JSON Web Token with three parts');
   }
   throw refused('names no issuer (iss)');
 }
@@ -44,7 +44,7 @@ export async function verifyIdentity(
       requiredClaims: ['sub', 'exp'],
     });
     const { sub: subject, exp = 0, iat = 0 } = payload;
-    if (iat * 1000 > now + LIMITS.clockDifferenceMs) throw early('was issued', iat, now);
+    if (iat * 1000 > now + LIMITS.clockDifferenceMs) throw early('was issued at', iat, now);
     // The library checks only that it is there.
     if (typeof subject !== 'string' || subject === '' || CONTROL_CHARACTER.test(subject))
       throw refused('has no valid subject (sub)');
@@ -70,7 +70,7 @@ function explain(error: errors.JOSEError, { name, audiences, now }: Context): Re
   if (error instanceof errors.JWTClaimValidationFailed) {
     const { claim, payload, reason } = error;
     if (reason === 'missing') return refused(`has no ${claim}`);
-    if (claim === 'nbf') return early('is valid', payload.nbf ?? 0, now);
+    if (claim === 'nbf') return early('is not valid before', payload.nbf ?? 0, now);
     if (claim === 'aud') return refused(`is for another audience (aud): ${audiences.join(' or ')} is accepted`);
     return refused(`has an invalid ${claim}`);
   }
@@ -81,15 +81,15 @@ function explain(error: errors.JOSEError, { name, audiences, now }: Context): Re
     return refused(`is signed with a key that the identity provider ${name} does not have`);
   }
   if (error instanceof errors.JWSSignatureVerificationFailed) {
-    return refused(`was changed or cut off, or the identity provider ${name} did not sign it`);
+    return refused(`was modified or truncated, or the identity provider ${name} did not sign it`);
   }
   if (error instanceof errors.JWKSMultipleMatchingKeys) return refused('does not say which key signed it (kid)');
-  return refused('is damaged or cut off');
+  return refused('is malformed or truncated');
 }
 
 function early(what: string, from: number, now: number): Rejection {
   const clocks = `the clock of this node shows ${timeOf(now / 1000)}`;
-  return refused(`${what} from ${timeOf(from)} on, and ${clocks}: correct the clock that is wrong`);
+  return refused(`${what} ${timeOf(from)}, and ${clocks}: correct the clock that is wrong`);
 }
 
 /** @param seconds since 1970; a token may contain any number */

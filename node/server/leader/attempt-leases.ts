@@ -9,8 +9,9 @@ interface Heard {
 }
 
 /**
- * The leader's side of the attempts at hosted runners, each of which has a lease of its own: such a runner may have been
- * restarted without its jobs, or may never have received one. As with runners, a new leader gives each the full time.
+ * The leader's side of the attempts at hosted runners, each of which has a lease of its own: such a runner may have
+ * been restarted without its jobs, or may never have received one. As with runners, a new leader gives each the full
+ * time.
  */
 export class AttemptLeases {
   #heard = new Map<JobId, Heard>();
@@ -27,7 +28,7 @@ export class AttemptLeases {
     this.#heard.clear();
   }
 
-  /** @returns the ends of the attempts that no node has heard of for too long */
+  /** @returns the ends of the attempts on which no runner has reported for too long */
   review(state: ClusterState, now: number): readonly Command[] {
     const heard = new Map<JobId, Heard>();
     const ends: Command[] = [];

@@ -13,7 +13,7 @@ interface Comparison {
   readonly at: number;
   /** The number of voters, this node included. */
   readonly voters: number;
-  /** What the clocks of other voters showed, less the monotonic time of this node. */
+  /** The times of other voters' clocks, minus the monotonic time of this node. */
   readonly others: readonly number[];
   /** The same for the clock of this node. */
   readonly own: number;
@@ -41,8 +41,8 @@ export class ClusterClock {
   }
 
   /**
-   * Like `now`, but never ahead of the clocks. What is deleted by this time was kept for long enough, also while the time
-   * of the log is ahead.
+   * Like `now`, but never ahead of the clocks. What is deleted by this time was kept for long enough, also while the
+   * time of the log is ahead.
    */
   reached(): Timestamp {
     const now = this.now();

@@ -89,7 +89,7 @@ export class Leases {
 
   async #endSilent(ends: readonly Command[]): Promise<void> {
     if (ends.length === 0) return;
-    this.#logger.warn({ count: ends.length }, 'hosted runners no longer report about jobs, which count as lost');
+    this.#logger.warn({ count: ends.length }, 'hosted runners stopped reporting on jobs; declaring them lost');
     try {
       await this.#replica.propose(SYSTEM, ends);
     } catch (error) {

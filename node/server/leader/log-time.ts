@@ -15,7 +15,7 @@ export interface LogTimeDependencies {
   readonly logger: Logger;
 }
 
-/** The level of the cluster from which on the time of the log can go back. */
+/** The first cluster level at which the time of the log can go back. */
 const SETTABLE_FROM = 2;
 /** Jobs that are examined before the event loop may run. */
 const JOBS_PER_SLICE = 10_000;

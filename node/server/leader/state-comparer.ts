@@ -12,7 +12,7 @@ import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { compareDigests, type TableDigests } from '../cluster/compare-digests.ts';
 import { LEADER_TIMES } from './limits.ts';
 
-/** The first level at which members know the command. */
+/** The first level at which members support the command. */
 const LEVEL = 2;
 
 export interface StateComparerDependencies {
@@ -36,12 +36,12 @@ interface Tenure {
   readonly ended: AbortController;
   state: 'waiting' | 'comparing';
   dueAt: number;
-  /** What no majority agreed on, and from which key on it was compared. */
+  /** A difference without a majority, and the key at which that comparison started. */
   undecided: { readonly difference: StateDifference; readonly from: string } | null;
 }
 
 /**
- * Has all members compare their state from time to time. All of them apply the same log, so that a difference means a
+ * Periodically compares the states of all members. All of them apply the same log, so that a difference means a
  * bug, a defect of a machine, or a change of its files. Members that differ from the majority must stop.
  */
 export class StateComparer {

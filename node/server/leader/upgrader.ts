@@ -16,10 +16,10 @@ export interface UpgraderDependencies {
   readonly logger: Logger;
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number;
-  /** Whether this leader has heard of a member within an election timeout. */
+  /** Whether this leader has heard from a member within an election timeout. */
   readonly isAlive: (member: NodeId) => boolean;
   /**
-   * Asks a member, or this node, whether it can accept data of that level, or to accept it for good: from then on, an
+   * Checks whether a member, or this node, supports data of that level, or commits it to that level: from then on, an
    * older program refuses to open its data folder. @returns why it cannot; null when it can
    */
   readonly prepare: (member: NodeId, level: number, mode: LevelRequest) => Promise<string | null>;
@@ -27,14 +27,14 @@ export interface UpgraderDependencies {
 
 /**
  * Raises the level of the cluster once every member supports a higher one, and either a user asks for it or the time of
- * the upgrade policy has passed. A member that is away counts as too old, because it may return with an older program.
+ * the upgrade policy has passed. An unreachable member counts as too old, because it may return with an older program.
  */
 export class Upgrader {
   readonly #parts: UpgraderDependencies;
   /** Null while this node does not lead, or while some member supports no higher level. */
   #ready: { readonly level: number; readonly since: number } | null = null;
   #state: 'stopped' | 'waiting' | 'raising' = 'stopped';
-  /** After a failure, the leader tries again by itself only from this time on. */
+  /** After a failure, the leader tries again by itself only after this time. */
   #retryAt = 0;
 
   constructor(dependencies: UpgraderDependencies) {
@@ -77,8 +77,8 @@ export class Upgrader {
    */
   async raise(): Promise<void> {
     const { replica, logger } = this.#parts;
-    if (this.#state === 'stopped') throw new Fault('notLeader', 'this node does not lead; try again');
-    if (this.#state === 'raising') throw new Rejection('changeInProgress', 'the cluster is being upgraded already');
+    if (this.#state === 'stopped') throw new Fault('notLeader', 'this node is not the leader; try again');
+    if (this.#state === 'raising') throw new Rejection('changeInProgress', 'the cluster is already being upgraded');
     const before = levelOf(replica.state);
     if (before === LATEST_LEVEL) return;
     this.#requireAll();
@@ -131,7 +131,7 @@ export class Upgrader {
     if (unreachable.length === 0) return;
     throw new Rejection(
       'memberUnreachable',
-      `all members must be there for an upgrade, and these are not: ${unreachable.join(', ')}; start or remove them`,
+      `an upgrade needs all members, and these are unreachable: ${unreachable.join(', ')}; start or remove them`,
     );
   }
 

@@ -140,10 +140,10 @@ export class Voters {
     const { replica, logger } = this.#parts;
     try {
       const [result] = await replica.propose(SYSTEM, [command]);
-      logger.info({ command, result }, 'a requested role of a member is reached');
+      logger.info({ command, result }, 'a member has reached its desired role');
       return result?.ok === true;
     } catch (error) {
-      logger.warn({ command, err: error }, 'a reached role of a member could not be recorded; trying again');
+      logger.warn({ command, err: error }, 'could not record that a member has reached its desired role; trying again');
       return false;
     }
   }

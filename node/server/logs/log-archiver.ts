@@ -69,7 +69,7 @@ export class LogArchiver {
     this.#large = newLane(1, this.#limits);
   }
 
-  /** Attempts whose log is on its way, and how many arrived since the start. */
+  /** The number of logs waiting to be archived, and of those archived since the start. */
   get figures(): { readonly waiting: number; readonly archived: number } {
     return { waiting: this.#small.waiting.size + this.#large.waiting.size, archived: this.#archived };
   }

@@ -37,7 +37,7 @@ export interface LogMirrorDependencies {
 }
 
 export interface LogMirrorOptions {
-  /** For copies alone. */
+  /** A folder that contains only copies. */
   readonly folder: string;
   readonly limits?: Partial<LogArchiveLimits>;
 }
@@ -68,7 +68,7 @@ export class LogMirror {
   }
 
   stop(): void {
-    this.#stopped.abort(new Error('this node stops'));
+    this.#stopped.abort(new Error('this node is stopping'));
     this.#parts.archiver.stop();
     if (this.#timer !== null) clearTimeout(this.#timer);
   }

@@ -1,9 +1,9 @@
 import { type ELDHistogram, type EventLoopMonitorOptions, monitorEventLoopDelay } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 
-/** The library measures with a timer, which would wake an idle node 100 times a second. This is never. */
+/** The library measures with a timer, which would wake an idle node 100 times a second. This interval disables it. */
 const LIBRARY_TIMER_MS = 2 ** 31 - 1;
-/** Nothing waits for the next turn of the event loop while it waits itself, so each turn is measured, not each moment. */
+/** An idle event loop delays nothing, so the delay is sampled once per iteration instead of by a timer. */
 const EACH_TURN: EventLoopMonitorOptions & { readonly samplePerIteration: boolean } = { samplePerIteration: true };
 const NANOSECONDS = 1e9;
 

@@ -49,7 +49,7 @@ const position = z.object({
   appliedIndex: count,
   /** The time of its system clock. Absent in answers of older versions. */
   date: z.number().optional(),
-  /** Whether its jobs run as root without a choice of its operator. Absent in answers of older versions. */
+  /** Whether its jobs run as root because its operator configured no user. Absent in answers of older versions. */
   rootJobs: z.boolean().optional(),
 });
 

@@ -42,7 +42,10 @@ export interface PeerNetworkOptions {
   readonly limits?: Partial<NetworkLimits>;
 }
 
-/** @throws Rejection `invalidRequest` when an address cannot be read, `conflict` when the port is in use; see `startHost` */
+/**
+ * @throws Rejection `invalidRequest` when an address cannot be read, `conflict` when the port is in use; see
+ *   `startHost`
+ */
 export async function createPeerNetwork(
   dependencies: PeerNetworkDependencies,
   options: PeerNetworkOptions,
@@ -258,7 +261,7 @@ class Libp2pNetwork implements PeerNetwork {
   }
 
   async #shutDown(): Promise<void> {
-    const reason = new Error('this node stops');
+    const reason = new Error('this node is stopping');
     this.#gossip.close();
     this.#gate.close();
     for (const link of this.#links.values()) link.stop(reason);

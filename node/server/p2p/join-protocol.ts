@@ -63,7 +63,8 @@ export class JoinResponder {
   async #answer(from: NodeId, body: Uint8Array): Promise<Uint8Array> {
     const handler = this.#handler;
     if (handler === null) throw new Fault('stopping', 'this member is still starting');
-    if (this.#inflight >= this.#limits.joinsInflight) throw new Fault('overloaded', 'too many nodes join at once');
+    if (this.#inflight >= this.#limits.joinsInflight)
+      throw new Fault('overloaded', 'too many nodes are joining at once');
     this.#inflight += 1;
     try {
       return await handler(from, body);
@@ -77,7 +78,7 @@ export class JoinResponder {
  * On the new node: tries one address after another. A Rejection ends the attempt, because other members would respond
  * the same.
  * @throws Rejection as the member answered or `invalidRequest` for an address; Fault as a member answered, else
- *   `peerUnreachable` with what each address said
+ *   `peerUnreachable` with the error of each address
  */
 export async function requestJoin(
   parts: JoinParts,
@@ -98,7 +99,7 @@ export async function requestJoin(
     }
   }
   if (answered !== null) throw answered;
-  if (reasons.length === 0) throw new Fault('peerUnreachable', 'there is no address to ask');
+  if (reasons.length === 0) throw new Fault('peerUnreachable', 'there is no address to connect to');
   throw new Fault('peerUnreachable', `no member was reached. ${reasons.join('; ')}`);
 }
 
@@ -127,15 +128,15 @@ async function dial(host: Host, address: Multiaddr, limits: NetworkLimits): Prom
   }
 }
 
-/** The key is wrong when both ends have begun to talk and do not understand one another. */
+/** A failure during the handshake indicates a wrong cluster key. */
 function whyUnreachable(error: Error, reached: 'nothing' | 'handshake'): string {
   const text = `${error.name} ${error.message} ${error instanceof AggregateError ? error.errors.map(String).join(' ') : ''}`;
-  if (/ECONNREFUSED/.test(text)) return 'nobody listens there';
-  if (/ENOTFOUND|EAI_AGAIN/.test(text)) return 'the host name is not known';
-  if (/UnexpectedPeer|does not match expected/i.test(text)) return 'another node than the expected one answers there';
-  if (/dial self/i.test(text)) return 'that is this node itself';
-  if (reached === 'handshake') return 'the cluster key does not match, or something else listens there';
-  if (/ECONNRESET|EPIPE|unexpected end|closed/i.test(text)) return 'what listens there closed the connection';
+  if (/ECONNREFUSED/.test(text)) return 'connection refused';
+  if (/ENOTFOUND|EAI_AGAIN/.test(text)) return 'unknown host name';
+  if (/UnexpectedPeer|does not match expected/i.test(text)) return 'a different node is listening at this address';
+  if (/dial self/i.test(text)) return 'this is the address of this node';
+  if (reached === 'handshake') return 'the cluster key does not match, or another program is listening at this address';
+  if (/ECONNRESET|EPIPE|unexpected end|closed/i.test(text)) return 'the remote end closed the connection';
   return `no connection (${error.message.slice(0, 200)})`;
 }
 
@@ -145,7 +146,10 @@ async function openCaller(parts: JoinParts, connection: Connection, limits: Netw
     .newStream(protocol, { signal: AbortSignal.timeout(limits.streamOpenTimeoutMs) })
     .catch((error: unknown) => {
       if (asError(error).name === 'UnsupportedProtocolError') {
-        throw new Rejection('wrongCluster', 'the node there belongs to another cluster or speaks another version');
+        throw new Rejection(
+          'wrongCluster',
+          'the node at this address belongs to another cluster or uses another protocol version',
+        );
       }
       throw new Fault('peerUnreachable', 'the member closed the connection', { cause: error });
     });

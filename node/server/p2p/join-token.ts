@@ -81,5 +81,5 @@ function checksum(body: Uint8Array): Buffer {
 }
 
 function damaged(): Rejection {
-  return new Rejection('invalidRequest', 'the join token is damaged or incomplete: copy the whole of it');
+  return new Rejection('invalidRequest', 'the join token is damaged or incomplete: copy all of it');
 }

@@ -14,7 +14,7 @@ export class LinkMetrics {
     gauge('quorate_p2p_connected_members', 'Other members that respond.', () => stats().connected);
     this.#changes = new Counter({
       name: 'quorate_p2p_connectivity_changes_total',
-      help: 'Connections to members that came up or went down; more ups than members mean reconnects.',
+      help: 'Connections to members that came up or went down; more ups than members indicate reconnects.',
       labelNames: ['state'],
       registers: [registry],
     });

@@ -35,7 +35,7 @@ export interface ReportedMember {
   readonly heardMsAgo: number | null;
 }
 
-/** `check`: whether a member could accept data of a level. `prepare`: it does, for good. */
+/** `check`: whether a member could accept data of a level. `prepare`: it commits to that level permanently. */
 export type LevelRequest = 'check' | 'prepare';
 
 /** The digest of a member's state at the index that it was asked for. */
@@ -51,10 +51,13 @@ export interface MemberPosition {
   readonly commitIndex: Index;
   readonly appliedIndex: Index;
   /**
-   * The time of its system clock, less the monotonic time of the receiver when that read it, so that clocks can be
+   * The time of its system clock, minus the monotonic time of the receiver when that read it, so that clocks can be
    * compared. Null: its version does not report it.
    */
   readonly clock: number | null;
-  /** Whether its jobs run as root without a choice of its operator. False: also if its version does not report it. */
+  /**
+   * Whether its jobs run as root because its operator configured no user. False: also if its version does not report
+   * it.
+   */
   readonly rootJobs: boolean;
 }

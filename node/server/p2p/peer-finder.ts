@@ -27,9 +27,9 @@ export class PeerFinder {
         signal: AbortSignal.any([signal, timeout]),
       });
       await this.#host.peerStore.merge(peer, { multiaddrs });
-      this.#logger.debug({ peer: peer.toString(), addresses: multiaddrs.length }, 'asked the DHT for a member');
+      this.#logger.debug({ peer: peer.toString(), addresses: multiaddrs.length }, 'looked up a member in the DHT');
     } catch (error) {
-      this.#logger.debug({ peer: peer.toString(), reason: String(error) }, 'the DHT does not know a member');
+      this.#logger.debug({ peer: peer.toString(), reason: String(error) }, 'could not find a member in the DHT');
     }
   }
 }

@@ -5,12 +5,12 @@ import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { PrincipalReader } from '../../../src/state/principal-reader.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 
-/** From this level of the cluster on, all members send the secrets of tokens along. */
+/** From this cluster level, all members forward the secrets of tokens. */
 const LEVEL = 2;
 /** Secrets of tokens that no longer exist are removed when there are more than this besides the others. */
 const OUTDATED_SECRETS = 1_000;
 
-/** What a client has shown to a node. The state has only hashes of secrets. */
+/** A token that a client has presented to a node. The state has only hashes of secrets. */
 export interface PresentedToken {
   readonly id: TokenId;
   readonly secret: string;
@@ -25,7 +25,7 @@ interface Dependencies {
 
 /**
  * Lets the leader check on whose behalf a member forwards proposals. The member sends the secrets of the tokens that
- * its clients have shown, so it can propose nothing in the name of a token that it has never seen.
+ * its clients have presented, so it can propose nothing on behalf of a token that it has never seen.
  */
 export class ForwardedPrincipals {
   readonly #dependencies: Dependencies;
@@ -46,7 +46,7 @@ export class ForwardedPrincipals {
     this.#secrets.set(id, secret);
   }
 
-  /** The tokens behind these proposals of this node, for the leader. */
+  /** The tokens that authorized these proposals of this node, for the leader. */
   tokensOf(proposals: readonly Uint8Array[]): readonly PresentedToken[] {
     const ids = new Set(proposals.map((proposal) => this.#reader.read(proposal)?.token ?? null));
     return [...ids].flatMap((id) => {
@@ -56,7 +56,7 @@ export class ForwardedPrincipals {
   }
 
   /**
-   * Leaves out proposals in the name of a token whose secret the member does not have.
+   * Drops proposals on behalf of a token whose secret the member does not have.
    * @param from the member that forwarded them
    */
   async check(
@@ -77,10 +77,7 @@ export class ForwardedPrincipals {
     });
     if (authentic.length < proposals.length) {
       const dropped = proposals.length - authentic.length;
-      logger.warn(
-        { from, dropped, tokens: [...forged] },
-        'a member proposed in the name of tokens that it has not seen',
-      );
+      logger.warn({ from, dropped, tokens: [...forged] }, 'a member proposed on behalf of tokens that it has not seen');
     }
     return authentic;
   }

@@ -8,7 +8,7 @@ const SYNC_BUCKETS = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.3, 1
 export function registerReplicaMetrics(registry: Registry, replica: Replica, log: LogStore): void {
   const { gauge } = collectedMetrics(registry);
   gauge('quorate_raft_term', 'The current term.', () => replica.consensus.term);
-  gauge('quorate_raft_leader', '1 while this node leads.', () => (replica.isLeader ? 1 : 0));
+  gauge('quorate_raft_leader', '1 while this node is the leader.', () => (replica.isLeader ? 1 : 0));
   gauge('quorate_raft_has_leader', '1 while this node knows a leader.', () => (replica.leader === null ? 0 : 1));
   gauge('quorate_raft_commit_index', 'The last committed entry.', () => replica.consensus.commitIndex);
   gauge('quorate_raft_applied_index', 'The last applied entry.', () => replica.applier.applied);

@@ -104,7 +104,7 @@ export class Proposer {
       this.#pending.size >= this.#limits.pendingProposals ||
       this.#pendingBytes + bytes.length > this.#limits.pendingProposalBytes
     ) {
-      return Promise.reject(new Fault('overloaded', 'too many submissions wait for the leader at this node'));
+      return Promise.reject(new Fault('overloaded', 'too many submissions are waiting for the leader at this node'));
     }
     return new Promise((resolve, reject) => {
       const now = this.#runtime.now();

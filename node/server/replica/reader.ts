@@ -47,7 +47,7 @@ export class Reader {
     this.#next ??= { waiters: [], deadline: this.#runtime.now() + this.#times.readDeadlineMs };
     const round = this.#next;
     if (round.waiters.length >= this.#limits.pendingReads) {
-      return Promise.reject(new Fault('overloaded', 'too many reads wait for the leader at this node'));
+      return Promise.reject(new Fault('overloaded', 'too many reads are waiting for the leader at this node'));
     }
     return new Promise((resolve, reject) => {
       round.waiters.push({ resolve, reject });

@@ -78,9 +78,9 @@ export interface ReplicaListener {
  * confirmed index. To consensus an entry is bytes; to the domain the log is a sequence of commands.
  */
 export class Replica {
-  /** Of the state in the database, to compare it with that of other members. */
+  /** Digests of the state in the database, to compare it with that of other members. */
   readonly digests: StateDigests;
-  /** Whom the proposals of this node are made for, as the leader checks it. */
+  /** Lets the leader verify the principals of forwarded proposals. */
   readonly principals: ForwardedPrincipals;
   readonly #dependencies: ReplicaDependencies;
   readonly #times: ReplicaTimes;
@@ -292,7 +292,7 @@ export class Replica {
     const began = runtime.now();
     await this.#applier.replace(meta, () => this.#snapshots.install(meta));
     const ms = Math.round(runtime.now() - began);
-    logger.info({ index: meta.index, ms }, 'a snapshot took the place of the state');
+    logger.info({ index: meta.index, ms }, 'installed a snapshot');
     this.#listener.restored();
   }
 

@@ -51,8 +51,8 @@ export class SnapshotTransfer {
 
   /**
    * On the leader: asks a follower to fetch a snapshot and reports the result to the core, which asks again after a
-   * failure. So the report of a failure waits, longer each time: a follower that cannot take the snapshot now, for
-   * example because its disk is full, will hardly take the next one.
+   * failure. A failure is therefore reported with backoff: a follower that cannot store the snapshot now, for example
+   * because its disk is full, is unlikely to store the next one.
    */
   async offer(to: NodeId, term: Term): Promise<void> {
     const { network, driver, logger } = this.#parts;
@@ -154,7 +154,7 @@ export class SnapshotTransfer {
 
   async #offerToCore(from: NodeId, term: Term, meta: SnapshotMeta, snapshot: ReceivedSnapshot): Promise<void> {
     if (snapshot.applied !== meta.index)
-      throw new Fault('corrupt', 'the snapshot has another index than its header says');
+      throw new Fault('corrupt', 'the index of the snapshot differs from that in its header');
     const received = { meta, snapshot };
     this.#received = received;
     const { self, driver } = this.#parts;

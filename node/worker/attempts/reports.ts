@@ -57,7 +57,7 @@ export class Reports {
   #endsInFlight = false;
   /** When the waiting ends are proposed at the latest. */
   #endsDueAt = Infinity;
-  /** Whether successors have taken over the capacity of all waiting ends. */
+  /** Whether successors have taken over the capacity of all pending ends. */
   #room: 'passedOn' | 'free' = 'passedOn';
   /** Shared by all proposals, because they fail for the same reason: the leader refuses or is unreachable. */
   readonly #backoff = new Backoff(Math.random, { minMs: RETRY_MS, maxMs: RETRY_MS_MAX });

@@ -35,7 +35,7 @@ interface Session {
   readonly incarnation: Incarnation;
   readonly pid: number;
   abilities: RunnerAbilities;
-  /** Stays `no` while its machine cannot run every job that it may get. */
+  /** Stays `no` while the machine cannot run jobs with the default isolation. */
   registered: 'no' | 'pending' | 'yes';
 }
 
@@ -189,7 +189,7 @@ export class RunnerHost {
     if (session === null || session.registered === 'pending') return;
     if (session.registered === 'no') {
       this.#logObstacle();
-      // Attempts that it holds need the lease that follows. It offers no resources then.
+      // A runner that holds attempts registers despite an obstacle, without resources, because they need a lease.
       if (this.obstacle !== null && held.length === 0) return;
     }
     session.registered = 'pending';
@@ -208,7 +208,7 @@ export class RunnerHost {
     }
   }
 
-  /** While it is being tried what the machine offers, the runner process keeps the job until that is known. */
+  /** While the machine is being probed, the runner process holds the job until the result is known. */
   #isolationOf(spec: JobSpec): Isolation | Obstacle {
     const { obstacle } = this;
     const isKnown = obstacle !== null && obstacle.kind !== 'probing';
@@ -240,7 +240,7 @@ export class RunnerHost {
     const now = offer();
     if (before === now) return;
     this.#logObstacle();
-    // A registration that is under way may have read the earlier value.
+    // A registration in progress may have read the earlier value.
     const isCurrent = () => !this.#stopped && session === this.#session && offer() === now;
     while (isCurrent() && (session.registered !== 'yes' || !(await this.#tryToRegister(session.incarnation)))) {
       await sleep(OFFER_PAUSE_MS);

@@ -50,7 +50,8 @@ export class Starter {
   readonly #dependencies: StarterDependencies;
   readonly #options: StarterOptions;
   /**
-   * Attempts with secrets or a preparation that were started, and all attempts that the runner held when it was connected.
+   * Attempts with secrets or a preparation that were started, and all attempts that the runner held when it was
+   * connected.
    */
   readonly #claimed = new Set<string>();
   /** Attempts that wait until the runner process of an earlier version is replaced. */
@@ -130,7 +131,7 @@ export class Starter {
     if (isWanted && failure !== undefined) this.#fail(job, failure.end);
   }
 
-  /** The other preparation is not needed then. */
+  /** A failed preparation aborts the other one. */
   async #stopIfFailed<Result extends Prepared | PreparedImages>(
     job: LiveJob,
     preparing: Promise<Result>,

@@ -55,7 +55,7 @@ export class ExecHere {
     const fields = { by, job, attempt, command: command.join(' ').slice(0, LOGGED_CHARACTERS) };
     if (this.#options.mode === 'disabled') {
       logger.warn(fields, 'refused to start a command in a running job');
-      throw new Rejection('notSupported', 'the machine of the job allows no commands in running jobs (--no-exec)');
+      throw new Rejection('notSupported', 'the machine of the job does not allow commands in running jobs (--no-exec)');
     }
     const runner = supervisor();
     if (runner === null) throw new Fault('runnerUnavailable', 'the machine of the job is still starting');
@@ -63,7 +63,9 @@ export class ExecHere {
     return runner.openExec({ key: { job, attempt }, command, terminal, role });
   }
 
-  /** Connects a client of another member. The stream is closed with the process, and the process ends with the stream. */
+  /**
+   * Connects a client of another member. The stream is closed with the process, and the process ends with the stream.
+   */
   answer(body: Uint8Array, client: Duplex): void {
     let process: Duplex;
     try {

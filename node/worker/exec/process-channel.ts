@@ -3,7 +3,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { ExecError, FromProcess, ToProcess } from '../../runner/protocol/exec-messages.ts';
 import { createFrameDecoder, encodeFrame } from '../../runner/protocol/frames.ts';
 
-/** A process in a running job, wherever that is. It ends when this is closed. */
+/** A process in a running job on any machine. Closing the channel ends the process. */
 export interface ProcessChannel {
   /** Resolves when more may be sent. */
   send(message: ToProcess): Promise<void>;
@@ -17,7 +17,7 @@ export interface ProcessChannel {
 
 /** @param stream as `RunnerSupervisor.openExec` returns it, also from another member */
 export function processChannel(stream: Duplex): ProcessChannel {
-  // An error is thrown to the one who reads.
+  // Errors are thrown by `messages`.
   stream.on('error', () => {});
   return {
     async send(message) {

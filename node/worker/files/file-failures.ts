@@ -28,9 +28,9 @@ export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shar
 }
 
 /**
- * An attempt that succeeded is `lost` if this machine is the cause and its runner is paused for that, so that another
- * one runs it, and otherwise `failed`, also when the blobs of this node have reached their limit. All others keep their
- * outcome.
+ * An attempt that succeeded becomes `lost` if this machine is at fault and its runner will be paused, so that another
+ * machine runs it. Otherwise it becomes `failed`, also when the blob space of this node is full. Other attempts keep
+ * their outcome.
  */
 export function endWithoutOutputs(error: unknown, end: AttemptEnd, runner: 'mayBePaused' | 'staysActive'): AttemptEnd {
   const why = `its outputs could not be kept: ${messageOf(error)}`;

@@ -1,6 +1,6 @@
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 
-/** What keeps attempts on this machine from starting, for users who ask why a job waits. */
+/** Why attempts on this machine cannot start yet, for the explanation of a job. */
 export class InputWaits {
   readonly #reasons = new Map<string, string>();
 

@@ -24,10 +24,10 @@ export interface JobCachesDependencies {
 
 type JobWithCaches = Pick<Job, 'id' | 'spec' | 'plan'>;
 
-/** How long the blobs of a cache are kept at least before it has its name. */
+/** The minimum time for which the blobs of a cache are kept before it has a name. */
 const UNNAMED_MS = 10 * 60_000;
 
-/** The caches of the jobs of this machine. They never make a job fail: it runs without them, only for longer. */
+/** The caches of the jobs of this machine. A cache failure never fails a job: it runs without the cache. */
 export class JobCaches {
   readonly #dependencies: JobCachesDependencies;
   /** The digests of caches that could not be restored, and so may lack blobs. */
@@ -54,7 +54,7 @@ export class JobCaches {
     }
   }
 
-  /** Stores the caches that a job wants stored after this outcome. @returns what a user should know, or null */
+  /** Stores the caches that the spec selects for this outcome. @returns a warning for the user, or null */
   async store(job: JobWithCaches, work: string, outcome: AttemptEnd['outcome']): Promise<string | null> {
     const problems: string[] = [];
     for (const cache of job.spec.caches ?? []) {
@@ -75,7 +75,7 @@ export class JobCaches {
     expectInside(path);
     const found = await names.find(plan.project, { name, fallbacks });
     if (found === null) return;
-    if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is no folder`);
+    if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is not a folder`);
     const restored = `${work}.cache`;
     try {
       await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'cache');
@@ -105,7 +105,7 @@ export class JobCaches {
     const root = kept === null ? null : await this.#folderAt(parseName(kept.rootDigest), segments);
     // An empty folder would replace what earlier jobs have stored.
     if (kept === null || root === null || isEmptyBlob(root))
-      throw new Rejection('notFound', `${path} is no folder with files`);
+      throw new Rejection('notFound', `${path} is not a folder with files`);
     const [digest, ttlMs] = [formatName(root), parseDuration(ttl)];
     const known = await current();
     if (known?.digest === digest && known.ttlMs === ttlMs) return names.recordUse(known);

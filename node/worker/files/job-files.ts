@@ -48,14 +48,16 @@ export type Prepared =
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
 
-/** Missing blobs are tried again, because their holder may return. After the last try the attempt is lost. */
+/** Missing blobs are retried, because their holder may return. After the last retry the attempt is lost. */
 const RETRIES = 2;
 const RETRY_MS = 2_000;
-/** Each further try of an attempt that waits may prepare many files again, so the pauses grow up to this. */
+/** Each retry may write many files again, so the delays grow up to this. */
 const LONGEST_PAUSE_MS = 30_000;
 /** How long an attempt waits for inputs that are on unreachable members, before another attempt is made. */
 const HOLDERS_WAIT_MS = 60 * 60_000;
-/** How long an ended attempt waits while this machine cannot store its outputs: another job may fill the disk briefly. */
+/**
+ * How long an ended attempt waits while this machine cannot store its outputs: another job may fill the disk briefly.
+ */
 const STORE_WAIT_MS = 60_000;
 
 /** The inputs and outputs of the attempts on this machine. */
@@ -144,7 +146,7 @@ export class JobFiles {
     try {
       patterns.forEach(expectInside);
       const places: OutputPlaces = { work, outputs, patterns, keepUntil, acknowledge, ...namedAs(spec) };
-      // Whoever cancelled a job waits for its end and not for its outputs.
+      // A user who cancels a job waits for its end, not for its outputs.
       kept = await this.#keep(places, end.outcome === 'cancelled' ? 0 : STORE_WAIT_MS);
     } catch (error) {
       this.#dependencies.logger.warn({ err: error, job, attempt }, 'the outputs of a job could not be kept');

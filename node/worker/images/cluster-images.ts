@@ -31,7 +31,7 @@ export interface ClusterImage {
   readonly manifest: BlobName;
 }
 
-/** An image of another registry, which comes through this cluster. */
+/** An image of another registry that this cluster mirrors. */
 export interface MirroredImage extends MirroredReference {
   /** As for `ClusterImage`, but the image of a tag has the name that it has without this cluster. */
   readonly storedAs: string;
@@ -43,7 +43,7 @@ interface ReadManifest extends Omit<LayoutImage, 'storedAs' | 'manifest'> {
 
 /** As many layers of an image as docker pulls at once. */
 const CONCURRENT_FETCHES = 3;
-/** Nobody can have a registry of this name. */
+/** A reserved domain, which no registry can have. */
 const STORED_UNDER = 'quorate.invalid';
 
 /** The images that this cluster has or fetches for all its members, as jobs use them. */
@@ -108,7 +108,7 @@ export class ClusterImages {
     return await action(folder);
   }
 
-  /** Lets the cluster fetch what it does not have of the image. */
+  /** Makes the cluster fetch the missing parts of the image. */
   async #fetch({ repository, reference }: MirroredImage): Promise<Omit<LayoutImage, 'storedAs'>> {
     const { mirror } = this.#dependencies;
     const { name } = await mirror.manifest(repository, reference);

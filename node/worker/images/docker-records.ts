@@ -8,7 +8,7 @@ const IMAGES = 'imagedb/content/sha256';
 /** The files in which a docker daemon of this machine records its images. They show when these have changed. */
 export class DockerRecords {
   readonly #folder: string;
-  /** Null until an image was found. It may have none, as with the storage of containerd, or be on another machine. */
+  /** Null until an image was found. The daemon may have no such files, as with containerd's storage, or be remote. */
   #isLocal: boolean | null = null;
 
   /** @param root the folder of the daemon @param driver the name of its storage driver */
@@ -16,12 +16,12 @@ export class DockerRecords {
     this.#folder = join(root, 'image', driver);
   }
 
-  /** @param id of an image that the daemon has. By its file the folder is known to be that of this daemon */
+  /** @param id an image of the daemon; its file proves that the folder belongs to this daemon */
   async find(id: string): Promise<void> {
     this.#isLocal ??= (await fileVersion(join(this.#folder, IMAGES, id))) !== null;
   }
 
-  /** As that of an `ImageEngine`. */
+  /** See `ImageEngine.version`. */
   async version(): Promise<string | null> {
     if (this.#isLocal !== true) return null;
     const versions = await Promise.all([NAMES, IMAGES].map((path) => fileVersion(join(this.#folder, path))));

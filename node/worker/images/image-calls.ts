@@ -16,9 +16,9 @@ const MESSAGE_CHARACTERS_MAX = 500;
 
 export interface EngineOptions {
   readonly executable: string;
-  /** The beginning of the command that runs it. Left out: none. */
+  /** A prefix for the command, such as `unshare`. */
   readonly within?: readonly string[];
-  /** For images. */
+  /** The folder for images. */
   readonly folder: string;
   /** Emptied at each start of the node. */
   readonly temporary: string;
@@ -55,8 +55,9 @@ export function callsOf(
 }
 
 /**
- * What registries, podman and docker say if there is no such image, if it is for other processors, or if the credentials
- * are refused. Everything else, such as a registry that does not answer, may be over soon or concern only this machine.
+ * The messages of registries, podman and docker if there is no such image, if it is for other processors, or if the
+ * credentials are refused. Everything else, such as a registry that does not answer, may be transient or affect only
+ * this machine.
  */
 const REFUSALS = [
   /\b(manifest|name) unknown\b/i,
@@ -125,8 +126,8 @@ export function layersOf({ GraphDriver }: InspectedImage): readonly string[] | n
 }
 
 /**
- * Writes `config.json` with the credentials for some names of a registry, because every user of the machine can read the
- * arguments of a process.
+ * Writes `config.json` with the credentials for some names of a registry, because every user of the machine can read
+ * the arguments of a process.
  * @param action gets the folder with the file, which is removed afterwards
  */
 export async function withLogin<Result>(

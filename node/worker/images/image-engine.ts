@@ -15,8 +15,8 @@ export interface Pull {
 }
 
 /**
- * Pulls and stores images with podman or docker. The methods throw a Rejection if there is no such image or its registry
- * refuses it, and a Fault if this machine or the registry has a problem.
+ * Pulls and stores images with podman or docker. The methods throw a Rejection if there is no such image or its
+ * registry refuses it, and a Fault if this machine or the registry has a problem.
  */
 export interface ImageEngine {
   /** Its images take space on the disks of these folders. */
@@ -30,7 +30,7 @@ export interface ImageEngine {
    * @param name with its registry and a tag
    */
   load(name: string, folder: string, signal: AbortSignal): Promise<void>;
-  /** @param names as in its record. Under others, it may stay */
+  /** @param names the names in its record; the image may remain under other names */
   remove(id: string, names: readonly string[]): Promise<void>;
   /** Changes whenever the stored images may have changed; null where this is unknown. */
   version(): Promise<string | null>;
@@ -42,8 +42,8 @@ export const DEFAULT_REGISTRY = 'docker.io';
 const LOCAL = 'localhost/';
 
 /**
- * Completes a short name as docker does: `debian` is `docker.io/library/debian`. Podman would take any stored image whose
- * name ends like a short one, even one from another registry.
+ * Completes a short name as docker does: `debian` is `docker.io/library/debian`. Podman would take any stored image
+ * whose name ends like a short one, even one from another registry.
  */
 export function fullName(name: string): string {
   const [first = '', ...rest] = name.split('/');

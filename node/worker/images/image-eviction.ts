@@ -14,7 +14,7 @@ export interface ImageEvictionDependencies {
   readonly records: ImageRecords;
   /** The images of jobs that have not started yet. */
   readonly reserved: () => Iterable<string>;
-  /** Of each disk with images. */
+  /** The space on each disk with images. */
   readonly rooms: () => readonly Room[];
   readonly logger: Logger;
 }
@@ -22,7 +22,7 @@ export interface ImageEvictionDependencies {
 /** Removes images that no job uses, the least recently used first. */
 export class ImageEviction {
   readonly #dependencies: ImageEvictionDependencies;
-  /** With the folders of attempts. */
+  /** The parent of the attempts' folders. */
   readonly #attempts: string;
 
   constructor(dependencies: ImageEvictionDependencies, { attempts }: { readonly attempts: string }) {
@@ -56,7 +56,7 @@ export class ImageEviction {
     return removed;
   }
 
-  /** Those of running jobs, which may have been started by an earlier process of this node. */
+  /** The images of running jobs, which may have been started by an earlier process of this node. */
   async #used(): Promise<ReadonlySet<string>> {
     const names = await readdir(this.#attempts).catch(() => []);
     const lists = names.map(async (name) => {

@@ -12,7 +12,7 @@ import { readImageMetadata } from './read-image-metadata.ts';
 export type RunnableImage = ImageManifest & { readonly config: Descriptor };
 
 export interface LayoutImage {
-  /** That of its manifest. */
+  /** The digest of its manifest. */
   readonly name: BlobName;
   readonly bytes: Uint8Array;
   readonly manifest: RunnableImage;
@@ -90,7 +90,7 @@ function withOciType<Part extends Descriptor>(part: Part): Part {
   return { ...part, mediaType: OCI_TYPES[part.mediaType ?? ''] ?? part.mediaType };
 }
 
-/** Registries need not store a layer with addresses. */
+/** Registries need not store foreign layers, which have URLs. */
 async function storedLayers(blobs: LayoutBlobs, { layers }: ImageManifest): Promise<readonly Descriptor[]> {
   const optional = layers.filter(isForeign);
   if (optional.length === 0) return layers;

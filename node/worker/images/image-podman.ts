@@ -16,7 +16,7 @@ import { LeftoverLayers, LOADING } from './leftover-layers.ts';
 
 /**
  * Podman with a storage of its own, so that nothing else removes what jobs use, and nothing is removed that others use.
- * Images in the usual storage of the machine, such as those built there, can be used but are never changed.
+ * Images in the default storage of the machine, such as those built there, can be used but are never changed.
  */
 export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const { folder, temporary } = options;
@@ -75,7 +75,7 @@ async function defaultStorage(options: EngineOptions): Promise<string | null> {
   // A comma separates options.
   if (!found.startsWith('overlay:') || found.includes(',')) return null;
   const root = found.slice('overlay:'.length);
-  // Layers for another program than the system, such as fuse-overlayfs, mark removed files in another way.
+  // Layers for a mount program such as fuse-overlayfs mark removed files differently than the kernel does.
   const hasProgram = await readFile(join(root, 'overlay/.has-mount-program'), 'utf8').catch(() => '');
   return hasProgram.trim() === 'true' ? null : root;
 }

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 
 /** What is known of an image that was pulled for jobs. */
 export interface ImageRecord {
-  /** `credentials`: its registry may refuse it to others, so each job has to show that it may have the image. */
+  /** `credentials`: its registry may refuse it to others, so each job must prove that it has access. */
   readonly access: 'everyone' | 'credentials';
-  /** Under which it was pulled for jobs. None: this is a copy of an image that others have stored. */
+  /** The names under which it was pulled for jobs. Empty if this is a copy of an image that others have stored. */
   readonly names: readonly string[];
 }
 

@@ -3,7 +3,7 @@ import type { ClusterImage, ClusterImages, MirroredImage } from './cluster-image
 
 export interface WantedImage {
   readonly name: string;
-  /** For its registry. */
+  /** The credentials for its registry. */
   readonly credentials: string | null;
 }
 
@@ -16,7 +16,7 @@ export interface ImageSource {
   readonly cluster: ClusterImage | MirroredImage | null;
 }
 
-/** The best first. @throws as `ClusterImages.find` */
+/** Returns the sources in order of preference. @throws as `ClusterImages.find` */
 export function sourcesOf(
   { name, credentials }: WantedImage,
   registry: Pick<ClusterImages, 'find' | 'findMirrored'>,

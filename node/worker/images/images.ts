@@ -47,13 +47,13 @@ export class JobImages {
   readonly #reserved = new Map<string, readonly string[]>();
   readonly #pulls = new SharedTasks();
   readonly #eviction: ImageEviction;
-  /** Who has shown since the start of this node that they may have an image; the keys are ids. */
+  /** By image id, the credentials that the registry has accepted since this node started. */
   readonly #entitled = new Map<string, Set<string | null>>();
   #engine: Promise<ImageEngine> | null = null;
-  /** On whose disks the images are, as far as this is known. */
+  /** The known folders on whose disks the images are stored. */
   #folders: readonly string[];
   #isFreeing = false;
-  /** What the engine said about names, for one version of its storage. */
+  /** Cached results of `inspect`, valid for one version of the engine's storage. */
   #known: { readonly version: string; readonly images: Map<string, StoredImage | null> } | null = null;
 
   constructor(dependencies: JobImagesDependencies, { dataDir }: { readonly dataDir: string }) {
@@ -207,7 +207,7 @@ export class JobImages {
     try {
       await this.#pullWithRoom(engine, source, signal);
     } catch (error) {
-      // What was stopped may have stored the image all the same.
+      // An aborted pull may still have stored the image.
       if (!signal.aborted && !isTimeout(error)) await this.#pending.remove(pending);
       throw error;
     }
@@ -270,13 +270,13 @@ export class JobImages {
     return found;
   }
 
-  /** The job fails if its image is the reason. Otherwise it is tried again, on any machine. */
+  /** The job fails if its image is at fault. Otherwise it is retried, on any machine. */
   #endWithout(error: unknown): AttemptEnd {
     const reason = `its image: ${messageOf(error)}`;
     this.#dependencies.logger.info({ reason }, 'the image of a job could not be prepared');
     if (isDiskFull(error)) return machineUnable(reason);
     if (error instanceof Rejection) return failed(null, reason);
-    // A pull that did not end in time has taken so long that only a few may follow.
+    // A pull that timed out took so long that it must count against the job's few retries.
     return isTimeout(error) ? machineFailed(reason) : preparationFailed(reason);
   }
 }

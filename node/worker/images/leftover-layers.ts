@@ -23,8 +23,8 @@ interface Image {
 }
 
 /**
- * Images that were not pulled or loaded completely, and their layers. Podman keeps them for the next try, but never removes them, which
- * on a full disk is needed most. It removes the layers of an image together with it, so they are made one first.
+ * Removes incompletely pulled or loaded images and their layers. Podman keeps them for the next pull and never removes
+ * them, even on a full disk. It removes layers only together with an image, so an image is created from them first.
  */
 export class LeftoverLayers {
   readonly #call: Call;
@@ -94,7 +94,7 @@ export class LeftoverLayers {
   }
 }
 
-/** A layer after those that it builds on. */
+/** Returns the ancestors of a layer, followed by the layer. */
 function chainOf(last: Layer, layers: readonly Layer[]): readonly Layer[] {
   const before = layers.find(({ id }) => id === last.parent);
   return before === undefined ? [last] : [...chainOf(before, layers), last];

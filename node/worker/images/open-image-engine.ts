@@ -7,8 +7,8 @@ import { openPodman } from './image-podman.ts';
 import { asContainerRoot } from './own-user-namespace.ts';
 
 /**
- * With these, podman uses the user namespace in which it runs, as if it had made it. Otherwise a process would be left that
- * keeps its own one open.
+ * With these, podman uses the user namespace in which it runs, as if it had made it. Otherwise it would leave a process
+ * behind that keeps its own namespace open.
  */
 const ROOTLESS = {
   _CONTAINERS_USERNS_CONFIGURED: 'done',

@@ -22,7 +22,7 @@ const hold: Hold = async ([program = '', ...args]) => {
 let opened: Promise<readonly string[]> | null = null;
 
 /**
- * The beginning of a command that runs the rest as the root of containers, who can mount file systems and has access to all
+ * A command prefix that runs a program as the root user of containers, who can mount file systems and has access to all
  * files of images. Empty for root.
  * @throws Error with what is missing. A later call tries it again
  */
@@ -55,7 +55,7 @@ export async function removeFolder(folder: string): Promise<void> {
   }
 }
 
-/** What this user may not remove is read-only, or belongs to a subordinate id. */
+/** Removes files that are read-only or belong to a subordinate id. */
 async function removeForbidden(folder: string): Promise<void> {
   try {
     removeReadOnly(folder);

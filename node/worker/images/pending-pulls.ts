@@ -11,12 +11,12 @@ interface PendingPull extends Pick<ImageRecord, 'access'> {
   readonly before: string | null;
 }
 
-/** No pull takes longer, also one that podman or docker continues alone. */
+/** The longest time that a pull can take, even if podman or docker continues it in the background. */
 const PULL_MS_MAX = 24 * 60 * 60_000;
 
 /**
- * Pulls whose images may be stored without a record, because podman and docker continue when this node ends or the job is
- * stopped. There is one file for each.
+ * Pulls whose images may be stored without a record, because podman and docker continue when this node ends or the job
+ * is stopped. There is one file for each.
  */
 export class PendingPulls {
   readonly #records: ImageRecords;
@@ -27,7 +27,7 @@ export class PendingPulls {
     this.#folder = folder;
   }
 
-  /** @returns its id, once it is written durably */
+  /** @returns the id of the pull, once its file is durable */
   async add(pull: PendingPull): Promise<string> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     const id = randomUUID();
@@ -35,7 +35,7 @@ export class PendingPulls {
     return id;
   }
 
-  /** Nothing can be stored by it any more without a record. */
+  /** To be called once the pull can no longer store an image without a record. */
   async remove(id: string): Promise<void> {
     await rm(join(this.#folder, id), { force: true });
   }

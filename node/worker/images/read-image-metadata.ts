@@ -14,6 +14,6 @@ export async function readImageMetadata(blobs: Pick<BlobStore, 'open'>, name: Bl
   // A stream that is not read keeps its first bytes in memory.
   const bytes = await concat(stream);
   if (size <= manifestBytes) return bytes;
-  const text = `${formatName(name)} is no manifest or config of an image: it has more than ${manifestBytes} bytes`;
+  const text = `${formatName(name)} is not an image manifest or config: it has more than ${manifestBytes} bytes`;
   throw new Rejection('invalidRequest', text);
 }

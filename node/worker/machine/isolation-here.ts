@@ -7,7 +7,7 @@ const ISOLATION_LEVEL = 2;
 
 /** How the configuration wants jobs to run. */
 export interface WantedIsolation {
-  /** The ways that it allows, with the default first. */
+  /** The allowed isolations, with the default first. */
   readonly isolations: readonly Isolation[];
   /** The user as which jobs run; null for that of the node. */
   readonly jobUser: string | null;
@@ -29,8 +29,8 @@ export function isolationLabels(here: readonly Isolation[]): Readonly<Record<str
 }
 
 /**
- * How a job runs on this machine. The default does not depend on what the machine supports: a job that leaves it open must
- * not run with weaker isolation because a program is missing.
+ * How a job runs on this machine. The default does not depend on what the machine supports: a job that specifies none
+ * must not run with weaker isolation because a program is missing.
  */
 export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Isolation | Obstacle {
   const isolation = isolationOf(spec) ?? defaultOf(allowed);
@@ -38,13 +38,15 @@ export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Iso
   return { kind: 'missing', reason: `this machine allows only the isolation ${allowed.join(', ')}` };
 }
 
-/** Why jobs cannot run. `trying`: it is not known yet whether they can. `outdated`: once the runner process is replaced. */
+/**
+ * Why jobs cannot run. `probing`: the check is still running. `outdated`: they can once the runner process is replaced.
+ */
 export interface Obstacle {
   readonly kind: 'probing' | 'outdated' | 'missing';
   readonly reason: string;
 }
 
-/** What prevents jobs that leave their isolation open, which any runner may get; null if nothing does. */
+/** Why jobs with the default isolation, which any runner may get, cannot run; null if they can. */
 export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): Obstacle | null {
   const isolation = defaultOf(wanted.isolations);
   if (isolation === null) return { kind: 'missing', reason: '--isolation allows only jobs with an image' };
@@ -55,7 +57,7 @@ export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): 
   if (runner.isolations.includes(isolation)) return null;
   const missing = runner.missing[isolation];
   return missing === undefined
-    ? { kind: 'probing', reason: `it is being tried whether jobs can run here with the isolation "${isolation}"` }
+    ? { kind: 'probing', reason: `checking whether jobs can run here with the isolation "${isolation}"` }
     : { kind: 'missing', reason: `jobs cannot run here with the isolation "${isolation}": ${missing}` };
 }
 

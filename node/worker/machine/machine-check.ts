@@ -5,7 +5,7 @@ import { Backoff } from '../../../src/base/backoff.ts';
 import type { RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import type { Assignments } from '../control/control.ts';
 
-/** The pause before a check. It grows with each one, so that a machine that fails again and again gets few jobs. */
+/** The pause before a check. It grows with each one, so that a machine that keeps failing gets few jobs. */
 const PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 60_000;
 /** After this time without a pause, the next one is short again. */
@@ -22,7 +22,7 @@ export interface MachineCheckDependencies {
 }
 
 export interface MachineCheckOptions {
-  /** Whether this machine can write the inputs of jobs and store their outputs, as far as it failed to. */
+  /** Whether this machine can write the inputs of jobs and store their outputs. */
   readonly canStore: () => Promise<boolean>;
   /** The connected runner process, or null if there is none. */
   readonly incarnation: () => Incarnation | null;
@@ -31,8 +31,9 @@ export interface MachineCheckOptions {
 }
 
 /**
- * While this machine's runner is paused because it could not start a job or store its files, it is given a short program
- * from time to time, in the same way as a job. When that starts, and files can be stored, the machine can run jobs again.
+ * While this machine's runner is paused because it could not start a job or store its files, it is given a short
+ * program from time to time, in the same way as a job. When that starts, and files can be stored, the machine can run
+ * jobs again.
  */
 export class MachineCheck {
   readonly #dependencies: MachineCheckDependencies;
@@ -54,12 +55,12 @@ export class MachineCheck {
     const { assignments, logger } = this.#dependencies;
     const reason = assignments.pauseReason();
     if (reason !== null && this.#timer === null && !this.#stopped) {
-      logger.error({ reason }, 'this machine cannot run jobs, and gets none until it can');
+      logger.error({ reason }, 'this machine cannot run jobs; pausing its runner');
       if (performance.now() - this.#resumedAt > BACKOFF_RESET_MS) this.#backoff.reset();
       this.#checkLater();
     }
     if (reason === null && this.#timer !== null) {
-      logger.info('this machine gets jobs again');
+      logger.info('this machine accepts jobs again');
       this.#resumedAt = performance.now();
       this.#clearTimer();
     }

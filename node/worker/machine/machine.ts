@@ -13,7 +13,7 @@ export interface RunnerConfig {
   readonly resources: Readonly<Record<string, number>>;
   readonly devices: readonly Device[];
   readonly labels: Readonly<Record<string, string>>;
-  /** The ways in which jobs may run here. The first one that needs no image is for jobs that do not choose. */
+  /** The allowed isolations. The first one that needs no image is the default. */
   readonly isolations: readonly Isolation[];
   /** A name or number. Null: jobs run as the user of the node. */
   readonly jobUser: string | null;
@@ -35,8 +35,8 @@ export async function machineResources(config: RunnerConfig, dataDir: string): P
 }
 
 /**
- * Whether plain jobs run as root because nobody chose a user for them, so that they can read the data of this node. With
- * `quorate dev` that is expected.
+ * Whether plain jobs run as root because nobody chose a user for them, so that they can read the data of this node.
+ * With `quorate dev` that is expected.
  */
 export function hasRootJobs(
   { mode, runner }: { readonly mode: 'dev' | 'up'; readonly runner: RunnerConfig | null },

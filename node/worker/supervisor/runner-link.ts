@@ -9,7 +9,7 @@ export type Welcome = Extract<FromRunner, { kind: 'welcome' }>;
 
 export interface LinkListener {
   event(event: AttemptEvent): void;
-  /** The runner process has found out which ways to run jobs its machine offers. */
+  /** The runner process has determined which isolations its machine supports. */
   offers(offered: OfferedIsolations): void;
   /** Called once, after the last event. `replaced`: another node process has taken over the runner. */
   closed(why: 'broken' | 'replaced'): void;

@@ -51,7 +51,7 @@ export function spawnRunner(layout: RunnerLayout, options: Partial<RunnerOptions
 export async function killProcess(identity: ProcessIdentity): Promise<void> {
   if (isAlive(identity)) process.kill(identity.pid, 'SIGKILL');
   if (!(await waitForDeath(identity, DEATH_MS))) {
-    throw new Fault('runnerUnavailable', `the runner process ${identity.pid} does not die`);
+    throw new Fault('runnerUnavailable', `the runner process ${identity.pid} did not exit after SIGKILL`);
   }
 }
 

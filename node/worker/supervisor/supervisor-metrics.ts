@@ -18,7 +18,7 @@ export function createSupervisorMetrics(registry: Registry | null): SupervisorMe
   const ended = new Set<string>();
   const attempts: Gauge = new Gauge({
     name: 'quorate_runner_attempts',
-    help: 'Attempts that run on this machine.',
+    help: 'Attempts running on this machine.',
     registers,
     collect(): void {
       attempts.set(running.size);

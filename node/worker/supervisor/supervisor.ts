@@ -264,7 +264,7 @@ class Supervisor implements RunnerSupervisor {
     if (this.#link !== link || this.#state.kind === 'closed') return;
     this.#link = null;
     this.#state = { kind: 'idle' };
-    if (why === 'replaced') this.#logger.error('another node process has taken the runner of this data folder');
+    if (why === 'replaced') this.#logger.error('another node process has taken over the runner of this data folder');
     else void this.#reconnect();
   }
 

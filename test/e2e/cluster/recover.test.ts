@@ -53,7 +53,7 @@ describe('a cluster of three that lost two nodes permanently', () => {
       const { status, body } = await (await old.withToken(null)).readiness();
       return status === 503 && body.missing.some((text) => text.includes('rejoin')) ? body.missing : null;
     });
-    expect(told.join(' ')).toContain(`${leftId} went on as another cluster`);
+    expect(told.join(' ')).toContain(`${leftId} now belongs to another cluster`);
     expect(old.logTail()).toContain('a member belongs to another cluster now');
     expect((await left.api.cluster()).members).toHaveLength(1);
     old.destroy();

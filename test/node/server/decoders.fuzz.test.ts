@@ -263,14 +263,14 @@ describe.each(CODECS)('$name', (codec) => {
     await codec.decode(sample);
   });
 
-  test('of random bytes is a value or an error with a code', async () => {
+  test('decodes random bytes to a value or an error with a code', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), (bytes) => expectTamed(codec, bytes)),
       { numRuns: RUNS },
     );
   });
 
-  test('that was changed is a value or an error with a code', async () => {
+  test('decodes modified bytes to a value or an error with a code', async () => {
     const changes = fc.array(mutation, { minLength: 1, maxLength: 4 });
     await fc.assert(
       fc.asyncProperty(changes, fc.constantFrom('mended', 'as it is'), async (list, checksum) => {
@@ -281,7 +281,7 @@ describe.each(CODECS)('$name', (codec) => {
     );
   });
 
-  test('that is cut at any byte is a value or an error with a code', async () => {
+  test('decodes truncated bytes to a value or an error with a code', async () => {
     for (let bytes = 0; bytes < sample.length; bytes++) await expectTamed(codec, sample.subarray(0, bytes));
   });
 });

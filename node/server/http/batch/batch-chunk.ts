@@ -44,7 +44,7 @@ export function settleLine(line: ChunkLine, outcome: LineOutcome): void {
  * line that it depends on, because proposals are applied in order. If not, it is submitted again once the outcome of
  * that line is known, with the final id of its job. Never rejects: each line gets an outcome.
  *
- * @param earlier settles when all lines above this chunk have their outcomes
+ * @param earlier settles when all lines before this chunk have their outcomes
  */
 export async function submitChunk(
   lines: readonly ChunkLine[],
@@ -69,7 +69,7 @@ export async function submitChunk(
 
 type Refusal = Extract<SubmitResult, { ok: false }>;
 
-/** Whether a line depends on jobs that may not exist yet. */
+/** A line that was refused because it depends on jobs that may not exist yet. */
 interface OpenLine {
   readonly line: ChunkLine;
   readonly refusal: Refusal;

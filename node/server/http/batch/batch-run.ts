@@ -177,13 +177,13 @@ export async function* runBatch(
 
 const TOO_MANY: LineError = {
   kind: 'broken',
-  detail: `a batch holds at most ${LIMITS.batchJobs} jobs; this one and what follows was not taken`,
+  detail: `a batch may have at most ${LIMITS.batchJobs} jobs; this job and the following ones were not submitted`,
 };
 
 const UNREAD: LineError = {
   kind: 'broken',
   detail:
-    'the client has not read the responses, and this node has no memory for more; this job and what follows was not taken: read while you send, or send smaller batches',
+    'the client has not read the responses, and this node has no memory for more; this job and the following ones were not submitted: read while sending, or send smaller batches',
 };
 
 /** The name of an invalid line is kept too, so that lines that refer to it are refused with the reason. */

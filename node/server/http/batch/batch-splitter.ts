@@ -114,8 +114,8 @@ function splitLines(maxTextBytes: number): BatchSplitter {
 }
 
 /**
- * One JSON array; its bracket is the first byte. Only strings and nesting are followed, to see which commas part the
- * elements; whether an element is JSON is for the parser to say.
+ * One JSON array; its bracket is the first byte. Only strings and nesting are followed, to find the commas between
+ * elements; the parser validates each element.
  */
 function splitArray(maxTextBytes: number): BatchSplitter {
   const unfinished = new Unfinished(maxTextBytes);
@@ -173,7 +173,7 @@ function splitArray(maxTextBytes: number): BatchSplitter {
 
   function expectNothingMore(): LineError | null {
     while (at < chunk.length && isSpace(chunk[at] ?? 0)) at += 1;
-    return at === chunk.length ? null : fail('something follows behind the array; it was not read');
+    return at === chunk.length ? null : fail('unexpected data after the array; it was ignored');
   }
 
   return {
@@ -185,7 +185,7 @@ function splitArray(maxTextBytes: number): BatchSplitter {
       phase = 'elements';
     },
     end() {
-      if (phase === 'elements') pendingError = fail('the array is not closed; its last element was not taken');
+      if (phase === 'elements') pendingError = fail('the array is not closed; its last element was not submitted');
     },
     next() {
       if (pendingError !== null) {

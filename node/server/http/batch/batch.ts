@@ -18,7 +18,10 @@ import { handle } from '../requests/route.ts';
 import type { Answer, Route, RouteInput } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 
-/** Jobs that all batches submit at the same time: enough to keep the log busy, and little for others to wait for. */
+/**
+ * Jobs that all batches submit at the same time: enough to keep the log busy, and few enough not to delay other
+ * requests.
+ */
 const JOBS_IN_FLIGHT = 2 * LIMITS.batchChunkJobs;
 
 export interface BatchRouteDependencies {
@@ -36,7 +39,7 @@ export function batchRoutes(dependencies: BatchRouteDependencies): readonly Rout
   return [
     handle(submitBatch, async (input) => {
       if (running >= LIMITS.batchesInFlight) {
-        throw new Rejection('tooManyRequests', 'this node takes no further batch at the moment', {
+        throw new Rejection('tooManyRequests', 'this node has too many batches in progress', {
           limit: { name: 'batchesInFlight', value: LIMITS.batchesInFlight },
         });
       }
@@ -56,7 +59,7 @@ interface BatchParts {
   readonly from: number;
 }
 
-/** How long the ids of lines count from the same base: ids sort by the time at which a job was submitted. */
+/** How long line ids are derived from the same base: ids sort by the time at which a job was submitted. */
 const BASE_MS = 1000;
 
 /** Under an idempotency key each line has the same id, however often it is sent. */

@@ -25,7 +25,7 @@ export class NameBudget {
   /** @throws Rejection `tooManyRequests` */
   take(): void {
     if (this.#left === 0) {
-      throw new Rejection('tooManyRequests', 'ref: this node holds as many names of lines as it can at the moment', {
+      throw new Rejection('tooManyRequests', 'ref: too many refs are in use at this node', {
         field: 'ref',
         limit: { name: 'batchRefs', value: this.#limit },
       });
@@ -91,8 +91,8 @@ export class LineNames {
 
 function unknownRef(name: string, at: number): Rejection {
   const field = `dependsOn[${at}].ref`;
-  const why = 'a line can name only lines above it, so neither itself nor one that depends on it';
-  return new Rejection('unknownRef', `${field}: no line above has the ref ${quoted(name)}; ${why}`, { field });
+  const why = 'a line can refer only to earlier lines';
+  return new Rejection('unknownRef', `${field}: no earlier line has the ref ${quoted(name)}; ${why}`, { field });
 }
 
 function dependencyRefused(name: string, at: number, { refusedAs }: NamedLine): Rejection {

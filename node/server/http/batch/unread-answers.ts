@@ -1,6 +1,6 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
 
-/** What each batch may keep in any case, so that clients that do not read cannot hold up those that do. */
+/** The bytes that each batch may always buffer, so that clients that do not read cannot block those that do. */
 const OWN_BYTES = 2 * 1024 * 1024;
 
 /** The memory that the batches of one node share for answers that their clients have not read yet. */
@@ -22,7 +22,9 @@ export class AnswerMemory {
   }
 }
 
-/** The answers of one batch that its client has not read yet. Many clients send everything before they read anything. */
+/**
+ * The answers of one batch that its client has not read yet. Many clients send everything before they read anything.
+ */
 export class UnreadAnswers {
   readonly #memory: AnswerMemory;
   #bytes = 0;

@@ -13,7 +13,7 @@ const LIMIT_OF = {
 } as const;
 
 /**
- * Counts the requests under way and limits them. Those that need no token have a limit of their own: otherwise anyone
+ * Counts the requests in flight and limits them. Those that need no token have a limit of their own: otherwise anyone
  * could keep out all others with requests that never end.
  */
 export class Admission {
@@ -23,7 +23,7 @@ export class Admission {
     return Object.values(this.#inFlight).reduce((sum, count) => sum + count, 0);
   }
 
-  /** @returns `leave`: what to call at its end */
+  /** @returns `leave`, to be called when the request ends */
   enter(route: Route, headers: IncomingHttpHeaders): { readonly group: Group; readonly leave: () => void } {
     const group = groupOf(route, headers);
     this.#inFlight[group] += 1;
@@ -41,7 +41,7 @@ export class Admission {
     const value = LIMITS[name];
     if (this.#inFlight[group] <= value) return;
     const what = WHAT[group];
-    throw new Rejection('tooManyRequests', `this node has too many ${what} under way`, { limit: { name, value } });
+    throw new Rejection('tooManyRequests', `this node has too many ${what} in progress`, { limit: { name, value } });
   }
 }
 

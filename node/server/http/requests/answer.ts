@@ -47,7 +47,7 @@ export async function sendAnswer(response: ServerResponse, answer: Answer, conte
   }
 }
 
-/** Other statuses have no body in any case, or answer HEAD with the length of what GET sends. */
+/** Other statuses never have a body, or answer HEAD with the length of the GET response. */
 function emptyBodyHeaders(status: number): Headers {
   return status === 201 || status === 202 ? { 'content-length': '0' } : {};
 }
@@ -90,8 +90,8 @@ async function sendPieces(
 }
 
 /**
- * Ends the answer to HEAD. The pieces are begun and left, because that releases what was opened for them; an iteration that
- * never began would keep it.
+ * Ends the answer to HEAD. The iteration is started and then closed, because a generator that never started would not
+ * release its resources.
  */
 async function discardBody(response: ServerResponse, pieces: AsyncIterable<unknown>): Promise<void> {
   response.end();

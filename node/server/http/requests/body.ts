@@ -34,7 +34,7 @@ export function checkMediaType(rule: BodyRule, raw: IncomingMessage): void {
   const accepted = acceptedTypes(rule);
   if (accepted === null || (type === null && accepted.untyped)) return;
   if (type !== null && accepted.types.includes(type)) return;
-  throw new HttpError('unsupportedMediaType', `the Content-Type must be ${accepted.types[0] ?? 'left out'}`);
+  throw new HttpError('unsupportedMediaType', `the Content-Type must be ${accepted.types[0] ?? 'omitted'}`);
 }
 
 function acceptedTypes(rule: BodyRule): { readonly types: readonly string[]; readonly untyped: boolean } | null {
@@ -68,7 +68,7 @@ export async function readBytes(
   return await new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let length = 0;
-    const timer = setTimeout(() => finish(new Fault('timedOut', 'the body did not come in time')), BODY_TOTAL_MS);
+    const timer = setTimeout(() => finish(new Fault('timedOut', 'timed out reading the request body')), BODY_TOTAL_MS);
     function finish(error: Error | null): void {
       clearTimeout(timer);
       raw.off('data', onData).off('end', onEnd).off('error', onLost).off('close', onLost);
@@ -81,7 +81,8 @@ export async function readBytes(
       else chunks.push(chunk);
     }
     const onEnd = (): void => finish(null);
-    const onLost = (): void => finish(new Rejection('invalidRequest', 'the request ended before its body did'));
+    const onLost = (): void =>
+      finish(new Rejection('invalidRequest', 'the connection closed before the body was complete'));
     raw.on('data', onData).on('end', onEnd).on('error', onLost).on('close', onLost);
   });
 }
@@ -91,8 +92,8 @@ function tooLarge(limit: { readonly name: string; readonly value: number }): Rej
 }
 
 /**
- * The body as it arrives. When the loop is left early, the rest is discarded: many clients read the answer only after they
- * have sent everything.
+ * The body as it arrives. When the loop is left early, the rest is discarded: many clients read the answer only after
+ * they have sent everything.
  * @throws Fault `timedOut` when nothing arrives for a while; the request's own error when the client is gone
  */
 export async function* readChunks(raw: IncomingMessage, idleMs: number = BODY_IDLE_MS): AsyncGenerator<Buffer, void> {
@@ -100,7 +101,7 @@ export async function* readChunks(raw: IncomingMessage, idleMs: number = BODY_ID
   let timer: NodeJS.Timeout | null = null;
   try {
     for (;;) {
-      timer = setTimeout(() => raw.destroy(new Fault('timedOut', 'the body stopped coming')), idleMs);
+      timer = setTimeout(() => raw.destroy(new Fault('timedOut', 'the request body stalled')), idleMs);
       const next = await iterator.next();
       clearTimeout(timer);
       if (next.done === true) return;

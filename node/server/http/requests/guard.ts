@@ -6,13 +6,13 @@ import { crossesNetworkInClear, type SecureConnections } from './secure-connecti
 
 /**
  * Prevents other web sites from reaching this node through a visitor's browser, either by a name of theirs that
- * resolves to it (the Host check), or by requests across sites (the Origin check on methods that change something, and on
- * WebSockets).
+ * resolves to it (the Host check), or by requests across sites (the Origin check on methods that change something, and
+ * on WebSockets).
  */
 export interface Guard {
   /**
-   * @throws Rejection `forbidden`; `invalidRequest` for two Host headers, since a proxy may use the other one; HttpError
-   * `badHttp` for a request that should have been encrypted
+   * @throws Rejection `forbidden`; `invalidRequest` for two Host headers, since a proxy may use the other one;
+   *   HttpError `badHttp` for a request that should have been encrypted
    */
   check(request: GuardedRequest): void;
 }
@@ -63,26 +63,26 @@ export function createGuard(options: GuardOptions): Guard {
   return {
     check({ method = 'GET', headers, rawHeaders, socket }) {
       if (options.secure !== null && crossesNetworkInClear(socket)) {
-        throw new HttpError('badHttp', 'this node serves HTTPS: begin its address with https:// instead of http://');
+        throw new HttpError('badHttp', 'this node serves HTTPS: use https:// instead of http://');
       }
       if (hostHeaders(rawHeaders) > 1) {
         throw new Rejection('invalidRequest', 'the request has more than one Host header', { field: 'Host' });
       }
       const host = headers.host?.toLowerCase() ?? '';
       if (!hostAllowed(host)) {
-        throw new Rejection('forbidden', 'the Host header names a host that this node does not answer for', {
+        throw new Rejection('forbidden', 'the Host header names a host that this node does not serve', {
           field: 'Host',
         });
       }
       if (options.allowedOrigins.has(headers.origin ?? '')) return;
-      // A browser opens WebSockets to any site without asking, and does not say by Sec-Fetch-Site from where.
+      // A browser opens WebSockets to any site without asking, and sends no Sec-Fetch-Site with them.
       if (headers.upgrade !== undefined) checkOrigin({ origin: headers.origin }, host);
       else if (!SAFE_METHODS.has(method)) checkOrigin(headers, host);
     },
   };
 }
 
-/** @param rawHeaders names and values in turn */
+/** @param rawHeaders alternating names and values */
 function hostHeaders(rawHeaders: readonly string[]): number {
   let count = 0;
   for (let at = 0; at < rawHeaders.length; at += 2) if (rawHeaders[at]?.toLowerCase() === 'host') count += 1;

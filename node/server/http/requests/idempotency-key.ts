@@ -11,10 +11,14 @@ export function keyOf(headers: IncomingHttpHeaders): string | null {
   if (given === undefined) return null;
   const checked = idempotencyKey.safeParse(given);
   if (checked.success && checked.data !== undefined) return checked.data;
-  throw new Rejection('invalidRequest', `the key must be visible ASCII of at most ${LIMITS.idempotencyKeyLength}`, {
-    field: 'Idempotency-Key',
-    limit: { name: 'idempotencyKeyLength', value: LIMITS.idempotencyKeyLength },
-  });
+  throw new Rejection(
+    'invalidRequest',
+    `the key must be at most ${LIMITS.idempotencyKeyLength} visible ASCII characters`,
+    {
+      field: 'Idempotency-Key',
+      limit: { name: 'idempotencyKeyLength', value: LIMITS.idempotencyKeyLength },
+    },
+  );
 }
 
 /** Distinguishes a repetition of this request from another request with the same key. */

@@ -6,7 +6,7 @@ import { plainAddress } from '../../../platform/net/plain-address.ts';
 import type { RefusedRequest } from '../../identity/access-notes.ts';
 import type { Route } from './route.ts';
 
-/** What the audit log says of a request that failed; null: it was not refused for lack of permission. */
+/** The audit entry for a failed request; null unless it was refused for lack of permission. */
 export function refusedRequest(
   error: unknown,
   { method, path }: Pick<Route, 'method' | 'path'>,

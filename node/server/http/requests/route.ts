@@ -33,18 +33,18 @@ export type Answer<Body = unknown> =
       readonly onError?: (error: unknown) => string;
     };
 
-/** An endpoint with what this node does for it. */
+/** An endpoint with its handler. */
 export type Route = Endpoint & {
   handle(input: RouteInput<unknown, unknown, unknown>): Promise<Answer>;
-  /** Left out: the job API. */
+  /** Absent for the job API. */
   readonly protocol?: RouteProtocol;
 };
 
 /** How clients of another system send their token and read errors. */
 export interface RouteProtocol {
   /**
-   * For the protocol of hosted runners, whose requests have a limit of their own (`hostedRequests`): whether the headers
-   * have a valid token. Other requests count as those without a token.
+   * For the protocol of hosted runners, whose requests have a limit of their own (`hostedRequests`): whether the
+   * headers have a valid token. Other requests count as those without a token.
    */
   isHostedRunner?(headers: IncomingHttpHeaders): boolean;
   /** The token in the Authorization header; null when there is none. @throws Rejection `unauthenticated` */
@@ -61,7 +61,7 @@ export interface ErrorAnswer {
   readonly body: unknown;
 }
 
-/** Binds an endpoint to what it does. The types of the request and of the answer are those of its definition. */
+/** Binds an endpoint to its handler. The types of the request and of the answer are those of its definition. */
 export function handle<
   Params extends z.ZodType,
   Query extends z.ZodType,

@@ -39,7 +39,7 @@ export interface Exchange {
   readonly requestId: string;
 }
 
-/** What is known of the route of a refused request: only its protocol for a path without a route. */
+/** The route of a refused request. For an unknown path only the protocol is known. */
 type RefusedRoute = Partial<Pick<Route, 'method' | 'path'>> & { readonly protocol?: RouteProtocol | undefined };
 
 export interface ServeDependencies {
@@ -172,7 +172,7 @@ export class Serving {
     await this.#dependencies.core.jobTokenAccess.check(identity, own === undefined ? null : namedBy(own, params));
   }
 
-  /** A token that is limited to projects needs the scope in that of what the path names. */
+  /** A token that is limited to projects needs the scope in the project of the object in the path. */
   async #checkProject(route: Route, identity: Identity, params: unknown): Promise<void> {
     const { scope } = route;
     if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
@@ -182,7 +182,7 @@ export class Serving {
 
   #logError(error: unknown, route: RefusedRoute, requestId: string): void {
     const problem = problemOf(error, requestId);
-    // A protocol has errors of its own, which are no faults although the job API does not know them.
+    // A protocol has errors of its own, which are not faults although the job API does not know them.
     const { status } = route.protocol?.errorAnswer(error, problem) ?? problem;
     const fields = { requestId, method: route.method, route: route.path, code: problem.code, status };
     if (isInternal({ status })) this.#dependencies.logger.error({ ...fields, err: error }, 'request failed');
@@ -269,7 +269,7 @@ function checkQuery(route: Route, query: unknown): unknown {
 async function bodyOf(route: Route, raw: IncomingMessage): Promise<unknown> {
   const rule = route.body;
   if (rule === undefined) {
-    // Nobody without a token may make the node wait for a body that it does not need.
+    // An unauthenticated client must not make the node wait for a body that it does not need.
     if (route.scope !== 'public' && hasBody(raw)) await expectEmptyBody(raw);
     return undefined;
   }
@@ -282,7 +282,7 @@ async function bodyOf(route: Route, raw: IncomingMessage): Promise<unknown> {
 /** Some clients send `{}` with every POST. */
 async function expectEmptyBody(raw: IncomingMessage): Promise<void> {
   const text = (await readText(raw, { name: 'bodyBytes', value: LIMITS.bodyBytes })).trim();
-  if (text !== '' && text !== '{}') throw new Rejection('invalidRequest', 'this request takes no body');
+  if (text !== '' && text !== '{}') throw new Rejection('invalidRequest', 'this request must not have a body');
 }
 
 /** Creates a signal only for handlers that use one. */
@@ -312,7 +312,7 @@ class LazyAbort {
   }
 }
 
-const CLIENT_GONE = new Rejection('invalidRequest', 'the client is gone');
+const CLIENT_GONE = new Rejection('invalidRequest', 'the client has disconnected');
 
 function linger(raw: IncomingMessage): void {
   const timer = setTimeout(() => {

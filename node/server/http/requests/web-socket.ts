@@ -12,7 +12,7 @@ interface Upgrade {
 
 const upgrades = new WeakMap<IncomingMessage, Upgrade>();
 
-/** Whether the request is for a WebSocket that this API has. Others are answered as if they did not ask for it. */
+/** Whether the request is for a WebSocket that this API has. Other upgrade requests are treated as plain HTTP. */
 export function isForWebSocket({ url = '', headers }: Pick<IncomingMessage, 'url' | 'headers'>): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket' && /^\/v1\/jobs\/[^/?]+\/exec(\?|$)/.test(url);
 }
@@ -61,7 +61,7 @@ export async function acceptWebSocket(
   });
   const { socket, head } = upgrade;
   return await new Promise((resolve, reject) => {
-    socket.once('close', () => reject(new Rejection('invalidRequest', 'the client is gone')));
+    socket.once('close', () => reject(new Rejection('invalidRequest', 'the client has disconnected')));
     server.handleUpgrade(request, socket, head, resolve);
   });
 }

@@ -47,7 +47,7 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
 /** Refuses an announced size before a byte is read. The store limits the actual bytes. */
 function checkAnnounced(bytes: number): void {
   if (bytes <= LIMITS.blobBytes) return;
-  throw new Rejection('tooLarge', `a blob holds at most ${LIMITS.blobBytes} bytes`, {
+  throw new Rejection('tooLarge', `a blob may have at most ${LIMITS.blobBytes} bytes`, {
     limit: { name: 'blobBytes', value: LIMITS.blobBytes },
   });
 }
@@ -86,7 +86,7 @@ export async function bytesOf(
 function isUnmodified(headers: IncomingHttpHeaders, etag: string): boolean {
   const precondition = checkPreconditions(headers, etag);
   if (precondition === 'failed') {
-    throw new HttpError('preconditionFailed', `If-Match names another file; this one is ${etag}`, { etag });
+    throw new HttpError('preconditionFailed', `If-Match does not match; the ETag is ${etag}`, { etag });
   }
   return precondition === 'notModified';
 }

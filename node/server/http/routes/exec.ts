@@ -22,9 +22,9 @@ import { handle, type Route } from '../requests/route.ts';
 import { acceptWebSocket } from '../requests/web-socket.ts';
 import { closeWhenSilent, messagesOf, send, untilReceived, type WebSocketMessage } from './web-socket-messages.ts';
 
-/** Of a message of a client: a command with its arguments, or a part of the input. */
+/** The maximum size of a client's message: a command with its arguments, or a part of the input. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
-/** How long a client may take until it names its command. */
+/** How long a client may take to send its command. */
 export const START_MS = 10_000;
 /** Input that the process has not accepted yet. Above it, no more is read from a client. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
@@ -77,9 +77,10 @@ export function execRoutes(core: Core): readonly Route[] {
 /** @throws Rejection `invalidRequest`; Fault `timedOut` */
 async function readStart(messages: AsyncGenerator<WebSocketMessage, void>) {
   const first = await withTimeout(messages.next(), START_MS);
-  if (first === TIMED_OUT) throw new Fault('timedOut', 'the client did not name its command in time');
+  if (first === TIMED_OUT) throw new Fault('timedOut', 'the client did not send its command in time');
   const { value } = first;
-  if (value?.kind !== 'text') throw new Rejection('invalidRequest', 'the first message must be the start, in JSON');
+  if (value?.kind !== 'text')
+    throw new Rejection('invalidRequest', 'the first message must be the start message, in JSON');
   return checkInput(execStart, parseJson(value.text));
 }
 
@@ -122,7 +123,8 @@ async function connect(
 }
 
 /**
- * Input waits for the process, but other messages do not wait for input: a process may read only after the client has read.
+ * Input waits for the process, but other messages do not wait for input: a process may read only after the client has
+ * read.
  * @throws Rejection `invalidRequest`
  */
 async function forwardInput(
@@ -189,7 +191,7 @@ function answer(socket: WebSocket, message: ExecAnswer): Promise<void> {
   return send(socket, JSON.stringify(message), UNSENT_BYTES_MAX);
 }
 
-/** Output that a client is ready for. Browsers receive everything that arrives, however slowly a page uses it. */
+/** Flow control for the output to a client. Browsers receive everything that arrives, however slowly a page uses it. */
 class Window {
   #bytes: number;
   #wake: () => void = () => {};

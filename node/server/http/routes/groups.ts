@@ -26,7 +26,7 @@ export function groupRoutes(core: Core): readonly Route[] {
 /** @throws Rejection `invalidRequest` for a spec that names another group */
 function inGroup(spec: JobSpec, group: GroupId): JobSpec {
   if (spec.group !== undefined && spec.group !== group) {
-    throw new Rejection('invalidRequest', 'group: the path names another one', { field: 'group' });
+    throw new Rejection('invalidRequest', 'group: differs from the group in the path', { field: 'group' });
   }
   return { ...spec, group };
 }

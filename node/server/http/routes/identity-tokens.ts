@@ -12,7 +12,7 @@ import { handle, json, type Route } from '../requests/route.ts';
 export function identityTokenRoutes(core: Core): readonly Route[] {
   const { identities } = core;
   return [
-    // Anyone may ask, so no other member is asked for it.
+    // The route is public, so it must not cause requests to other members.
     handle(listLogins, async () => json(await core.state.read('stale', loginsOf))),
     handle(createIdentityToken, async ({ body, identity }) => json(await identities.issue(identity, body.audience))),
     handle(getOpenIdConfiguration, async () => json(identities.configuration())),

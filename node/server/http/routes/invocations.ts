@@ -14,7 +14,7 @@ export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): 
       const { events } = await core.state.read(query.consistency, (state) => findInvocation(state, id));
       const [first, ...others] = events.packs.map(({ blob }) => parseName(blob));
       const open = (name: ReturnType<typeof parseName>) =>
-        blobs.open(name).catch(throwGone('the events of this build'));
+        blobs.open(name).catch(throwGone('the event log of this build'));
       // The first blob is opened before the answer begins, so that a missing one can still be answered with a status.
       const begun = first === undefined ? null : await open(first);
       async function* pieces(): AsyncGenerator<Uint8Array, void> {

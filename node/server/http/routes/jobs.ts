@@ -53,7 +53,7 @@ export async function submitOne(
 ): Promise<Answer<JobView>> {
   const item = { spec, idempotency: idempotencyOf(headers, spec), ...(keyScope === 'group' && { keyScope }) };
   const [result] = await core.jobs.submit(identity, [item]);
-  if (result === undefined) throw new Error('the core gave no answer to a submission');
+  if (result === undefined) throw new Error('the core returned no result for a submission');
   if (!result.ok) throw toRejection(result);
   const job = result.existed ? await readKept(core, result.id) : await readBack(core, result.id);
   return {
@@ -80,8 +80,8 @@ async function readKept(core: Core, id: JobId): Promise<JobView> {
     return await core.jobs.get(id, 'linearizable');
   } catch (error) {
     if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
-    const what = `the job ${id}, which was submitted under this key, has ended and is purged`;
-    throw new Rejection('gone', `${what}; to run it once more, submit it under another key`, {
+    const what = `the job ${id}, which was submitted under this key, has ended and was purged`;
+    throw new Rejection('gone', `${what}; to run it again, submit it with another key`, {
       field: 'Idempotency-Key',
     });
   }

@@ -41,7 +41,7 @@ function resumePosition({ headers }: Pick<RouteInput<unknown, unknown, unknown>,
   if (id === undefined || id === '') return {};
   const [, attempt, stdout, stderr] = /^([1-9]\d{0,14})\.(\d{1,15})\.(\d{1,15})$/.exec(String(id)) ?? [];
   if (attempt === undefined) {
-    throw new Rejection('invalidRequest', 'Last-Event-ID: that is no id of an event of a log', {
+    throw new Rejection('invalidRequest', 'Last-Event-ID must be the id of a log event', {
       field: 'last-event-id',
     });
   }

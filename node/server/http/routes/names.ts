@@ -28,10 +28,10 @@ export interface NameDependencies {
 
 /** Files and folders that are read before other work of this thread continues, such as consensus. */
 const ENTRIES_PER_TURN = 1000;
-/** Sizes of blobs that are asked for concurrently. */
+/** The number of blobs whose sizes are queried concurrently. */
 const CONCURRENT_STATS = 16;
 
-/** Names for content. What only lists them is in their definition. */
+/** Routes of content names. Listing needs no handler: its endpoint defines the answer. */
 export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly Route[] {
   const uses = new NameUses(core.state, logger);
   return [

@@ -20,7 +20,7 @@ const STEPS_PER_TURN = 1000;
 
 /** The outputs of jobs, listed from their trees and read as blobs, at any node. */
 export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
-  const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(throwGone('what the job left'));
+  const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(throwGone('an output of the job'));
   // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
   const left: OutputBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
   return [listRoute(core, left), readRoute(core, left)];
@@ -60,7 +60,7 @@ function readRoute(core: Core, blobs: OutputBlobs): Route {
   });
 }
 
-/** Null: it left nothing. @throws Rejection `notFound` when the job had no such attempt */
+/** Null if the attempt has no outputs. @throws Rejection `notFound` when the job had no such attempt */
 function outputsOf(job: JobView, wanted: number | undefined): Outputs | null {
   if (wanted === undefined) return job.attempts.at(-1)?.outputs ?? null;
   const found = job.attempts.find((one) => one.attempt === wanted);
@@ -87,13 +87,13 @@ async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0
 
 /** Reads only the folders on the path. @throws Rejection `notFound` unless it is a file */
 async function findFile({ folders }: OutputBlobs, outputs: Outputs | null, path: string): Promise<FileNode> {
-  if (outputs === null) throw new Rejection('notFound', 'the job left nothing');
+  if (outputs === null) throw new Rejection('notFound', 'the job has no outputs');
   let folder: BlobName = parseName(outputs.rootDigest);
   const names = path.split('/');
   const last = names.pop();
   for (const name of names) {
     const next = (await folders.get(folder)).directories.find((one) => one.name === name);
-    if (next === undefined) throw new Rejection('notFound', `there is no folder of ${path} in what the job left`);
+    if (next === undefined) throw new Rejection('notFound', `the outputs of the job have no parent folder of ${path}`);
     folder = next.digest;
   }
   const { files, directories, symlinks } = await folders.get(folder);
@@ -102,7 +102,7 @@ async function findFile({ folders }: OutputBlobs, outputs: Outputs | null, path:
   const link = symlinks.find(({ name }) => name === last);
   if (link !== undefined) throw new Rejection('notFound', `${path} is a symbolic link to ${link.target}`);
   if (directories.some(({ name }) => name === last)) throw new Rejection('notFound', `${path} is a folder`);
-  throw new Rejection('notFound', `there is no ${path} in what the job left`);
+  throw new Rejection('notFound', `there is no ${path} in the outputs of the job`);
 }
 
 function asTar(blobs: OutputBlobs, outputs: Outputs | null, id: JobId): Answer<never> {

@@ -10,14 +10,14 @@ export type Precondition = 'holds' | 'notModified' | 'failed';
 export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): Precondition {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   if (match !== undefined && !names(match, etag)) return 'failed';
-  // Comparing for a cache, the mark of a weak tag does not matter: a proxy that compresses adds it.
+  // If-None-Match uses weak comparison: a compressing proxy marks the tag as weak.
   if (noneMatch !== undefined && names(noneMatch.replaceAll('W/"', '"'), etag)) return 'notModified';
   return 'holds';
 }
 
 /**
- * The range to send. One that continues a download of another file, as `If-Range` shows, is ignored: the client then gets
- * the whole file instead of a part that does not fit.
+ * The range to send. One that continues a download of another file, as `If-Range` shows, is ignored: the client then
+ * gets the whole file instead of a part that does not fit.
  */
 export function rangeOf({ range, 'if-range': ifRange }: IncomingHttpHeaders, etag: string): string | undefined {
   return ifRange === undefined || ifRange === etag ? range : undefined;

@@ -2,7 +2,7 @@ import { allows, type Identity, type Scope } from '../../../../src/access/auth.t
 import { allowsIn } from '../../../../src/access/grants.ts';
 import type { Sees } from '../../../../src/access/grants.ts';
 
-/** What limits a list to the projects of a token; nothing for a token with the scope in the whole cluster. */
+/** The filter that limits a list to the projects of a token; empty for a token with the scope in the whole cluster. */
 export function projectFilter(identity: Identity, scope: Scope): { readonly sees?: Sees } {
   return allows(identity.scopes, scope) ? {} : { sees: (project) => allowsIn(identity, scope, project) };
 }

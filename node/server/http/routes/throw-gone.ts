@@ -1,12 +1,14 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 
-/** For blobs that once existed. @param what is missing. @throws Rejection `gone` instead of `notFound` */
+/**
+ * For blobs that once existed. @param what names the missing content. @throws Rejection `gone` instead of `notFound`
+ */
 export function throwGone(what: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
     throw new Rejection(
       'gone',
-      `${what} is gone: there was no room for it any more, or the nodes that have it are away`,
+      `${what} is gone: it was evicted to free space, or the nodes that have it are unreachable`,
     );
   };
 }

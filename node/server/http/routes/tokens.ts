@@ -22,7 +22,7 @@ export function tokenRoutes(core: Core): readonly Route[] {
         });
       }
       if (runners === undefined && rights === 0) {
-        throw new Rejection('invalidRequest', 'scopes: a token needs at least one, or a grant', { field: 'scopes' });
+        throw new Rejection('invalidRequest', 'scopes: a token needs at least one scope or grant', { field: 'scopes' });
       }
       expectNarrowing(identity, scopes);
       const request = { name, scopes, grants, ttlMs: ttl, ...(runners && { runners }) };
@@ -54,6 +54,6 @@ export function tokenRoutes(core: Core): readonly Route[] {
 function expectNarrowing(identity: Identity, scopes: readonly Scope[]): void {
   const wider = scopes.find((wanted) => !allows(identity.scopes, wanted));
   if (wider !== undefined) {
-    throw new Rejection('forbidden', `a token without the scope ${wider} cannot give it`, { field: 'scopes' });
+    throw new Rejection('forbidden', `a token without the scope ${wider} cannot grant it`, { field: 'scopes' });
   }
 }

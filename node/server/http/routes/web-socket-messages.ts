@@ -44,9 +44,9 @@ interface SilenceOptions {
 
 /**
  * Cuts the connection of a client that answers no ping for a while. Browsers and libraries answer by themselves, unless
- * their program is stopped. When the network is gone without a word, TCP usually finds out earlier, because the pings are
+ * their program is stopped. If the network fails silently, TCP usually detects it earlier, because the pings are
  * not acknowledged; it does not if a proxy keeps the connection open.
- * @returns what stops it
+ * @returns a function that stops the pings
  */
 export function closeWhenSilent(socket: WebSocket, { pingMs, silentMs }: SilenceOptions): () => void {
   let unanswered = 0;

@@ -22,7 +22,7 @@ import { toEntry } from './audit-record.ts';
 export interface AuditQuery {
   readonly filter: AuditFilter;
   readonly limit: number;
-  /** Its numbers are those of the last entries that the caller has. Null: it has none. */
+  /** The numbers of the last entries that the caller has received; null for the first page. */
   readonly cursor: AuditPosition | null;
 }
 
@@ -33,7 +33,7 @@ export interface AuditItem {
 }
 
 export interface AuditLogTimes {
-  /** Followers look for new entries at most once in this time. */
+  /** Followers check for new entries at most once in this time. */
   readonly gatherMs: number;
   readonly aliveMs: number;
 }
@@ -45,7 +45,7 @@ const LAST_STEP = 512;
 
 type Order = 'newestFirst' | 'oldestFirst';
 
-/** Those of entries, without the first. */
+/** A range of entry numbers that excludes `after`. */
 interface Numbers {
   readonly after: number;
   readonly through: number;

@@ -26,7 +26,7 @@ export class JobTokenAccess {
     const { job } = principal;
     if (job === undefined) return;
     if (named === null || !(await this.#isOwn(job, named))) {
-      throw new Rejection('forbidden', 'the token of a job is good for its own children and groups only');
+      throw new Rejection('forbidden', 'the token of a job is valid only for its own children and groups');
     }
   }
 

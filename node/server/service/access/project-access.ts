@@ -15,7 +15,7 @@ export type InProject =
   | { readonly kind: 'schedule'; readonly name: string }
   | { readonly kind: 'build'; readonly id: string };
 
-/** What tokens that are limited to projects may reach. */
+/** Checks the access of tokens that are limited to projects. */
 export class ProjectAccess {
   readonly #replica: Pick<Replica, 'state' | 'barrier'>;
   readonly #jobs: Pick<JobStore, 'get'>;
@@ -29,8 +29,8 @@ export class ProjectAccess {
   }
 
   /**
-   * @throws Rejection `forbidden` without the scope in the project. What is in a project of which the caller may read
-   *   nothing is refused as if it did not exist
+   * @throws Rejection `forbidden` without the scope in the project. An object in a project that the caller cannot read
+   *   is reported as not found
    */
   async check(identity: Identity, scope: Scope, target: InProject): Promise<void> {
     const project = await this.#findProject(target);
@@ -39,7 +39,7 @@ export class ProjectAccess {
     throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${project}`);
   }
 
-  /** @throws Rejection as for everybody, when it does not exist */
+  /** @throws the usual Rejection if the object does not exist */
   async #findProject(target: InProject): Promise<string> {
     // Only the project of a schedule can change.
     const known = target.kind === 'schedule' ? null : await this.#projectOf(target).catch(() => null);
@@ -69,7 +69,7 @@ export class ProjectAccess {
   }
 }
 
-/** The same as for what does not exist. */
+/** The same error as for an object that does not exist. */
 function unknown(target: InProject): Rejection {
   switch (target.kind) {
     case 'job':

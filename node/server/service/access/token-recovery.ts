@@ -13,7 +13,7 @@ export interface RecoveryRequest {
   /** SHA-256 of the secret part, hex. */
   readonly hash: string;
   readonly at: Timestamp;
-  /** By the key of the node, which only those can read who can read its data folder. */
+  /** Made with the key of the node, which requires read access to its data folder. */
   readonly signature: string;
 }
 
@@ -35,7 +35,7 @@ export class TokenRecovery {
     this.#parts = dependencies;
   }
 
-  /** @throws Rejection `unauthenticated` without a valid signature of this node from just now */
+  /** @throws Rejection `unauthenticated` without a valid, recent signature of this node */
   async recover({ principal }: Identity, { signature, ...request }: RecoveryRequest): Promise<void> {
     const { id, hash, at } = request;
     const isNew = Math.abs(this.#parts.now() - at) < LIMITS.clockDifferenceMs;

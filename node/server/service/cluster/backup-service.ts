@@ -22,13 +22,13 @@ export class BackupService {
 
   /** Contains everything that was acknowledged before the call. @throws Fault `overloaded`, `noLeader` */
   async make(): Promise<AsyncIterable<Uint8Array>> {
-    if (this.#state === 'streaming') throw new Fault('overloaded', 'another backup is being made at this node');
+    if (this.#state === 'streaming') throw new Fault('overloaded', 'another backup is in progress at this node');
     await this.#parts.replica.barrier();
     return this.#stream();
   }
 
   async *#stream(): AsyncGenerator<Uint8Array, void> {
-    if (this.#state === 'streaming') throw new Fault('overloaded', 'another backup is being made at this node');
+    if (this.#state === 'streaming') throw new Fault('overloaded', 'another backup is in progress at this node');
     this.#state = 'streaming';
     try {
       yield* this.#bytes();

@@ -61,8 +61,8 @@ export function describeCluster(sources: ClusterSources): ClusterView {
 }
 
 /**
- * What a node can still say that has removed itself: who the others are. It no longer hears from them, so it must not
- * report them as dead.
+ * The view of a node that has removed itself, which lists only the other members. It no longer hears from them, so it
+ * must not report them as dead.
  */
 export function withoutSelf(view: ClusterView): ClusterView {
   const others = view.members.filter(({ id }) => id !== view.node);
@@ -85,7 +85,7 @@ function clocksOf({ self, positions, now, monotonic }: ClusterSources): Readonly
   return new Map([[self, now], ...others]);
 }
 
-/** None for a cluster of one member, such as that of a developer: its log has said it. */
+/** None for a cluster of one member, such as that of a developer: its log already has a warning. */
 function rootJobsAdvice({ self, rootJobs, positions }: ClusterSources): AdviceView[] {
   const others = [...positions].flatMap(([id, position]) => (position.rootJobs ? [id] : []));
   const members = [...(rootJobs ? [self] : []), ...others];

@@ -24,7 +24,7 @@ export function faultTolerance({ configuration, isAlive }: MemberPicture): numbe
   return Math.max(0, quorumMargin(configuration, isAlive));
 }
 
-/** Warnings for people, the most serious first. There are none for a cluster of one member, which is intended. */
+/** Warnings for operators, the most serious first. There are none for a cluster of one member, which is intended. */
 export function clusterWarnings(picture: MemberPicture): readonly WarningView[] {
   return [
     ...quorumWarnings(picture),
@@ -42,11 +42,11 @@ function quorumWarnings({ configuration, isAlive }: MemberPicture): WarningView[
   const living = voters.filter(isAlive).length;
   const count = `${living} of ${voters.length} voters ${living === 1 ? 'is' : 'are'} alive`;
   if (margin < 0) {
-    const detail = `${count}, which is no majority: nothing is taken until ${-margin} more ${margin === -1 ? 'is' : 'are'} back`;
+    const detail = `${count}, which is not a majority: no changes are accepted until ${-margin} more ${margin === -1 ? 'is' : 'are'} back`;
     return [{ code: 'quorumLost', detail, member: null }];
   }
   if (margin > 0 || voters.length + learners.length === 1) return [];
-  const detail = `${count}: if one more fails, nothing is taken any more; bring voters back or add nodes`;
+  const detail = `${count}: if one more fails, the cluster stops accepting changes; bring voters back or add nodes`;
   return [{ code: 'quorumAtRisk', detail, member: null }];
 }
 
@@ -64,11 +64,11 @@ function voterWarnings({ configuration, isAlive }: MemberPicture): WarningView[]
   const dead = voters.filter((node) => !isAlive(node));
   const warnings: WarningView[] = dead.map((node) => ({
     code: 'voterUnreachable',
-    detail: `the voter ${node} is not heard of: start it again, or remove it`,
+    detail: `the voter ${node} is unreachable: restart or remove it`,
     member: node,
   }));
   if (voters.length >= 4 && voters.length % 2 === 0) {
-    const detail = `${voters.length} voters survive no more failures than ${voters.length - 1}: add one, or demote one`;
+    const detail = `${voters.length} voters tolerate no more failures than ${voters.length - 1}: add one, or demote one`;
     warnings.push({ code: 'evenVoters', detail, member: null });
   }
   return warnings;
@@ -104,6 +104,6 @@ function runnerWarnings({ pausedRunners }: MemberPicture): WarningView[] {
 function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {
   if (!isHeldByParents()) return [];
   const detail =
-    'every runner is full of jobs whose children are not final, and queued jobs find no room: if these jobs wait for their children, nothing goes on; cancel some, and give such jobs no processor';
+    'every runner is full of jobs whose children are not final, and no queued job fits: if these jobs wait for their children, they are deadlocked; cancel some, and request no CPU for such jobs';
   return [{ code: 'heldByParents', detail, member: null }];
 }

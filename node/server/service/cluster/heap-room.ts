@@ -40,7 +40,7 @@ export class HeapRoom {
       const percent = Math.round(share * 100);
       throw new Fault(
         'overloaded',
-        `the node ${node} uses ${percent} % of the memory that it may: it takes jobs again when others have ended`,
+        `the node ${node} uses ${percent} % of its memory limit: it accepts jobs again when others have ended`,
       );
     }
   }

@@ -64,7 +64,7 @@ export class MemberService {
     if (this.#configuration.voters.includes(id)) await this.#requireSafe({ kind: 'demote', node: id }, mode);
     await this.#setDesiredRole(identity, id, 'learner');
     if (mode === 'force') await this.#force(id, 'learner');
-    await this.#settled(`${id} votes still`, () => !isVoter(this.#configuration, id));
+    await this.#settled(`${id} is still a voter`, () => !isVoter(this.#configuration, id));
   }
 
   /** Removes a member once its blobs are on other nodes, unless forced. @throws as `setRole` */
@@ -85,7 +85,7 @@ export class MemberService {
     if (left === 0) return;
     throw new Fault(
       'timedOut',
-      `${id} hands over its blobs first, and ${left} are not at other nodes yet: ask again in a while, or with --force`,
+      `${id} must hand over its blobs first, and ${left} are not on other nodes yet: try again later, or use --force`,
     );
   }
 
@@ -93,7 +93,7 @@ export class MemberService {
     const { replica, self } = this.#parts;
     await this.#setDesiredRole(identity, id, 'leave');
     if (mode === 'force') await this.#force(id, 'none');
-    await this.#settled(`${id} is a member still`, () => {
+    await this.#settled(`${id} is still a member`, () => {
       if (membersOf(this.#configuration).has(id)) return false;
       // A node does not receive entries after its own removal.
       return id === self || !replica.state.nodes.has(id);
@@ -101,7 +101,7 @@ export class MemberService {
   }
 
   /**
-   * Resolves once the member leads.
+   * Resolves once the member is the leader.
    * @throws Rejection `notFound`, `notVoter`, `memberUnreachable`, `memberBehind`; Fault `timedOut`
    */
   async transfer(identity: Identity, to: NodeId): Promise<void> {
@@ -109,7 +109,10 @@ export class MemberService {
     await this.#requireMember(to);
     const { replica } = this.#parts;
     if (!this.#configuration.voters.includes(to)) {
-      throw new Rejection('notVoter', `${to} does not vote, so it cannot lead: quorate cluster add ${to}`);
+      throw new Rejection(
+        'notVoter',
+        `${to} is not a voter, so it cannot become the leader: quorate cluster add ${to}`,
+      );
     }
     if (replica.leader === to) return;
     requireReady(await this.#parts.inquiry.report(), to);
@@ -119,8 +122,8 @@ export class MemberService {
       this.#times.transferMs,
       this.#times.pollMs,
       () => {
-        const now = replica.leader === null ? 'no leader is known' : `${replica.leader} leads`;
-        return `the transfer to ${to} did not come about in time: ${now}`;
+        const now = replica.leader === null ? 'no leader is known' : `${replica.leader} is the leader`;
+        return `the transfer to ${to} did not complete in time: ${now}`;
       },
     );
   }
@@ -135,7 +138,7 @@ export class MemberService {
     requireReady(report, id);
     this.#requireRoom(report);
     await this.#setDesiredRole(identity, id, 'voter');
-    await this.#settled(`${id} does not vote yet`, () => this.#configuration.voters.includes(id));
+    await this.#settled(`${id} is not a voter yet`, () => this.#configuration.voters.includes(id));
   }
 
   /** There is also room when a dead voter can be replaced. */
@@ -147,7 +150,7 @@ export class MemberService {
     if (voters.length < wanted || living.length < voters.length) return;
     throw new Rejection(
       'enoughVoters',
-      `${voters.length} nodes vote, as many as wanted, and all are alive: raise the number (quorate cluster set --voters), or demote one first`,
+      `the cluster already has the configured ${voters.length} voters, and all are alive: increase the number (quorate cluster set --voters), or demote one first`,
     );
   }
 
@@ -157,7 +160,7 @@ export class MemberService {
     const report = await inquiry.report();
     const margin = marginAfter(this.#configuration, change, (voter) => isAlive(report, replica.leader, voter));
     if (margin === null) {
-      throw new Rejection('invalidChange', 'the last voter must stay: let another node join and vote first');
+      throw new Rejection('invalidChange', 'the last voter cannot be removed or demoted: add another voter first');
     }
     if (margin >= 0) return;
     throw new Rejection(
@@ -197,7 +200,7 @@ export class MemberService {
 
   #settled(timeoutMessage: string, isDone: () => boolean): Promise<void> {
     return waitFor(isDone, this.#times.changeMs, this.#times.pollMs, () => {
-      return `${timeoutMessage}; the request is stored, and the leader carries it out as soon as it is safe`;
+      return `${timeoutMessage}; the request is stored, and the leader applies it as soon as it is safe`;
     });
   }
 }
@@ -224,7 +227,7 @@ function isAlive(report: MemberReport, leader: NodeId | null, id: NodeId): boole
 function requireReady(report: MemberReport, id: NodeId): void {
   const member = report.members.find((reported) => reported.id === id);
   if (member?.isAlive !== true) {
-    throw new Rejection('memberUnreachable', `the leader does not hear of ${id}: start it, or look at its network`);
+    throw new Rejection('memberUnreachable', `the leader cannot reach ${id}: start it, or check its network`);
   }
   if (member.isCaughtUp) return;
   const behind = report.lastIndex - member.matchIndex;

@@ -63,7 +63,7 @@ export class QuorumWatch {
     for (const [key, { code, member }] of this.#reported) {
       if (now.has(key)) continue;
       this.#reported.delete(key);
-      this.#parts.logger.info({ code, member }, 'a warning about the cluster is over');
+      this.#parts.logger.info({ code, member }, 'a cluster warning is resolved');
     }
   }
 }

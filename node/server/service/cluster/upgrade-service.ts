@@ -34,7 +34,8 @@ export class UpgradeService {
 
   /**
    * Resolves once the cluster has the highest level that this program supports.
-   * @throws Rejection `forbidden`, `needsUpgrade`, `memberUnreachable`, `changeInProgress`; Fault `noLeader`, `timedOut`
+   * @throws Rejection `forbidden`, `needsUpgrade`, `memberUnreachable`, `changeInProgress`; Fault `noLeader`,
+   *   `timedOut`
    */
   async upgrade(identity: Identity, upgrader: Pick<Upgrader, 'raise'>): Promise<void> {
     requireScope(identity);
@@ -78,7 +79,7 @@ export class UpgradeService {
     try {
       await dispatch(network, leader, { kind: 'raiseLevel' }, RAISE_MS);
     } catch (error) {
-      // A leader of an older version. What is left to do is found below: the members that are too old.
+      // A leader of an older version. The caller then reports the members that are too old.
       if (!isUnknownRequest(error)) throw error;
     }
   }

@@ -46,10 +46,7 @@ export class ExecService {
     expectWithinLimits(identity, job);
     const { attempt, runner } = currentAttempt(job);
     if (replica.state.runners.get(runner)?.hosted !== undefined) {
-      throw new Rejection(
-        'notSupported',
-        'the runner of this job is no member of the cluster and starts no commands in jobs',
-      );
+      throw new Rejection('notSupported', 'this job runs on a hosted runner, which cannot run commands in jobs');
     }
     // The command itself may contain secrets.
     const noted = { action: 'execInJob', kind: 'job', objects: [id], project: job.plan.project };
@@ -69,7 +66,10 @@ export class ExecService {
 function expectWithinLimits(identity: Identity, { limits, plan }: Job): void {
   const grants = submissionGrants(identity, plan.project);
   if (grants === null || (limits !== undefined && grants.some((grant) => areWithin(grant, limits)))) return;
-  throw new Rejection('forbidden', 'this job may do more than the jobs of this token, so no command can be run in it');
+  throw new Rejection(
+    'forbidden',
+    'this job has more permissions than jobs submitted with this token, so the token cannot run commands in it',
+  );
 }
 
 function currentAttempt(job: Job): LiveAttempt {

@@ -6,7 +6,7 @@ import { collectedMetrics } from '../../observability/collected-metrics.ts';
 
 const LATENCY_BUCKETS = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.3, 1, 3, 10, 60, 600];
 
-/** Clients make up names of queues, and each one would add a series to the monitoring. */
+/** Clients choose the names of queues, and each one would add a series to the monitoring. */
 export const QUEUE_SERIES = 1000;
 
 /** Metrics of the queue by the state of this node. Times are those of the leader, from entry to entry. */
@@ -62,7 +62,9 @@ export class JobMetrics {
   }
 }
 
-/** The lengths to report. The empty name, which no queue has, stands for all queues that have no series of their own. */
+/**
+ * The lengths to report. The empty name, which no queue has, stands for all queues that have no series of their own.
+ */
 function queueLengths(state: ClusterState): ReadonlyMap<string, number> {
   const lengths = [...queuedByQueue(state)].map(([name, { size }]) => ({ name, size, isSet: state.queues.has(name) }));
   if (lengths.length > QUEUE_SERIES) {

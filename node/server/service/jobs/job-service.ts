@@ -123,19 +123,19 @@ export class JobService {
     const job = await this.#jobs.find(result.id);
     const field = 'Idempotency-Key';
     if (job === null) {
-      const message = `the job ${result.id}, which was made of this line under the key, has ended and is purged`;
+      const message = `the job ${result.id}, which was created from this line with the same key, has ended and was purged`;
       return { ok: false, code: 'gone', message, field };
     }
     // If the job has another id than planned, the ids that it depends on differ as well, so the specs cannot be
     // compared.
     if (result.id !== item.id || isSameSubmission(job, item.spec)) return result;
-    const message = `line ${item.batch.line} was another job when the batch was sent under this key before`;
+    const message = `line ${item.batch.line} differs from the earlier batch with the same key`;
     return { ok: false, code: 'idempotencyConflict', message, field };
   }
 
   /**
-   * Submits the jobs again that were refused because a job that they depend on became final just before: then its end is
-   * in the database. The next dependency may end in the same moment, so this is repeated as long as further ends are
+   * Submits the jobs again that were refused because a job that they depend on became final just before: then its end
+   * is in the database. The next dependency may end in the same moment, so this is repeated as long as further ends are
    * found. What was refused had no effect, so that its id may be proposed again.
    */
   async #submitLate(
@@ -282,7 +282,7 @@ export class JobService {
     await this.#replica.barrier();
     const job = await this.#jobs.get(id);
     const hasChildren = mode === 'any' && this.#replica.state.relations.childrenOf(id).size > 0;
-    if (isFinal(job) && !hasChildren) throw new Rejection('alreadyFinal', `the job is ${job.state} already`);
+    if (isFinal(job) && !hasChildren) throw new Rejection('alreadyFinal', `the job is already ${job.state}`);
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'cancel', job: id, mode }]));
     return toJobView(await this.#jobs.get(id));
   }
@@ -340,7 +340,7 @@ function submitResult(result: CommandResult, id: JobId): SubmitResult {
 }
 
 /**
- * Whether a job was made of the spec that was sent. The cluster adds the isolation to one that leaves it open, and for a
+ * Whether a job was created from the spec that was sent. The cluster adds the isolation if the spec has none, and for a
  * token that is limited to projects also the project, the priority and the pools.
  */
 function isSameSubmission(job: Job, sent: JobSpec): boolean {

@@ -13,13 +13,13 @@ export class JobWatch {
     }
   }
 
-  /** Called after a snapshot replaced the state: every caller looks again. */
+  /** Called after a snapshot replaced the state: every caller checks again. */
   restored(): void {
     for (const id of this.#emitter.eventNames()) this.#emitter.emit(id, null);
   }
 
   /**
-   * Calls `check` now and at every change until it returns a value. Undefined: look again at the next change.
+   * Calls `check` now and at every change until it returns a value. Undefined means waiting for the next change.
    * @returns null once the signal is aborted
    */
   async until<Found>(

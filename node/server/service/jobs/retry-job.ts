@@ -23,7 +23,7 @@ export async function retryJob({ replica, jobs }: RetryDependencies, by: Princip
   for (let conflicts = 0; ; conflicts += 1) {
     const record = await jobs.get(id);
     if (!isFinal(record))
-      throw new Rejection('wrongState', `the job is ${record.state}: only a final one is tried again`);
+      throw new Rejection('wrongState', `the job is ${record.state}: only a final job can be retried`);
     const hasOutcomes = levelOf(replica.state) >= RETRY_WITH_DEPENDENCIES;
     const outcomes = hasOutcomes ? { outcomes: await outcomesFor(record, { replica, jobs }) } : {};
     const results = await replica.propose(by, [{ kind: 'retry', job: id, record, ...outcomes }]);

@@ -35,7 +35,7 @@ export interface ScheduleServiceDependencies {
   readonly now: () => Timestamp;
 }
 
-/** How many next times are shown of one schedule. */
+/** How many upcoming times are shown for one schedule. */
 const NEXT_TIMES = 5;
 
 export class ScheduleService {

@@ -127,7 +127,7 @@ function offsetsOf({ stdout, stderr }: LogOffsets): LogOffsets {
   return { stdout, stderr };
 }
 
-/** The error of the machine says more than that the log is not archived. */
+/** The error of the machine is more informative than `NotArchived`. */
 function moreSpecific(before: unknown, error: unknown): unknown {
   return before === null || before instanceof NotArchived ? error : before;
 }

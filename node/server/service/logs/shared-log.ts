@@ -43,7 +43,7 @@ export class SharedLog {
   leave(): 'read' | 'empty' {
     this.#readers -= 1;
     if (this.#readers > 0) return 'read';
-    this.#abandoned.abort(new Error('nobody reads this log any more'));
+    this.#abandoned.abort(new Error('this log has no more readers'));
     for (const step of this.#steps.values()) this.#parts.cache.delete(step);
     return 'empty';
   }

@@ -61,7 +61,7 @@ afterAll(async () => {
   await rm(sharedFolder, { recursive: true, force: true });
 });
 
-test('bytes go through the thread and back, whole and in parts, of any size', async () => {
+test('bytes of any size round-trip through the thread, whole and in ranges', async () => {
   const blobs = await start(await tempFolder());
   for (const size of [0, 1, 256 * 1024, 5 * MIB + 17]) {
     const bytes = sample(size, size);
@@ -79,7 +79,7 @@ test('bytes go through the thread and back, whole and in parts, of any size', as
   expect(await blobs.missing([nameOf(sample(1, 1)), nowhere])).toEqual([nowhere]);
 });
 
-test('errors come through with their codes; those of the source as they were', async () => {
+test('errors keep their codes, and errors of the source are rethrown unchanged', async () => {
   const name = nameOf(Buffer.from('something'));
   const wrong = blobs.put(name, chunksOf(Buffer.from('other')));
   await expect(wrong).rejects.toMatchObject({ name: 'Rejection', code: 'hashMismatch' });
@@ -92,7 +92,7 @@ test('errors come through with their codes; those of the source as they were', a
   await expect(blobs.put(name, stalling())).rejects.toBe(mine);
 });
 
-test('a put that is refused leaves its source, though that never ends', async () => {
+test('a refused put closes its source, even one that never ends', async () => {
   let left = false;
   async function* endless() {
     try {
@@ -152,7 +152,7 @@ test('reading a damaged blob fails, and its file is moved to quarantine', async 
   expect((await blobs.figures()).damaged).toBe(1);
 });
 
-test('a file is taken', async () => {
+test('a file is stored', async () => {
   const folder = await tempFolder();
   const bytes = sample(1, 1000);
   await writeFile(join(folder, 'log'), bytes);

@@ -45,7 +45,7 @@ describe('caches', () => {
     expect(core.proposed).toEqual([]);
   });
 
-  it('are removed in the order of their last use, and no images', async () => {
+  it('are removed in the order of their last use, and images are kept', async () => {
     const { core, trim } = setUp([
       ['a', 60],
       ['b', 30],

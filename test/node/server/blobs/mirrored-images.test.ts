@@ -52,14 +52,14 @@ describe('a manifest of another registry', () => {
     expect(read).toEqual([LIMITS.manifestBytes]);
   });
 
-  it('is answered before its tag is remembered', async () => {
+  it('is returned before its tag is recorded', async () => {
     const { mirror, proposed } = mirrorWith({ propose: () => new Promise(() => {}) });
     const answers = await Promise.all([mirror.manifest(REPOSITORY, '1'), mirror.manifest(REPOSITORY, '1')]);
     expect(answers.map(({ bytes }) => bytes)).toEqual([MANIFEST, MANIFEST]);
     expect(proposed).toHaveLength(1);
   });
 
-  it('leaves room for other names for content', async () => {
+  it('leaves room for other content names', async () => {
     const { mirror, replica, proposed } = mirrorWith();
     await mirror.manifest(REPOSITORY, '1');
     Object.defineProperty(replica.state.names, 'size', { value: LIMITS.contentNames / 2 });

@@ -134,7 +134,7 @@ describe('the trees that are needed', () => {
     expect([followed.updates, followed.looked]).toEqual([1, []]);
   });
 
-  it('include what names stand for, until the last name is gone', async () => {
+  it('include named content until its last name is deleted', async () => {
     const followed = new FollowedFeed();
     const named = (content: 'tree' | 'blob', digest: string, ...parts: string[]) =>
       ({ space: 's', project: 'p', name: 'n', content, digest, parts }) as never;

@@ -15,7 +15,7 @@ const WRONG = (members: string) => ({ kind: 'minority', members: ids(members), m
 const undecided = (...groups: string[]) => ({ kind: 'undecided', tables: ['job'], groups: groups.map(ids) });
 
 describe('the comparison of digests', () => {
-  it('finds nothing wrong while those who answered agree, however few', () => {
+  it('reports no difference while the responding members agree, however few', () => {
     expect(compare({ a: '1', b: '1', c: '1', x: '1' }, 'abc')).toEqual({ kind: 'equal' });
     expect(compare({ a: '1' }, 'abc')).toEqual({ kind: 'equal' });
     expect(compare({}, 'abc')).toEqual({ kind: 'equal' });
@@ -28,7 +28,7 @@ describe('the comparison of digests', () => {
     expect(compare({ a: '1', x: '2' }, 'a')).toEqual(WRONG('x'));
   });
 
-  it('blames nobody without a majority of all voters, whether they answered or not', () => {
+  it('blames no member without a majority of all voters, whether they responded or not', () => {
     expect(compare({ a: '1', b: '2' }, 'ab')).toEqual(undecided('a', 'b'));
     expect(compare({ a: '1', b: '2', c: '3' }, 'abc')).toEqual(undecided('a', 'b', 'c'));
     expect(compare({ a: '1', b: '1', c: '2' }, 'abcde')).toEqual(undecided('ab', 'c'));
@@ -40,7 +40,7 @@ describe('the comparison of digests', () => {
     expect(compare({ a: '1', b: '1', c: '2' }, 'abc', 'abc')).toEqual(WRONG('c'));
   });
 
-  it('takes a table that only one member has for a difference', () => {
+  it('treats a table that only one member has as a difference', () => {
     const configuration = { voters: ids('ab'), outgoing: [], learners: [], learnersNext: [] };
     const digests = new Map([
       ['a' as NodeId, { job: '1' }],

@@ -52,7 +52,7 @@ async function takenPort(): Promise<{ readonly port: number; release(): Promise<
 }
 
 describe('the configuration of a node', () => {
-  it('is whole when nothing is said', async () => {
+  it('is complete with only the defaults', async () => {
     expect(await load()).toEqual({
       bulk: { host: '127.0.0.1', port: 8753 },
       exec: 'allowed',
@@ -86,7 +86,7 @@ describe('the configuration of a node', () => {
     });
   });
 
-  it('takes flags before the environment before the file', async () => {
+  it('prefers flags to the environment, and the environment to the file', async () => {
     const file = await configFile({ cpu: 1, memory: '1GiB', http: '127.0.0.1:1', labels: { from: 'file' } });
     const env = { QUORATE_CPU: '2', QUORATE_HTTP: '127.0.0.1:2', QUORATE_LABEL: 'from=env,zone=a' };
     const config = await load({ file, env, flags: { http: '127.0.0.1:3' } });
@@ -94,7 +94,7 @@ describe('the configuration of a node', () => {
     expect(config.runner).toMatchObject({ cpu: 2, memoryBytes: 2 ** 30, labels: { from: 'env', zone: 'a' } });
   });
 
-  it('takes every setting from the environment as from flags and from a file', async () => {
+  it('reads every setting equally from the environment, flags and a file', async () => {
     const texts = {
       data,
       http: '127.0.0.1:1',
@@ -153,13 +153,13 @@ describe('the configuration of a node', () => {
     expect((await load({ file: await configFile({ runner: false }) })).runner).toBeNull();
   });
 
-  it('knows a variable for each flag', () => {
+  it('has a variable for each flag', () => {
     expect(SETTING_NAMES.map(variableOf)).toContain('QUORATE_RUNNER_LOST_AFTER');
     expect(new Set(SETTING_NAMES.map(variableOf)).size).toBe(SETTING_NAMES.length);
     expect(Object.values(FLAG_OF).every((flag) => flag.startsWith('--'))).toBe(true);
   });
 
-  it('leaves alone what others put into the environment, and empty variables', async () => {
+  it('ignores unrelated and empty variables', async () => {
     const env = {
       QUORATE_URL: 'http://x',
       QUORATE_TOKEN: 't',
@@ -170,14 +170,14 @@ describe('the configuration of a node', () => {
     expect(await load({ env })).toEqual(await load());
   });
 
-  it('reads a join token from a file, so that it need not stand in the arguments', async () => {
+  it('reads a join token from a file, so that it need not be in the arguments', async () => {
     const path = join(temp.path, 'join.token');
     await writeFile(path, 'qj1_secret\n');
     expect((await load({ flags: { join: [`@${path}`] } })).join).toEqual(['qj1_secret']);
     await expect(load({ flags: { join: [`@${path}.gone`] } })).rejects.toMatchObject({ code: 'invalidRequest' });
   });
 
-  it('stretches the time until a runner is lost with its lease', async () => {
+  it('scales the time until a runner is lost with its lease', async () => {
     const { timing } = await load({ flags: { runnerLease: '20s' } });
     expect(timing).toMatchObject({ leaseMs: 20_000, lostAfterMs: 30_000 });
   });
@@ -188,7 +188,7 @@ describe('the configuration of a node', () => {
     expect((await load({ mode: 'up', flags: { killJobs: true } })).onStop).toBe('killJobs');
   });
 
-  it('puts data where XDG wants state when no folder is given', () => {
+  it('uses the XDG state folder when no folder is given', () => {
     expect(defaultDataDir({ XDG_STATE_HOME: '/var/state' })).toBe('/var/state/quorate');
     expect(defaultDataDir({ XDG_STATE_HOME: 'relative' })).toBe(join(homedir(), '.local/state/quorate'));
     expect(defaultDataDir({})).toBe(join(homedir(), '.local/state/quorate'));
@@ -196,7 +196,7 @@ describe('the configuration of a node', () => {
 });
 
 describe('a node that was started before', () => {
-  it('comes up where it was when nothing else is said', async () => {
+  it('uses its previous addresses by default', async () => {
     await lastStart({ http: '127.0.0.1:4001', p2p: '0.0.0.0:4002', grpc: null });
     expect(await load()).toMatchObject({
       http: { host: '127.0.0.1', port: 4001 },
@@ -205,14 +205,14 @@ describe('a node that was started before', () => {
     });
   });
 
-  it('goes where a flag, a variable or the file says, whatever was before', async () => {
+  it('prefers a flag, a variable or the file to its previous addresses', async () => {
     await lastStart({ http: '127.0.0.1:4001', p2p: '127.0.0.1:4002', grpc: '127.0.0.1:4003' });
     const file = await configFile({ grpc: '127.0.0.1:5003' });
     const config = await load({ flags: { http: '127.0.0.1:5001' }, env: { QUORATE_P2P: '127.0.0.1:5002' }, file });
     expect([config.http.port, config.p2p.port, config.grpc.port]).toEqual([5001, 5002, 5003]);
   });
 
-  it('takes the same port again when any will do, and any other when that is taken', async () => {
+  it('reuses its previous port for port 0, and picks another if that is in use', async () => {
     const taken = await takenPort();
     const http = `127.0.0.1:${taken.port}`;
     await lastStart({ http, p2p: '127.0.0.1:4002', grpc: null });
@@ -222,14 +222,14 @@ describe('a node that was started before', () => {
     expect((await load({ flags: { http: '[::1]:0' } })).http).toEqual({ host: '::1', port: 0 });
   });
 
-  it('is not started on a guess when its file is damaged', async () => {
+  it('refuses to start when its node file is damaged', async () => {
     await mkdir(data);
     await writeFile(join(data, 'node.json'), '{"half":');
     await expect(load()).rejects.toMatchObject({ name: 'Fault', code: 'corrupt' });
   });
 });
 
-describe('a wrong setting', () => {
+describe('an invalid setting', () => {
   it.each([
     [{ http: 'localhost' }, '--http', /HOST:PORT/],
     [{ p2p: '1.2.3.4:99999' }, '--p2p', /65535/],
@@ -246,7 +246,7 @@ describe('a wrong setting', () => {
     [{ runnerLease: '-1s' }, '--runner-lease', /duration/],
     [{ labels: { 'bad name!': 'x' } }, '--label', /./],
     [{ bootstrap: true, join: ['qj1_x'] }, '--bootstrap', /one of them/],
-    [{ http: '127.0.0.1:9', p2p: '127.0.0.1:9' }, '--p2p', /two addresses/],
+    [{ http: '127.0.0.1:9', p2p: '127.0.0.1:9' }, '--p2p', /different addresses/],
     [{ httpTlsKey: '/nowhere' }, '--http-tls-cert', /must be set together/],
     [{ httpTlsCert: '/nowhere', httpTlsKey: '/nowhere' }, '--http-tls-cert', /cannot be read/],
     [{ grpcTlsCert: '/nowhere' }, '--grpc-tls-key', /must be set together/],
@@ -255,7 +255,7 @@ describe('a wrong setting', () => {
     [{ heartbeat: '200ms' }, '--election', /3 times/],
     [{ tick: '160ms' }, '--tick', /longer/],
     [{ runnerLease: '5s', runnerLostAfter: '5s' }, '--runner-lost-after', /longer/],
-  ])('%j is refused at its flag', async (flags, field, message) => {
+  ])('%j is refused with the name of its flag', async (flags, field, message) => {
     const error = await load({ flags }).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ name: 'Rejection', code: 'invalidRequest', details: { field } });
     expect((error as Error).message).toMatch(message);
@@ -269,7 +269,7 @@ describe('a wrong setting', () => {
     expect([http, p2p, grpc].map(({ port }) => port)).toEqual([1, 2, 3]);
   });
 
-  it('is refused at its variable', async () => {
+  it('is refused with the name of its variable', async () => {
     await expect(load({ env: { QUORATE_HTTP: 'x' } })).rejects.toMatchObject({ details: { field: 'QUORATE_HTTP' } });
     await expect(load({ env: { QUORATE_LABEL: 'x' } })).rejects.toMatchObject({ details: { field: 'QUORATE_LABEL' } });
     await expect(load({ env: { QUORATE_BOOTSTRAP: 'maybe' } })).rejects.toThrow(
@@ -287,7 +287,7 @@ describe('a wrong setting', () => {
     await expect(load({ file: await configFile(text) })).rejects.toThrow(message);
   });
 
-  it('is a file that is not there or cannot be read', async () => {
+  it('is reported for a file that is missing or unreadable', async () => {
     await expect(load({ file: join(temp.path, 'gone.json') })).rejects.toThrow(/gone\.json does not exist/);
     await expect(load({ env: { QUORATE_CONFIG: temp.path } })).rejects.toMatchObject({ code: 'invalidRequest' });
     const unreadable = await configFile({});
@@ -302,13 +302,13 @@ describe('a node without authentication', () => {
     await expect(call).rejects.toMatchObject({ code: 'forbidden', details: { field: '--http' } });
   });
 
-  it('does not go on listening for others where a start with authentication did', async () => {
+  it('refuses the public address of an earlier start with authentication', async () => {
     await lastStart({ http: '0.0.0.0:8750', p2p: '127.0.0.1:1', grpc: null });
     await expect(load({ mode: 'dev' })).rejects.toMatchObject({ code: 'forbidden' });
     expect((await load({ mode: 'up' })).http.host).toBe('0.0.0.0');
   });
 
-  it('joins nobody', async () => {
+  it('cannot join a cluster', async () => {
     await expect(load({ mode: 'dev', flags: { join: ['qj1_x'] } })).rejects.toMatchObject({ code: 'invalidRequest' });
   });
 });

@@ -20,7 +20,7 @@ it.each(['android', 'abi=x,env.S=1', 'a,env.S=', 'a,env.S=1,2', 'a,env.S=1,env.S
 );
 
 it.each([
-  [{ devices: ['a,env.S=1,env.T=2', 'b,env.T=2,env.S=1'] }, 'must have other variables for each device'],
+  [{ devices: ['a,env.S=1,env.T=2', 'b,env.T=2,env.S=1'] }, 'must have different variables for each device'],
   [{ devices: [`a,env.S=${'x'.repeat(1024)}`] }, '(deviceLength)'],
   [{ devices: Array.from({ length: 65 }, (_, at) => `a,env.S=${at}`) }, 'at most 64 devices'],
   [{ resources: { license: 'many' } }, '--resource license must be a positive number'],

@@ -39,11 +39,11 @@ describe('a cron line', () => {
     ['0 0 0 13 * */5', ['2026-03-13T00:00:00Z', '2026-09-13T00:00:00Z']],
     ['0 0 1-31/2 * MON', ['2026-03-02T00:00:00Z', '2026-03-03T00:00:00Z']],
     ['0 0 0 3 * TUE 2026', ['2026-03-03T00:00:00Z', '2026-03-10T00:00:00Z']],
-  ])('%s has its times, behind the moment that is asked for', (cron, expected) => {
+  ])('%s yields its times after a given moment', (cron, expected) => {
     expect(times(cron, 'UTC', '2026-03-01T00:00:00Z', 2)).toEqual(expected);
   });
 
-  it('is of a time zone, also when the clocks change', () => {
+  it('follows its time zone, also across daylight saving changes', () => {
     // 02:30 is not there on the 29th of March: it fires at the first moment that is.
     expect(times('30 2 * * *', 'Europe/Stockholm', '2026-03-28T00:00:00Z', 3)).toEqual([
       '2026-03-28T01:30:00Z',
@@ -66,7 +66,7 @@ describe('a cron line', () => {
     expect(times('*/30 2 * * *', 'Europe/Stockholm', '2026-03-28T12:00:00Z', 1)).toEqual(['2026-03-30T00:00:00Z']);
   });
 
-  it('tells its last time up to a moment, that moment included', () => {
+  it('returns its last time at or before a moment', () => {
     const line = lines.read('*/10 * * * *', 'UTC');
     expect(line.last(at('2026-03-01T00:19:59Z'))).toBe(at('2026-03-01T00:10:00Z'));
     expect(line.last(at('2026-03-01T00:20:00Z'))).toBe(at('2026-03-01T00:20:00Z'));

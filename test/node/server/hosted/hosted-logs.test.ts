@@ -94,7 +94,7 @@ describe('the log of a hosted runner', () => {
     expect([logs.sizes(KEY).stdout, logs.cuts(KEY).size]).toEqual([14, 0]);
   });
 
-  it('is cut at the limit, and says so', async () => {
+  it('is truncated at the limit, and reports that', async () => {
     const { open, start } = await setUp(6);
     const logs = open('a');
     await start(logs);
@@ -105,7 +105,7 @@ describe('the log of a hosted runner', () => {
     expect([logs.sizes(KEY).stdout, [...logs.cuts(KEY)]]).toEqual([6, [['stdout', 'at 6 bytes']]]);
   });
 
-  it('has nothing twice when the runner sends it again after a restart of the node', async () => {
+  it('has no duplicates when the runner resends it after a restart of the node', async () => {
     const { open, start } = await setUp();
     const before = open('a');
     await start(before);

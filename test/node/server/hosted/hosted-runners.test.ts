@@ -57,7 +57,7 @@ async function setUp(silenceMs = REGISTRATION.hosted.silenceMs) {
 }
 
 describe('a node with hosted runners', () => {
-  it('gives a runner its job, which another node may see started and ended', async () => {
+  it('assigns a job to a runner, whose start and end another node may receive', async () => {
     const { replica, nodes, submitted } = await setUp();
     submitted(1);
     const job = await nodes[0].nextJob(AT, 0, NEVER);
@@ -69,7 +69,7 @@ describe('a node with hosted runners', () => {
     expect(replica.job(1)).toMatchObject({ state: 'failed', past: [{ exitCode: 3, startedAt: replica.at }] });
   });
 
-  it('says at the end of a job which outputs were cut, and why', async () => {
+  it('reports at the end of a job which outputs were truncated, and why', async () => {
     const { replica, nodes, submitted, parts } = await setUp();
     submitted(1);
     await nodes[0].nextJob(AT, 0, NEVER);
@@ -80,7 +80,7 @@ describe('a node with hosted runners', () => {
     expect(end).not.toHaveProperty('silent');
   });
 
-  it('writes nothing to the log for a runner that asks in vain', async () => {
+  it('writes nothing to the log when there is no job for a runner', async () => {
     const { replica, nodes } = await setUp();
     const { index } = replica;
     await nodes[1].register(REGISTRATION);
@@ -98,7 +98,7 @@ describe('a node with hosted runners', () => {
     expect(new Set(jobs.map((job) => job?.id))).toEqual(new Set([jobId(1), jobId(2)]));
   });
 
-  it('looks once for all runners with the same labels until something changes', async () => {
+  it('searches once for all runners with the same labels until something changes', async () => {
     const { replica, nodes, submitted } = await setUp();
     const [node] = nodes;
     const ids = ['hosted-2', 'hosted-3'] as NodeId[];
@@ -199,7 +199,7 @@ describe('the leases of hosted runners', () => {
     expect(await hear(1)).toBe(false);
   });
 
-  it('end when no node has heard from the runner for as long as its registration says', async () => {
+  it('end when no node has heard from the runner for its registered timeout', async () => {
     const { replica, pass } = await lead();
     await pass(SILENCE_MS);
     expect(replica.state.runners.get(H1)?.state).toBe('ready');
@@ -219,7 +219,7 @@ describe('the leases of hosted runners', () => {
     });
   });
 
-  it('end for a job that the runner has forgotten, and last while it reports about the job', async () => {
+  it('end for a job that the runner has forgotten, and last while it reports on the job', async () => {
     const { replica, nodes, pass, renew } = await lead();
     await nodes[0].started({ job: jobId(1), attempt: 1, incarnation: I1 });
     for (let n = 0; n < 3; n += 1) {

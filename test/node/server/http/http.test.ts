@@ -30,7 +30,7 @@ describe('paths outside the table', () => {
     ['PATCH', '/v1/tokens/some', 'DELETE'],
     ['POST', `/v1/blobs/sha256/${'a'.repeat(64)}`, 'GET, HEAD, PUT'],
     ['OPTIONS', '/v1/jobs', 'GET, HEAD, POST'],
-  ])('answers 405 to %s %s and tells what is allowed', async (method, path, allow) => {
+  ])('answers 405 to %s %s and lists the allowed methods', async (method, path, allow) => {
     const { ask } = await serve();
     const answer = await ask(method, path);
     expect(answer.status).toBe(405);
@@ -38,7 +38,7 @@ describe('paths outside the table', () => {
     expect(answer.problem().code).toBe('methodNotAllowed');
   });
 
-  it('answers 404 to a path with a part that no id is as long as', async () => {
+  it('answers 404 to a path with a segment longer than any id', async () => {
     const { ask, logged } = await serve();
     const answer = await ask('GET', `/v1/jobs/${'a'.repeat(5000)}`);
     expect(answer.problem()).toMatchObject({ status: 404, code: 'notFound' });
@@ -73,7 +73,7 @@ describe('HEAD', () => {
   });
 });
 
-describe('a body of another kind than the expected one', () => {
+describe('a body of an unexpected type', () => {
   it.each([null, 5, 'text', [null]])('is refused by every endpoint: %j', async (json) => {
     const { ask } = await serve();
     for (const { method, path, body } of ENDPOINTS) {
@@ -84,7 +84,7 @@ describe('a body of another kind than the expected one', () => {
   });
 });
 
-describe('what is not HTTP', () => {
+describe('malformed HTTP', () => {
   it('is answered with a problem and closed', async () => {
     const { port } = await serve();
     const answer = await sendRaw(port, 'nonsense\r\n\r\n');
@@ -99,7 +99,7 @@ describe('what is not HTTP', () => {
     expect(answer).toContain('"name":"httpHeaderBytes"');
   });
 
-  it('is answered with nothing in the middle of another answer', async () => {
+  it('gets no response in the middle of another response', async () => {
     const { port } = await serve();
     const head = `POST /v1/jobs/batch HTTP/1.1\r\nhost: 127.0.0.1:${port}\r\ntransfer-encoding: chunked\r\n\r\n`;
     const line = '{"command":["true"]}\n';
@@ -117,7 +117,7 @@ describe('what is not HTTP', () => {
     expect(answer).not.toContain('badHttp');
   });
 
-  it('is answered with nothing while an answer to a whole request before it is under way', async () => {
+  it('gets no response while an earlier complete request is being answered', async () => {
     const core = new FakeCore();
     const release = Promise.withResolvers<void>();
     const asked = Promise.withResolvers<void>();
@@ -140,14 +140,14 @@ describe('what is not HTTP', () => {
     expect(answer).toBe('');
   });
 
-  it('tells the code of a request without a Host', async () => {
+  it('returns an error code for a request without a Host', async () => {
     const { port } = await serve();
     const answer = await sendRaw(port, 'GET /healthz HTTP/1.1\r\nconnection: close\r\n\r\n');
     expect(answer).toMatch(/^HTTP\/1.1 403 /);
     expect(answer).toContain('"code":"forbidden"');
   });
 
-  it('gets no answer for the Host of nobody', async () => {
+  it('is not served for an unknown Host', async () => {
     const { port } = await serve();
     const answer = await sendRaw(port, 'GET /v1/jobs HTTP/1.1\r\nhost:\r\nconnection: close\r\n\r\n');
     expect(answer).toMatch(/^HTTP\/1.1 403 /);
@@ -157,8 +157,8 @@ describe('what is not HTTP', () => {
 /** Many requests on few connections, so that the test needs few descriptors. */
 const SOCKETS = 16;
 
-describe('requests under way', () => {
-  it('are bounded: one more is refused with the limit, health is still told', async () => {
+describe('requests in flight', () => {
+  it('are limited: one more is refused with the limit, and health checks still succeed', async () => {
     const core = new FakeCore();
     const release = Promise.withResolvers<void>();
     let waiting = 0;
@@ -194,7 +194,7 @@ describe('requests under way', () => {
 });
 
 describe('requests without a token', () => {
-  it('have a limit of their own, so that they keep out nobody else', async () => {
+  it('have their own limit, so that they cannot block others', async () => {
     const { ask, open, registry } = await serve();
     const headers = { 'content-type': 'application/json', 'content-length': '100' };
     // None of them ever sends its body.
@@ -209,7 +209,7 @@ describe('requests without a token', () => {
     for (const call of held) call.destroy();
   });
 
-  it('are not waited for when they announce a body that is too large, or that nobody needs', async () => {
+  it('are not waited for when they announce an oversized or unneeded body', async () => {
     const { open } = await serve();
     const statusOf = async (method: string, path: string, length: number) => {
       const headers = { 'content-type': 'application/json', 'content-length': String(length) };
@@ -225,7 +225,7 @@ describe('requests without a token', () => {
 });
 
 describe('starting', () => {
-  it('tells which address is in use', async () => {
+  it('reports which address is in use', async () => {
     const { port } = await serve();
     await expect(serve(new FakeCore(), { address: { host: '127.0.0.1', port } })).rejects.toMatchObject({
       code: 'conflict',
@@ -233,7 +233,7 @@ describe('starting', () => {
     });
   });
 
-  it('tells that a name is not known', async () => {
+  it('reports an unknown host name', async () => {
     const address = { host: 'no-such-name.invalid', port: 0 };
     await expect(serve(new FakeCore(), { address })).rejects.toMatchObject({
       code: 'invalidRequest',
@@ -241,7 +241,7 @@ describe('starting', () => {
     });
   });
 
-  it('tells the port that it picked', async () => {
+  it('reports the port that it picked', async () => {
     const { server } = await serve();
     expect(server.address.host).toBe('127.0.0.1');
     expect(server.address.port).toBeGreaterThan(0);

@@ -63,13 +63,13 @@ describe('a node with a certificate', () => {
     expect(JSON.stringify(core.calls)).toContain(script);
   });
 
-  it('answers for the names in its certificate, and for no others', async () => {
+  it('serves only the names in its certificate', async () => {
     const { port } = await serveSecure();
     expect((await ask(`https://127.0.0.1:${port}/healthz`, { host: `node-1.test:${port}` })).status).toBe(200);
     expect((await ask(`https://127.0.0.1:${port}/healthz`, { host: `node-2.test:${port}` })).status).toBe(403);
   });
 
-  it('tells clients a URL whose name its certificate is valid for', async () => {
+  it('reports a URL whose name its certificate is valid for', async () => {
     const address = { host: '127.0.0.2', port: 0 };
     const named = await serveSecure({ address, allowedHosts: ['other.test', 'node-1.test'] });
     expect(named.server.url).toBe(`https://node-1.test:${named.port}`);
@@ -81,7 +81,7 @@ describe('a node with a certificate', () => {
     expect(nameless.server.url).toBe(`https://127.0.0.2:${nameless.port}`);
   });
 
-  it('refuses HTTP from other machines and says what to write', () => {
+  it('refuses HTTP from other machines and suggests HTTPS', () => {
     const secure = { isValidFor: () => false };
     const guard = createGuard({ boundHost: '10.0.0.1', boundPort: 1, allowedHosts: [], allowedOrigins, secure });
     const from = (remoteAddress: string) => {
@@ -99,7 +99,7 @@ describe('a node with a certificate', () => {
 describe('a node that other machines can reach', () => {
   const address = { host: '0.0.0.0', port: 0 };
 
-  it('logs once what to do while it has no certificate', async () => {
+  it('logs one warning while it has no certificate', async () => {
     const warnings = (text: string) => text.match(/not encrypted.*--http-tls-cert/g);
     expect(warnings((await serve(new FakeCore(), { address })).logged())).toHaveLength(1);
     expect(warnings((await serveSecure({ address })).logged())).toBeNull();
@@ -131,7 +131,7 @@ describe('connections', () => {
     await handshake(port, second);
   });
 
-  it('end when their client is gone, whatever it has sent', async () => {
+  it('end when their client disconnects, whatever it has sent', async () => {
     const { port, server } = await listen(tls);
     (await handshake(port, tls)).destroy();
     const silent = connectTcp(port, '127.0.0.1');

@@ -18,14 +18,14 @@ describe('the OpenAPI document', () => {
     expect(await validate(described)).toEqual({ valid: true });
   });
 
-  it('would not be with a mistake in it', async () => {
+  it('is invalid with a deliberate mistake', async () => {
     const { info: _, ...withoutInfo } = described;
     expect(await validate(withoutInfo)).toMatchObject({ valid: false });
     const paths = { '/v1/jobs': { get: { responses: { 200: { schema: {} } } } } };
     expect(await validate({ ...described, paths })).toMatchObject({ valid: false });
   });
 
-  it('says in each of its schemas what that consists of', () => {
+  it('describes the structure of each schema', () => {
     const { schemas } = described.components;
     expect(Object.keys(schemas).toSorted()).toMatchInlineSnapshot(`
       [
@@ -78,7 +78,7 @@ describe('the OpenAPI document', () => {
     ['GET', '/v1/secrets', undefined, 200],
     ['GET', '/readyz', undefined, 200],
     ['GET', '/openapi.json', undefined, 200],
-  ])('describes what %s %s answers', async (method, path, json, status) => {
+  ])('describes the response of %s %s', async (method, path, json, status) => {
     const { ask, core } = await serve();
     core.replica.system(createToken('one', ['jobs:read']));
     core.replica.local(createGroup(1), submit(1));

@@ -68,7 +68,7 @@ describe('authentication', async () => {
     expect(core.refusals).toMatchObject([{ principal: { id: expect.stringContaining('narrow') }, code: 'forbidden' }]);
   });
 
-  it('takes the token that the scope allows', async () => {
+  it('accepts a token with the required scope', async () => {
     const { ask, core } = await serveClosed();
     core.addToken('reader', ['jobs:read']);
     const answer = await ask('GET', '/v1/jobs', { headers: { authorization: 'bearer reader' } });
@@ -99,7 +99,7 @@ describe('authentication', async () => {
     routes
       .filter(({ scope }) => scope !== 'public' && scope !== 'anyToken')
       .map((route) => [`${route.method} ${route.path}`, route] as const),
-  )('%s answers a job as far as it is about the job itself', async (_name, route) => {
+  )('%s serves a job token only for the job itself', async (_name, route) => {
     const { ask } = await serveJob();
     const headers = { authorization: 'Bearer job' };
     const other = await ask(route.method, route.path.replace(':id', GROUP).replace(':hash', 'a'.repeat(64)), {
@@ -121,29 +121,29 @@ describe('authentication', async () => {
     expect(asked).toContainEqual({ kind: 'jobsOfGroup', id: GROUP });
   });
 
-  it('asks for a token before it reads the body', async () => {
+  it('checks the token before it reads the body', async () => {
     const { ask } = await serveClosed();
     expect((await ask('POST', '/v1/jobs', { json: { command: 'wrong' } })).status).toBe(401);
   });
 
-  it('never takes requests without a token on an address that is not loopback', async () => {
+  it('never accepts requests without a token on an address that is not loopback', async () => {
     const { ask, port } = await serve(new FakeCore(), { address: { host: '0.0.0.0', port: 0 } });
     const headers = { host: `127.0.0.1:${port}` };
     expect((await ask('GET', '/v1/jobs', { headers })).status).toBe(401);
     expect((await ask('GET', '/v1/jobs', { headers: { ...headers, authorization: 'Bearer admin' } })).status).toBe(200);
   });
 
-  it('refuses to start open on an address that is not loopback', async () => {
+  it('refuses to start without authentication on an address that is not loopback', async () => {
     const started = serve(new FakeCore(), { address: { host: '0.0.0.0', port: 0 }, auth: 'loopbackOpen' });
     await expect(started).rejects.toThrow(/loopback only/);
   });
 
-  it('starts open on loopback', async () => {
+  it('starts without authentication on loopback', async () => {
     const { ask } = await serve(new FakeCore(), { auth: 'loopbackOpen' });
     expect((await ask('GET', '/v1/jobs')).status).toBe(200);
   });
 
-  it('writes no token to the log, whatever becomes of the request', async () => {
+  it('writes no token to the log, whatever the outcome of the request', async () => {
     const { ask, core, logged } = await serve();
     core.addToken('CANARY-TOKEN', ['jobs:read']);
     core.jobs.list = async () => {
@@ -200,12 +200,12 @@ describe('the guard against other sites', async () => {
     expect((await ask('GET', '/nothing', { headers: { host: 'evil.example' } })).status).toBe(403);
   });
 
-  it.each(['localhost', '127.0.0.1', '[::1]', 'LOCALHOST'])('takes the Host %s with the bound port', async (name) => {
+  it.each(['localhost', '127.0.0.1', '[::1]', 'LOCALHOST'])('accepts the Host %s with the bound port', async (name) => {
     const { ask, port } = await serve();
     expect((await ask('GET', '/healthz', { headers: { host: `${name}:${port}` } })).status).toBe(200);
   });
 
-  it('takes configured names with any port, and those with a port as they are', async () => {
+  it('accepts configured names with any port, and those with a port exactly', async () => {
     const { ask } = await serve(new FakeCore(), { allowedHosts: ['jobs.example', 'other.example:9000'] });
     const statusOf = async (host: string) => (await ask('GET', '/healthz', { headers: { host } })).status;
     expect(await statusOf('jobs.example')).toBe(200);
@@ -215,7 +215,7 @@ describe('the guard against other sites', async () => {
     expect(await statusOf('other.example:9001')).toBe(403);
   });
 
-  it('takes any address, but no name, when bound to all addresses', async () => {
+  it('accepts any address, but no name, when bound to all addresses', async () => {
     const { ask, port } = await serve(new FakeCore(), { address: { host: '0.0.0.0', port: 0 } });
     const statusOf = async (host: string) => (await ask('GET', '/healthz', { headers: { host } })).status;
     expect(await statusOf(`192.0.2.7:${port}`)).toBe(200);
@@ -239,7 +239,7 @@ describe('the guard against other sites', async () => {
     expect(core.calls).toEqual([]);
   });
 
-  it('answers 403 to a form that another site posts, although the body would do', async () => {
+  it('answers 403 to a form that another site posts, although its body is valid', async () => {
     const { ask, core } = await serve();
     const body = '{"command":["echo","hi"]}';
     const form = { 'content-type': 'application/x-www-form-urlencoded' };
@@ -252,7 +252,7 @@ describe('the guard against other sites', async () => {
     expect(core.called('jobs.submit')).toEqual([]);
   });
 
-  it('lets a page of an origin that the operator named ask, write and read, and no other', async () => {
+  it('allows preflights, writes and reads only from configured origins', async () => {
     const { ask, core } = await serve(new FakeCore(), { allowedOrigins: ['https://jobs.example'] });
     const of = (origin: string) => ({ origin, 'sec-fetch-site': 'cross-site' });
     const asks = { 'access-control-request-method': 'POST', 'access-control-request-headers': 'authorization' };
@@ -278,21 +278,21 @@ describe('the guard against other sites', async () => {
     expect(core.called('jobs.submit')).toHaveLength(1);
   });
 
-  it('takes writes from a page of its own origin', async () => {
+  it('accepts writes from a page of its own origin', async () => {
     const { ask, port } = await serve();
     const headers = { origin: `http://127.0.0.1:${port}`, 'sec-fetch-site': 'same-origin' };
     expect((await ask('POST', '/v1/jobs', { json: { command: ['true'] }, headers })).status).toBe(201);
   });
 });
 
-describe('headers of every answer', () => {
+describe('headers of every response', () => {
   it.each([
     ['GET', '/healthz', 200],
     ['GET', '/v1/jobs', 200],
     ['GET', '/v1/jobs/00000000-0000-7000-8000-0000000000ff', 404],
     ['GET', '/nothing', 404],
     ['POST', '/v1/jobs', 400],
-  ])('%s %s tells browsers to keep, sniff and run nothing', async (method, path, status) => {
+  ])('%s %s forbids browsers to cache, sniff and run it', async (method, path, status) => {
     const { ask } = await serve();
     const answer = await ask(method, path, method === 'POST' ? { json: {} } : {});
     expect(answer.status).toBe(status);

@@ -68,7 +68,7 @@ describe('the identity token of a job', () => {
     expect(Date.parse(expiresAt)).toBe(replica.at + LIMITS.identityTtlMs);
   });
 
-  it('is given only to the current attempt, and to jobs alone', async () => {
+  it('is issued only to the current attempt of a job', async () => {
     const { issue, identities, replica } = setUp();
     await expect(issue(2)).rejects.toMatchObject({ code: 'unauthenticated' });
     const admin = { principal: { id: 'token:admin', token: null, kind: 'token' }, scopes: ['admin'] } as const;
@@ -77,7 +77,7 @@ describe('the identity token of a job', () => {
     await expect(issue()).rejects.toMatchObject({ code: 'unauthenticated' });
   });
 
-  it('is not given when the attempt ended and this node does not know it yet', async () => {
+  it('is not issued when the attempt ended and this node does not know it yet', async () => {
     const { parts, replica } = setUp();
     const barrier = async () => {
       replica.system(started(1, 1), ended(1, 1));
@@ -98,7 +98,7 @@ describe('the identity token of a job', () => {
 describe('the key that signs identity tokens of jobs', () => {
   const idsOf = ({ keys }: JobIdentities) => keys.keys.map(({ kid }) => kid);
 
-  it('does not follow from the key of the cluster, which only decrypts it', async () => {
+  it('is not derived from the cluster key, which only decrypts it', async () => {
     const { identities, parts } = setUp();
     expect(idsOf(identities)).not.toEqual(idsOf(setUp().identities));
     const stranger = new JobIdentities(parts, { clusterKey: new Uint8Array(32) });
@@ -134,7 +134,7 @@ describe('the key that signs identity tokens of jobs', () => {
     expect(() => identities.configuration()).toThrow(expect.objectContaining({ code: 'notFound' }));
   });
 
-  it('can be replaced only some times within a short time', () => {
+  it('can be replaced only a limited number of times within a short time', () => {
     const { replica, setIssuer } = setUp();
     for (let n = 1; n < LIMITS.signingKeys; n += 1) expect(setIssuer(ISSUER)).toEqual([{ ok: true }]);
     expect(setIssuer(ISSUER)).toMatchObject([{ code: 'tooManyRequests' }]);

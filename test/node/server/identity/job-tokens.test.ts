@@ -8,7 +8,7 @@ const tokens = new JobTokens({ clusterKey, clusterId: 'one' });
 const attempt = { id: jobId(1), attempt: 2 };
 
 describe('the token of a job', () => {
-  it('names its attempt to every node of its cluster', () => {
+  it('identifies its attempt at every node of its cluster', () => {
     const text = tokens.format(attempt);
     expect(new JobTokens({ clusterKey, clusterId: 'one' }).parse(text)).toEqual(attempt);
   });
@@ -21,13 +21,13 @@ describe('the token of a job', () => {
     expect(tokens.format(attempt)).toBe(`qjob_${jobId(1)}_2_${mac}`);
   });
 
-  it('is none to another cluster, or to one with another key', () => {
+  it('is invalid in another cluster, or in one with another key', () => {
     const text = tokens.format(attempt);
     expect(new JobTokens({ clusterKey, clusterId: 'two' }).parse(text)).toBeNull();
     expect(new JobTokens({ clusterKey: new Uint8Array(32), clusterId: 'one' }).parse(text)).toBeNull();
   });
 
-  it('is none when a character of it is another', () => {
+  it('is invalid when one character is changed', () => {
     const text = tokens.format(attempt);
     for (let at = 0; at < text.length - 1; at += 1) {
       const other = text[at] === '1' ? '2' : '1';
@@ -35,7 +35,7 @@ describe('the token of a job', () => {
     }
   });
 
-  it('is not to be taken for a token of another kind', () => {
+  it('is not mistaken for a token of another kind', () => {
     for (const text of [
       '',
       'x',

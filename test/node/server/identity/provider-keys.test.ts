@@ -71,7 +71,7 @@ describe('fetching keys', () => {
   }
   const discovery = (issuer: string, keysAt: string) => JSON.stringify({ issuer, jwks_uri: keysAt });
 
-  it('reads them from where the provider says', async () => {
+  it('reads them from the discovered address', async () => {
     const site = await listen(({ url }, answer) =>
       answer.end(url === '/keys' ? JSON.stringify({ keys: [jwk] }) : discovery(site.issuer, `${site.issuer}/keys`)),
     );
@@ -79,17 +79,17 @@ describe('fetching keys', () => {
   });
 
   it.each<[string, RequestListener, RegExp]>([
-    ['a redirect', (_, answer) => answer.writeHead(302, { location: '/other' }).end(), /answered with 302/],
+    ['a redirect', (_, answer) => answer.writeHead(302, { location: '/other' }).end(), /responded with 302/],
     ['an endless answer', (_, answer) => answer.end('x'.repeat(LIMITS.identityKeysLength + 1)), /more than/],
-    ['another issuer', (_, answer) => answer.end(discovery('https://other', 'https://other')), /calls itself/],
+    ['another issuer', (_, answer) => answer.end(discovery('https://other', 'https://other')), /reports the issuer/],
     ['no JSON', (_, answer) => answer.end('<html>'), /JSON/],
-    ['no keys', (_, answer) => answer.end('{}'), /its answer is malformed/],
+    ['no keys', (_, answer) => answer.end('{}'), /its response is malformed/],
   ])('refuses %s', async (_, answer, message) => {
     const error = await fetchKeys(await listen(answer)).catch((thrown: unknown) => thrown);
     // Callers without a token get the message, and addresses in the network of the node are not their business.
     expect(error).toMatchObject({
       code: 'providerUnreachable',
-      message: 'the keys of the identity provider sso cannot be fetched: the log of the node says why',
+      message: 'the keys of the identity provider sso cannot be fetched: see the log of the node',
       cause: { message: expect.stringMatching(message) },
     });
   });
@@ -109,7 +109,7 @@ describe('fetching keys', () => {
       answer.end('{}');
     });
     const site = await listen((_, answer) => answer.end(discovery(site.issuer, `${inside.issuer}/keys`)));
-    const cause = { message: expect.stringContaining('is not on the internet') };
+    const cause = { message: expect.stringContaining('is not a public address') };
     await expect(fetchKeys(site)).rejects.toMatchObject({ cause });
     expect(asked).toBe(0);
   });

@@ -80,7 +80,7 @@ function setUp() {
 }
 
 describe('an identity token', () => {
-  it('always leads to the same token, without further entries in the log', async () => {
+  it('is always exchanged for the same token, without further log entries', async () => {
     const { exchange, proposed, replica } = setUp();
     const token = await idToken();
     const created = await exchange(token);
@@ -99,7 +99,7 @@ describe('an identity token', () => {
     await expect(exchange(token)).rejects.toMatchObject({ code: 'identityRefused' });
   });
 
-  it('leads to the same token with another valid signature', async () => {
+  it('is exchanged for the same token with another valid signature', async () => {
     const { exchange } = setUp();
     const token = await idToken();
     const first = await exchange(token);
@@ -112,7 +112,7 @@ describe('an identity token', () => {
     expect(await exchange(signed + signature.toString('base64url'))).toEqual(first);
   });
 
-  it('may be a minute off', async () => {
+  it('tolerates a clock skew of one minute', async () => {
     const { exchange, clock } = setUp();
     clock.now = START - 59_000;
     await exchange(await idToken({ nbf: NOW }));
@@ -122,8 +122,8 @@ describe('an identity token', () => {
 
   it.each([
     ['expired', () => idToken({ exp: NOW - 61 }), /expired at 2029-12-31T23:58:59.000Z, and the clock of this node/],
-    ['not valid yet', () => idToken({ nbf: NOW + 61 }), /is valid from .* on, and the clock .*: correct the clock/],
-    ['from the future', () => idToken({ iat: NOW + 61 }), /was issued from .*: correct the clock/],
+    ['not valid yet', () => idToken({ nbf: NOW + 61 }), /is not valid before .*, and the clock .*: correct the clock/],
+    ['from the future', () => idToken({ iat: NOW + 61 }), /was issued at .*: correct the clock/],
     ['for another audience', () => idToken({ aud: 'vault' }), /another audience .*: quorate is accepted/],
     ['without an end', () => idToken({ exp: undefined }), /has no exp/],
     ['without a subject', () => idToken({ sub: undefined }), /has no sub/],
@@ -136,9 +136,9 @@ describe('an identity token', () => {
     ['that ends at a text', () => idToken({ exp: 'later' }), /an invalid exp/],
     ['of an unknown issuer', () => idToken({ iss: 'https://evil.example' }), /no identity provider .*"https:\/\/evil/],
     ['without an issuer', () => idToken({ iss: undefined }), /names no issuer/],
-    ['cut off', async () => (await idToken()).slice(0, -20), /was changed or cut off/],
-    ['cut off in the middle', async () => (await idToken()).slice(0, 100), /damaged or cut off/],
-    ['no token', async () => 'qt_0', /damaged or cut off/],
+    ['cut off', async () => (await idToken()).slice(0, -20), /was modified or truncated/],
+    ['cut off in the middle', async () => (await idToken()).slice(0, 100), /malformed or truncated/],
+    ['no token', async () => 'qt_0', /malformed or truncated/],
     ['signed with another key', () => idToken({}, foreign.privateKey), /the identity provider gitlab did not sign it/],
     [
       'not signed',
@@ -172,7 +172,7 @@ describe('an identity token', () => {
     replica.local({ ...settings, name: 'sso', issuer: `http://${host}` });
     const refused = exchange(await idToken({ iss: `http://${host}` }));
     await expect(refused).rejects.toMatchObject({ message: expect.not.stringContaining(host) });
-    expect(logged).toMatchObject([[{ provider: 'sso', reason: `${host} answered with 500` }, expect.any(String)]]);
+    expect(logged).toMatchObject([[{ provider: 'sso', reason: `${host} responded with 500` }, expect.any(String)]]);
   });
 
   it('is checked again when its provider is changed in the same moment', async () => {

@@ -27,7 +27,7 @@ describe('the scheduler', () => {
     ['is woken by a queue that changes', true, setQueue('q', { weight: 2 })],
     ['is woken by a project that changes', true, setProject('p', { weight: 2 })],
     ['is woken by a runner that comes', true, register(R2, I1)],
-    ['sleeps while a job that runs is told to', false, cancel(1)],
+    ['is not woken when a running job is cancelled', false, cancel(1)],
     ['sleeps at a start', false, started(1, 1)],
     ['sleeps at an assignment', false, assign(2, 1)],
   ])('%s', (_, woken, command) => {

@@ -97,7 +97,7 @@ describe('Purger', () => {
     expect(proposed).toEqual([[2, 3], [1]]);
   });
 
-  it('says what the jobs had stored', async () => {
+  it('reports what the jobs had stored', async () => {
     const { purger, commands, hold } = setUp();
     const past = [{ logBytes: 5, outputs: { bytes: 20 } }, { logBytes: 1 }, { outputs: { bytes: 100 } }] as never;
     hold({ ...final(1, '1s'), past }, final(2, '2s'));

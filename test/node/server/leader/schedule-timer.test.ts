@@ -84,7 +84,7 @@ function setUp(options: Partial<typeof LEADER_LIMITS> = {}) {
 
 const every = (ms: number, count: number) => Array.from({ length: count }, (_, i) => START + (i + 1) * ms);
 
-describe('Firer', () => {
+describe('the schedule timer', () => {
   it('fires each schedule at each of its times, also one that is created while it waits', async () => {
     const { leader, make, fired } = setUp();
     make('hourly', { cron: '@hourly' });

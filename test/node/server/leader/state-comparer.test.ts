@@ -59,7 +59,7 @@ function setUp({ level = 2, voters = 'abc' } = {}) {
 }
 
 describe('a leader', () => {
-  it('has the members compare their states soon after its election, then at intervals, and goes on where it was', async () => {
+  it('compares the states soon after its election, then at intervals, and continues where it stopped', async () => {
     const { proposed, reported, reviewAfter } = setUp();
     await reviewAfter(SOON_MS - 1);
     expect(proposed).toEqual([]);
@@ -71,7 +71,7 @@ describe('a leader', () => {
     expect(reported).toEqual([]);
   });
 
-  it('does so only from level 2 on, and soon after the cluster has reached it', async () => {
+  it('compares only at level 2 or higher, and soon after the cluster has reached it', async () => {
     const { state, proposed, reviewAfter } = setUp({ level: 1 });
     await reviewAfter(2 * INTERVAL_MS);
     state.cluster = { ...state.cluster!, level: 2 };
@@ -102,7 +102,7 @@ describe('a leader', () => {
     expect(reported).toEqual([['a', 1, { job: 'right' }]]);
   });
 
-  it('does not judge members without an answer', async () => {
+  it('ignores members that do not respond', async () => {
     const { answers, reported, reviewAfter, comparer, results } = setUp();
     answers.set('b', ['none']);
     answers.set('c', ['none']);

@@ -76,7 +76,7 @@ describe('the upgrade of a cluster', () => {
     expect(proposed).toHaveLength(1);
   });
 
-  it('begins the time again when a member was away, which may come back with an older version', async () => {
+  it('restarts the delay when a member was unreachable, because it may return with an older version', async () => {
     const { upgrader, proposed, dead, time } = setUp();
     await upgrader.review();
     dead.add('b');
@@ -99,7 +99,7 @@ describe('the upgrade of a cluster', () => {
     expect(proposed).toEqual([{ kind: 'raiseLevel', level: 2 }]);
   });
 
-  it('is refused with the members that are too old, away or not ready', async () => {
+  it('is refused with the members that are too old, unreachable or not ready', async () => {
     const { upgrader, proposed, prepared, dead, reasons, announce } = setUp();
     announce('b', '0.1.0');
     await expect(upgrader.raise()).rejects.toMatchObject({
@@ -110,7 +110,7 @@ describe('the upgrade of a cluster', () => {
     dead.add('c');
     await expect(upgrader.raise()).rejects.toMatchObject({
       code: 'memberUnreachable',
-      message: expect.stringMatching(/not: c;/),
+      message: expect.stringMatching(/unreachable: c;/),
     });
     dead.delete('c');
     reasons.set('b', 'is busy');

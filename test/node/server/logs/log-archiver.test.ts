@@ -117,7 +117,7 @@ describe('LogArchiver', () => {
     await expect.poll(() => noted, FAR).toEqual([1, 2].map((n) => attemptName(attempt(n))));
   });
 
-  it('gives up a refused log and continues with others', { timeout: 120_000 }, async () => {
+  it('gives up on a refused log and continues with others', { timeout: 120_000 }, async () => {
     const { noted, behaviour, create } = setUp();
     const { pack } = behaviour;
     behaviour.pack = async (attempts) => {

@@ -118,7 +118,7 @@ describe('two members', () => {
     await Promise.all(asked);
   });
 
-  test("get the handler's Rejection and Fault with code, words and details", async () => {
+  test("get the handler's Rejection and Fault with code, message and details", async () => {
     const { first, second } = await pair();
     const errors = [
       new Rejection('queueFull', 'no room', { field: 'queue', limit: { name: 'liveJobs', value: 3 } }),

@@ -18,17 +18,14 @@ async function decode(chunks: AsyncIterable<Uint8Array>): Promise<readonly LogPi
 }
 
 describe('a log between members', () => {
-  it.each([1, 7, 64 * 1024, 10_000_000])(
-    'is whole again, however it is cut on the way: every %i bytes',
-    async (size) => {
-      const sizes = [0, 1, size === 1 ? 100 : 64 * 1024, 3];
-      const bytes = Buffer.concat(sizes.map((length) => encodeLogPiece(event(length))));
-      const events = await decode(cutInto(bytes, size));
-      expect(events.map(({ data }) => data.length)).toEqual(sizes);
-      expect(events[2]).toMatchObject({ stream: 'stdout', at: '2026-01-01T00:00:00.000Z', offset: 7 });
-      expect(Buffer.from(events[2]?.data ?? []).equals(event(sizes[2] ?? 0).data)).toBe(true);
-    },
-  );
+  it.each([1, 7, 64 * 1024, 10_000_000])('is reassembled from chunks of %i bytes', async (size) => {
+    const sizes = [0, 1, size === 1 ? 100 : 64 * 1024, 3];
+    const bytes = Buffer.concat(sizes.map((length) => encodeLogPiece(event(length))));
+    const events = await decode(cutInto(bytes, size));
+    expect(events.map(({ data }) => data.length)).toEqual(sizes);
+    expect(events[2]).toMatchObject({ stream: 'stdout', at: '2026-01-01T00:00:00.000Z', offset: 7 });
+    expect(Buffer.from(events[2]?.data ?? []).equals(event(sizes[2] ?? 0).data)).toBe(true);
+  });
 
   it('that is incomplete causes an error', async () => {
     const bytes = encodeLogPiece(event(100)).subarray(0, 50);

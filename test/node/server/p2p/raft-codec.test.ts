@@ -107,7 +107,7 @@ function normal(value: Message | null): unknown {
 
 describe('the codec of Raft messages', () => {
   for (const [kind, arbitrary] of Object.entries(messages)) {
-    test(`brings ${kind} back as it was`, () => {
+    test(`round-trips ${kind}`, () => {
       fc.assert(
         fc.property(arbitrary, (original) => {
           expect(normal(decodeMessage(encodeMessage(original)))).toEqual(normal(original));

@@ -232,7 +232,7 @@ describe('a join request', () => {
     await gone.close();
     const failure = await failureOf(stranger.join([nobody], bytes('x')));
     expect(failure).toMatchObject({ name: 'Fault', code: 'peerUnreachable' });
-    expect(String(failure)).toContain('nobody listens there');
+    expect(String(failure)).toContain('connection refused');
   });
 
   test('reports a wrong cluster key', async () => {
@@ -264,7 +264,7 @@ describe('a join request', () => {
   test('reports another node at the address', async () => {
     const [member, other, stranger] = [await cluster.start(), await cluster.start(), await cluster.start()];
     const address = addressOf(member).replace(member.self, other.self);
-    expect(String(await failureOf(stranger.join([address], bytes('x'))))).toContain('another node');
+    expect(String(await failureOf(stranger.join([address], bytes('x'))))).toContain('a different node');
   });
 
   test('refuses an invalid address', async () => {

@@ -231,7 +231,7 @@ describe('a separate stream', () => {
 });
 
 describe('a stream in both directions', () => {
-  test('carries 10 MB there and back at the speed of its slower side, and ends', async () => {
+  test('carries 10 MB in both directions at the speed of its slower side, and ends', async () => {
     const { first, second } = await pair();
     second.handleConnect((from, body, stream) => {
       stream.write(`${text(body)} for ${from}:`);

@@ -136,7 +136,7 @@ describe('a leader to which a member forwards proposals', () => {
   }
   const seen = { id: 'seen', secret: 'secret' };
 
-  it('accepts them with the secrets that clients have shown to the member', async () => {
+  it('accepts them with the secrets that clients have presented to the member', async () => {
     expect(await queuesAfter('unseen', [seen, { id: 'unseen', secret: 'other secret' }])).toEqual([
       'of-seen',
       'of-unseen',
@@ -144,7 +144,7 @@ describe('a leader to which a member forwards proposals', () => {
   });
 
   it.each([[[seen]], [[seen, { id: 'unseen', secret: 'secret' }]]])(
-    'drops those in the name of a token that the member has not seen',
+    'drops those on behalf of a token that the member has not seen',
     async (tokens) => {
       expect(await queuesAfter('unseen', tokens)).toEqual(['of-seen']);
     },

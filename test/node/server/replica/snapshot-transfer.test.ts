@@ -47,7 +47,7 @@ function setUp(head: Uint8Array) {
 it.each([
   ['begins with no head', encodeVersioned({ index: 'x' }), 'peerUnreachable'],
   ['cannot be kept', encodeSnapshotMeta(meta(5)), 'diskFull'],
-])('the stream of a snapshot that %s is let go of, and another may be fetched', async (_why, head, code) => {
+])('the stream of a snapshot that %s is closed, and another may be fetched', async (_why, head, code) => {
   const { transfer, stream, stepped } = setUp(head);
   for (let tries = 0; tries < 2; tries++) {
     await expect(transfer.fetch(LEADER, 1)).rejects.toMatchObject({ code });
@@ -56,7 +56,7 @@ it.each([
   expect(stepped).toEqual([]);
 });
 
-it('a follower that cannot take a snapshot is asked less and less often, until it has taken one', async () => {
+it('a follower that cannot store a snapshot is asked with backoff until it has stored one', async () => {
   const pauses: number[] = [];
   const stepped: unknown[] = [];
   let answers: 'fails' | 'works' | 'away' = 'fails';

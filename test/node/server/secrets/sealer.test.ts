@@ -8,17 +8,17 @@ const TOKEN = { project: 'web', name: 'TOKEN' };
 const VALUE = 'correct horse, battery — staple';
 
 describe('a sealed value', () => {
-  it('is read by every node that holds the key of the cluster', () => {
+  it('is readable by every node that has the cluster key', () => {
     expect(new SecretSealer({ clusterKey }).open(TOKEN, sealer.seal(TOKEN, VALUE))).toBe(VALUE);
   });
 
-  it('looks different each time, and like nothing that it holds', () => {
+  it('differs each time, and does not reveal its content', () => {
     const sealed = sealer.seal(TOKEN, VALUE);
     expect(sealer.seal(TOKEN, VALUE)).not.toBe(sealed);
     expect(Buffer.from(sealed, 'base64url').includes('horse')).toBe(false);
   });
 
-  it('is refused, never misread, under another key or name, and when a byte of it is another', () => {
+  it('is refused under another key or name, and when one byte is changed', () => {
     const sealed = sealer.seal(TOKEN, VALUE);
     const corrupt = expect.objectContaining({ code: 'corrupt' });
     expect(() => new SecretSealer({ clusterKey: randomBytes(32) }).open(TOKEN, sealed)).toThrow(corrupt);

@@ -50,7 +50,7 @@ function setUp() {
       return behaviour.answer(commands);
     },
   };
-  const atWork = (count: number) => {
+  const setActive = (count: number) => {
     const jobs = new Set(Array.from({ length: count }, (_, i) => `at work ${i}` as JobId));
     const record = { id: RUNNER, incarnation: INCARNATION, total: NOTHING, labels: {}, state: 'alive' } as never;
     replica.state.allocations.set(RUNNER, { record, tieBreaker: 0, free: NOTHING, jobs });
@@ -62,7 +62,7 @@ function setUp() {
     logger: pino({ level: 'silent' }),
   });
   open.push(reports);
-  return { reports, proposed, forgotten, behaviour, atWork };
+  return { reports, proposed, forgotten, behaviour, setActive };
 }
 
 describe('Reports', () => {
@@ -131,8 +131,8 @@ describe('Reports', () => {
 
   it('delays an end to share a proposal while many attempts are active', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    const { reports, proposed, atWork } = setUp();
-    atWork(8);
+    const { reports, proposed, setActive } = setUp();
+    setActive(8);
     reports.ended(ended('a'), 'free');
     await turn();
     await turn();
@@ -153,8 +153,8 @@ describe('Reports', () => {
 
   it('delays an end for longer when a successor has its capacity', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-    const { reports, proposed, atWork } = setUp();
-    atWork(4);
+    const { reports, proposed, setActive } = setUp();
+    setActive(4);
     reports.ended(ended('a'), 'passedOn');
     vi.advanceTimersByTime(7);
     await turn();
@@ -166,8 +166,8 @@ describe('Reports', () => {
 
   it('delays ends for longer only while successors have the capacity of all of them', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-    const { reports, proposed, atWork } = setUp();
-    atWork(8);
+    const { reports, proposed, setActive } = setUp();
+    setActive(8);
     for (const job of ['a', 'b']) reports.ended(ended(job), 'passedOn');
     await turn();
     expect(proposed).toEqual([]);
@@ -179,8 +179,8 @@ describe('Reports', () => {
 
   it('delays ends with successors until they are half of the active attempts', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-    const { reports, proposed, atWork } = setUp();
-    atWork(4);
+    const { reports, proposed, setActive } = setUp();
+    setActive(4);
     reports.ended(ended('a'), 'passedOn');
     await turn();
     expect(proposed).toEqual([]);
@@ -208,8 +208,8 @@ describe('Reports', () => {
 
   it('does not delay an end while few attempts are active', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    const { reports, proposed, atWork } = setUp();
-    atWork(4);
+    const { reports, proposed, setActive } = setUp();
+    setActive(4);
     reports.ended(ended('a'), 'free');
     await turn();
     await turn();

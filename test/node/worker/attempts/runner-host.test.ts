@@ -160,7 +160,7 @@ describe('RunnerHost', () => {
     expect(granted).toEqual([0]);
   });
 
-  it('registers again when its machine turns out to offer more, also while the first registration is under way', async () => {
+  it('registers again when its machine turns out to offer more, also during the first registration', async () => {
     const { host, proposed, emit } = setUp([SELF], [], { registrationMs: 20 });
     await host.start();
     emit({ kind: 'offers', isolations: ['process', 'sandbox', 'image'], missing: {} });
@@ -171,7 +171,7 @@ describe('RunnerHost', () => {
     expect(labels()).toHaveLength(2);
   });
 
-  it('registers only once its machine can run jobs that leave their isolation open', async () => {
+  it('registers only once its machine can run jobs with the default isolation', async () => {
     const { host, proposed, emit } = setUp([SELF], [], { isolations: ['sandbox', 'process'] });
     await host.start();
     expect(host.obstacle).toMatchObject({ kind: 'probing' });
@@ -200,7 +200,7 @@ describe('RunnerHost', () => {
     expect(asked).not.toContain(`start ${jobId(1)}`);
   });
 
-  it('gets no jobs while a runner process that cannot isolate them runs earlier ones, which go on', async () => {
+  it('gets no jobs while a runner process that cannot isolate them still runs earlier ones', async () => {
     const cluster = TestReplica.founded();
     const incarnation = 'i1' as Incarnation;
     const placement = { runner: SELF, incarnation };

@@ -143,7 +143,7 @@ describe('an attempt', () => {
     expect(started).toMatchObject([{ secrets: { TOKEN: 'new value of TOKEN' } }]);
   });
 
-  it.each([{}, { inputs }])('fails for good when its secrets are missing: %j', async (more) => {
+  it.each([{}, { inputs }])('fails permanently when its secrets are missing: %j', async (more) => {
     const { replica, starter, job, started, failed, discarded, settle } = setUp({ secrets: ['TOKEN'], ...more });
     replica.local({ kind: 'deleteSecret', project: 'default', name: 'TOKEN' });
     starter.begin(job);

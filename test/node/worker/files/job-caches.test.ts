@@ -81,7 +81,7 @@ describe('the caches of jobs', () => {
     expect((await readdir(folder)).toSorted()).toEqual(['files', 'first', 'second']);
   });
 
-  it('are older than the inputs, so that no program takes a cached result for up to date', async () => {
+  it('are older than the inputs, so that no program considers a cached result up to date', async () => {
     const { caches, trees, makeWork, folder } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'build' }]);
     const work = await makeWork('work');
@@ -185,19 +185,22 @@ describe('the caches of jobs', () => {
 });
 
 describe('a job runs without a cache', () => {
-  it.each(['empty', 'missing', 'a file', 'a link'])('that is %s when it is to be stored, and says so', async (what) => {
-    const { caches, names, makeWork, logged } = await openCaches();
-    const work = await makeWork('work');
-    await mkdir(join(work, 'real'));
-    await writeFile(join(work, 'real/a'), 'a');
-    if (what === 'empty') await mkdir(join(work, 'deps'));
-    if (what === 'a file') await writeFile(join(work, 'deps'), '');
-    if (what === 'a link') await symlink('real', join(work, 'deps'));
-    const problem = await caches.store(jobWith([{ key: 'k', path: 'deps' }]), work, 'succeeded');
-    expect(problem).toBe('the cache k was not stored: deps is no folder with files');
-    expect(names()).toEqual([]);
-    expect(logged()).toContain('could not be stored');
-  });
+  it.each(['empty', 'missing', 'a file', 'a link'])(
+    'that is %s when it is to be stored, and reports that',
+    async (what) => {
+      const { caches, names, makeWork, logged } = await openCaches();
+      const work = await makeWork('work');
+      await mkdir(join(work, 'real'));
+      await writeFile(join(work, 'real/a'), 'a');
+      if (what === 'empty') await mkdir(join(work, 'deps'));
+      if (what === 'a file') await writeFile(join(work, 'deps'), '');
+      if (what === 'a link') await symlink('real', join(work, 'deps'));
+      const problem = await caches.store(jobWith([{ key: 'k', path: 'deps' }]), work, 'succeeded');
+      expect(problem).toBe('the cache k was not stored: deps is not a folder with files');
+      expect(names()).toEqual([]);
+      expect(logged()).toContain('could not be stored');
+    },
+  );
 
   it('whose name the cluster does not accept, and stores the others', async () => {
     const { caches, core, names, makeWork } = await openCaches();

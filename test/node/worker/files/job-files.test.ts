@@ -114,7 +114,7 @@ describe('the inputs of an attempt', () => {
   it.each([
     [new Fault('peerUnreachable', 'no answer'), { outcome: 'lost', reason: 'its inputs: no answer' }],
     [new Rejection('notFound', 'it is nowhere'), { outcome: 'failed', reason: 'its inputs: it is nowhere' }],
-  ])('that cannot be brought now are tried again before they are given up: %s', async (error, end) => {
+  ])('that are temporarily unavailable are retried before the attempt ends: %s', async (error, end) => {
     vi.useFakeTimers();
     let tries = 0;
     const files = await open({
@@ -282,7 +282,7 @@ describe('the outputs of an attempt', () => {
     expect([tries, checks]).toEqual([2, 10]);
   });
 
-  it('delay the end of a cancelled job by no tries', async () => {
+  it('are not retried for a cancelled job', async () => {
     let tries = 0;
     const files = await open({ trees: { keep: () => ((tries += 1), isFull()) } });
     await files.withOutputs(key, jobWith({}), ending({ outcome: 'cancelled' }));

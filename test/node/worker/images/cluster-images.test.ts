@@ -36,7 +36,7 @@ describe('images of the registry of the cluster', () => {
     expect(images.find(`team/app@${formatName(digestOf(Buffer.from('other')))}`)).toBeNull();
   });
 
-  it('have all layers that the cluster has, whatever function their digests are by', async () => {
+  it('have all layers that the cluster has, with any digest function', async () => {
     const blobs = new Map<string, Buffer>();
     const add = (text: string, by: 'sha256' | 'sha512') => {
       const digest = `${by}:${hash(by, text)}`;

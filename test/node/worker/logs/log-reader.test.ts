@@ -43,8 +43,8 @@ function collect(events: AsyncIterable<LogEvent>) {
   return seen;
 }
 
-describe('the output of the past', () => {
-  test('comes stdout first', async () => {
+describe('past output', () => {
+  test('has stdout first', async () => {
     const { layout, read } = setUp();
     writeFileSync(layout.stdout, 'out\n');
     writeFileSync(layout.stderr, 'err\n');
@@ -53,7 +53,7 @@ describe('the output of the past', () => {
     expect(await read({ stream: 'stdout' })).toBe('out\n');
   });
 
-  test('comes in the order in which it was written, with the times of then', async () => {
+  test('is in the order in which it was written, with the original times', async () => {
     const { key, layout, reader } = setUp();
     writeFileSync(layout.stdout, 'one three last');
     writeFileSync(layout.stderr, 'two ');
@@ -76,7 +76,7 @@ describe('the output of the past', () => {
     expect(await read({ tail: 3 })).toBe('');
   });
 
-  test('comes in chunks of at most 64 KiB, each with a time', async () => {
+  test('is read in chunks of at most 64 KiB, each with a time', async () => {
     const { key, layout, reader } = setUp();
     const bytes = Buffer.from(Array.from({ length: 200_000 }, (_, i) => i % 251));
     writeFileSync(layout.stdout, bytes);
@@ -134,8 +134,8 @@ describe('the output of the past', () => {
   });
 });
 
-describe('the output of the present', () => {
-  test('is given as it is written, and ends with the attempt', async () => {
+describe('live output', () => {
+  test('is yielded as it is written, and ends with the attempt', async () => {
     const { key, layout, reader } = setUp();
     const seen = collect(reader.read(key, follow, never));
     writeFileSync(layout.stdout, 'a');
@@ -165,7 +165,7 @@ describe('the output of the present', () => {
     expect(text).toBe('ab');
   });
 
-  test('with a tail of none has only what is new', async () => {
+  test('with a tail of 0 has only new output', async () => {
     const { key, layout, reader } = setUp();
     writeFileSync(layout.stdout, 'old\n');
     const seen = collect(reader.read(key, { ...follow, tail: 0 }, never));
@@ -176,7 +176,7 @@ describe('the output of the present', () => {
     expect(seen.text).toBe('new\n');
   });
 
-  test('begins anew when the job empties its file', async () => {
+  test('restarts when the job truncates its file', async () => {
     const { key, layout, reader } = setUp();
     writeFileSync(layout.stdout, 'a long first line');
     const seen = collect(reader.read(key, follow, never));

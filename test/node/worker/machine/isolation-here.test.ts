@@ -16,14 +16,14 @@ it('offers what the machine supports and the configuration allows', () => {
   expect(isolationsHere(['sandbox', 'image', 'process'], ['process', 'sandbox'])).toEqual(['sandbox', 'process']);
 });
 
-it('runs jobs that leave it open in the first way that needs no image, and others only as the configuration allows', () => {
+it('runs jobs with the first isolation that needs no image by default, and others only as the configuration allows', () => {
   const allowed = ['image', 'sandbox', 'process'] as const;
   expect(isolationHere({ command }, allowed)).toBe('sandbox');
   expect(isolationHere({ command, isolation: 'process' }, allowed)).toBe('process');
   expect(isolationHere({ command, isolation: 'process' }, ['sandbox'])).toMatchObject({ kind: 'missing' });
 });
 
-it('finds out whether a machine can run jobs that leave it open', () => {
+it('determines whether a machine can run jobs with the default isolation', () => {
   const sandboxes = { isolations: ['sandbox', 'process'], jobUser: null } as const;
   const runner = { level: 2, isolations: ['process'], missing: {} } as const;
   expect(findObstacle(sandboxes, runner)).toMatchObject({ kind: 'probing' });

@@ -76,7 +76,7 @@ describe('the check of a machine that could not start a job', () => {
     expect(asked).not.toEqual([]);
   });
 
-  it('leaves the events of jobs to others', () => {
+  it('ignores the events of jobs', () => {
     const { check, resumed } = setUp();
     expect([check.handles(endOf({ job: jobId(1), attempt: 1 }, ending())), resumed]).toEqual([false, []]);
   });

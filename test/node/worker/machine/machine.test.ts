@@ -3,7 +3,7 @@ import type { NodeConfig } from '../../../../node/server/config/config.ts';
 import { hasRootJobs } from '../../../../node/worker/machine/machine.ts';
 import type { RunnerConfig } from '../../../../node/worker/machine/machine.ts';
 
-it('jobs run as root only where nobody chose another user, a sandbox or `quorate dev`', () => {
+it('jobs run as root only without another user, a sandbox or `quorate dev`', () => {
   const runner: RunnerConfig = {
     cpu: null,
     memoryBytes: null,

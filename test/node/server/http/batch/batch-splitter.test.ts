@@ -39,8 +39,8 @@ function expected(text: string): BatchText {
   return Buffer.byteLength(text) > MAX_BYTES ? { kind: 'oversized' } : text;
 }
 
-describe('cutting a batch into its jobs', () => {
-  it('gives the lines whatever pieces they come in', () => {
+describe('splitting a batch into its jobs', () => {
+  it('yields the same lines for any chunking', () => {
     fc.assert(
       fc.property(values, cutPlaces, (texts, cuts) => {
         fc.pre(!texts[0]?.startsWith('['));
@@ -49,7 +49,7 @@ describe('cutting a batch into its jobs', () => {
     );
   });
 
-  it('gives the elements of an array whatever pieces they come in', () => {
+  it('yields the same array elements for any chunking', () => {
     fc.assert(
       fc.property(values, cutPlaces, (texts, cuts) => {
         expect(split(Buffer.from(`[${texts.join(',')}]`), cuts)).toEqual(texts.map(expected));
@@ -57,7 +57,7 @@ describe('cutting a batch into its jobs', () => {
     );
   });
 
-  it('gives the same for any bytes in one piece and in many', () => {
+  it('yields the same for any bytes in one chunk and in many', () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 300 }),
       fc
@@ -72,7 +72,7 @@ describe('cutting a batch into its jobs', () => {
     );
   });
 
-  it('holds no more than the limit of a line that never ends', () => {
+  it('buffers no more than the limit of a line that never ends', () => {
     const splitter = splitBatch(MAX_BYTES);
     const chunk = Buffer.alloc(1024 * 1024, 'a');
     const before = process.memoryUsage().arrayBuffers;

@@ -75,7 +75,7 @@ describe('a batch of lines', () => {
     expect(most).toBeLessThanOrEqual(2 * LIMITS.batchChunkJobs);
   });
 
-  it('tells of each bad line in its place, and takes the others', async () => {
+  it('reports each invalid line at its position, and accepts the others', async () => {
     const served = await serve();
     const bad = [
       '{"command":',
@@ -101,7 +101,7 @@ describe('a batch of lines', () => {
     expect(large).toMatchObject({ error: { status: 413, limit: { name: 'batchLineBytes' } } });
   });
 
-  it('tells of a line that is not UTF-8', async () => {
+  it('reports a line that is not UTF-8', async () => {
     const served = await serve();
     const body = Buffer.concat([
       Buffer.from(`${spec('before')}\n{"command":["`),
@@ -123,12 +123,12 @@ describe('a batch of lines', () => {
     ['', []],
     [`\r\n${spec('a')}\r\n \t\r\n${spec('b')}\r\n`, ['a', 'b']],
     [spec('no newline at the end'), ['no newline at the end']],
-  ])('counts blank lines for nothing: %j', async (body, names) => {
+  ])('ignores blank lines: %j', async (body, names) => {
     const served = await serve();
     expect(outcomes(served.core, await post(served, body))).toEqual(names);
   });
 
-  it('tells in its line what the core refused', async () => {
+  it('reports a refusal of the core in its line', async () => {
     const core = new FakeCore();
     core.jobs.submit = async (_who, items) =>
       items.map((item): SubmitResult =>
@@ -142,7 +142,7 @@ describe('a batch of lines', () => {
     expect([lines[0], lines[2]].every((line) => line !== undefined && 'id' in line)).toBe(true);
   });
 
-  it('notes for the audit log what the client may not submit', async () => {
+  it('records forbidden submissions in the audit log', async () => {
     const core = new FakeCore();
     core.jobs.submit = async (_who, items) =>
       items.map(({ spec: { name } }) => ({
@@ -155,7 +155,7 @@ describe('a batch of lines', () => {
     expect(core.refusals).toEqual([one, one]);
   });
 
-  it('tells in every line of a chunk that it failed, and goes on with the next', async () => {
+  it('reports a failed chunk in each of its lines, and continues with the next', async () => {
     const core = new FakeCore();
     const submit = core.jobs.submit.bind(core);
     let calls = 0;
@@ -175,7 +175,7 @@ describe('a batch of lines', () => {
     expect(lines.at(-1)).toHaveProperty('id');
   });
 
-  it('hides what went wrong inside and logs it', async () => {
+  it('hides the details of an internal error and logs it', async () => {
     const core = new FakeCore();
     core.jobs.submit = async () => {
       throw new TypeError('SECRET internals');
@@ -198,7 +198,7 @@ describe('a batch of lines', () => {
 
 describe('a batch as one array', () => {
   it.each(['application/json', 'application/x-ndjson', 'application/x-www-form-urlencoded'])(
-    'is taken under the type %s',
+    'is accepted with the content type %s',
     async (type) => {
       const served = await serve();
       const lines = await post(served, ` [ ${spec('a')} ,\n${spec('b')}\n]\n`, type);
@@ -206,7 +206,7 @@ describe('a batch as one array', () => {
     },
   );
 
-  it('is cut at its own commas only', async () => {
+  it('is split only at top-level commas', async () => {
     const served = await serve();
     const command = ['],[', '"', '\\"],', '{', '}}', 'é💡'];
     const lines = await post(served, JSON.stringify([{ command }, { command, name: 'b' }]), 'application/json');
@@ -225,12 +225,12 @@ describe('a batch as one array', () => {
     ['[{"command":["a"]}] x', ['id', 'invalidRequest']],
     ['[{"command":["a"]},{"comm', ['id', 'invalidRequest']],
     ['[', ['invalidRequest']],
-  ])('tells what is wrong with %s', async (body, wanted) => {
+  ])('reports what is wrong with %s', async (body, wanted) => {
     const lines = await post(await serve(), body, 'application/json');
     expect(lines.map((line) => ('id' in line ? 'id' : line.error.code))).toEqual(wanted);
   });
 
-  it('tells of an element that is too large, and takes the next', async () => {
+  it('reports an element that is too large, and accepts the next', async () => {
     const served = await serve();
     const body = `[${spec('a')},${spec('x'.repeat(LIMITS.batchLineBytes))},${spec('b')}]`;
     expect(outcomes(served.core, await post(served, body, 'application/json'))).toEqual(['a', 'tooLarge', 'b']);
@@ -238,7 +238,7 @@ describe('a batch as one array', () => {
 });
 
 describe('streaming a batch', () => {
-  it('answers what came while more is still to come', async () => {
+  it('answers received lines before the body ends', async () => {
     const served = await serve();
     const { call, lines } = await startBatch(served);
     for (const name of ['first', 'second', 'third']) {
@@ -271,7 +271,7 @@ describe('streaming a batch', () => {
     expect(count).toBeGreaterThan(4 * LIMITS.batchChunkJobs);
   }, 60_000);
 
-  it('proposes what came meanwhile as soon as nothing is under way, without a further byte', async () => {
+  it('proposes waiting lines as soon as no chunk is in flight, without further input', async () => {
     const { core, release, submitted } = heldCore();
     const served = await serve(core);
     const { call, lines } = await startBatch(served);
@@ -287,7 +287,7 @@ describe('streaming a batch', () => {
     call.end();
   });
 
-  it('reads no further when its client leaves', async () => {
+  it('stops reading when its client disconnects', async () => {
     const { core, release, submitted } = heldCore();
     const served = await serve(core);
     const { call } = await startBatch(served);
@@ -307,7 +307,7 @@ describe('streaming a batch', () => {
     expect([...core.stored.values()].map((job) => job.spec.name)).toEqual(['a']);
   });
 
-  it('gives the answers under way and a last word when the node stops', async () => {
+  it('sends the pending answers and a final error when the node stops', async () => {
     const served = await serve();
     const { call, lines } = await startBatch(served);
     call.on('error', () => undefined);
@@ -321,7 +321,7 @@ describe('streaming a batch', () => {
     await closing;
   });
 
-  it('is refused when too many batches are read already, until one of them ends', async () => {
+  it('is refused while too many batches are in progress', async () => {
     const served = await serve();
     const open = await Promise.all(Array.from({ length: LIMITS.batchesInFlight }, () => startBatch(served)));
     const refused = await served.ask('POST', PATH, { body: spec('a') });
@@ -403,8 +403,8 @@ function named(ref: string | null, on: readonly (string | object)[] = [], more: 
   return JSON.stringify({ command: ['true'], ...(ref === null ? {} : { ref, name: ref }), dependsOn, ...more });
 }
 
-describe('lines that name others', () => {
-  it('depend on the jobs that those became', async () => {
+describe('lines that refer to others', () => {
+  it('depend on the jobs of those lines', async () => {
     const served = await serve(new OrderlyCore());
     const lines = await post(
       served,
@@ -425,7 +425,7 @@ describe('lines that name others', () => {
     expect(outcomes(served.core, lines)).toEqual(['a', 'b']);
   });
 
-  it('are taken across chunks that are decided in another order', async () => {
+  it('are accepted across chunks that are decided out of order', async () => {
     const core = new OrderlyCore();
     const submit = core.jobs.submit.bind(core);
     let chunks = 0;
@@ -443,7 +443,7 @@ describe('lines that name others', () => {
     expect(chunks).toBeGreaterThan(4);
   });
 
-  it('go by the job that an earlier submission made of the line', async () => {
+  it('use the job that an earlier submission created from the line', async () => {
     const core = new OrderlyCore();
     const known = core.addJob().id as JobId;
     const submit = core.jobs.submit.bind(core);
@@ -466,7 +466,7 @@ describe('lines that name others', () => {
   it.each([
     ['by its spec', named('bad', [], { command: 5 }), 'invalidRequest'],
     ['by the core', named('bad'), 'groupClosed'],
-  ])('are refused with one that was refused %s, and so is what depends on them', async (_who, bad, code) => {
+  ])('are refused with a line that was refused %s, and so are their dependents', async (_who, bad, code) => {
     const served = await serve(new OrderlyCore());
     const lines = await post(served, [bad, named('b', ['bad']), named('c', ['b']), named('d')].join('\n'));
     expect(outcomes(served.core, lines)).toEqual([code, 'dependencyRefused', 'dependencyRefused', 'd']);
@@ -482,7 +482,7 @@ describe('lines that name others', () => {
     });
   });
 
-  it('are refused with one whose fate nobody knows', async () => {
+  it('are refused with a line whose outcome is unknown', async () => {
     const core = new OrderlyCore();
     const submit = core.jobs.submit.bind(core);
     core.jobs.submit = async (who, items) => {
@@ -507,13 +507,13 @@ describe('lines that name others', () => {
     ['a name of no characters', [named('a', [''])], { code: 'invalidRequest', field: 'dependsOn[0].ref' }],
     ['a name that is too long', [named('x'.repeat(129))], { code: 'invalidRequest', field: 'ref' }],
     ['a name that is taken', [named('b'), named('b')], { code: 'conflict', status: 409, field: 'ref' }],
-  ])('are refused when they name %s', async (_whom, batch, expected) => {
+  ])('are refused when they refer to %s', async (_whom, batch, expected) => {
     const served = await serve(new OrderlyCore());
     const lines = await post(served, batch.join('\n'));
     expect(lines.find((line) => 'error' in line)).toMatchObject({ error: expected });
   });
 
-  it('with no room for further names are refused, until other batches have ended', async () => {
+  it('are refused at the limit of refs, until other batches have ended', async () => {
     const budget = new NameBudget(3);
     const first = new LineNames(budget);
     for (let n = 0; n < 3; n += 1) first.add(String(n), '' as JobId);
@@ -525,7 +525,7 @@ describe('lines that name others', () => {
     expect(other.add('a', '' as JobId).state).toBe('open');
   });
 
-  it('hold no names once the batch has ended', async () => {
+  it('release their refs once the batch has ended', async () => {
     const released = vi.spyOn(LineNames.prototype, 'release');
     const served = await serve(new OrderlyCore());
     await post(served, named('a'));
@@ -534,8 +534,8 @@ describe('lines that name others', () => {
   });
 });
 
-describe('a batch under a key', () => {
-  it('gives each line its number and an id that is counted from one base', async () => {
+describe('a batch with an idempotency key', () => {
+  it('gives each line its number and an id derived from one base', async () => {
     const { ask, core } = await serve();
     const body = [spec('a'), 'bad', '', spec('b')].join('\n');
     const headers = { ...NDJSON, 'idempotency-key': 'k' };
@@ -547,7 +547,7 @@ describe('a batch under a key', () => {
     ]);
   });
 
-  it('has no more lines than one without', async () => {
+  it('has the same limit of lines as one without a key', async () => {
     const { ask } = await serve();
     const headers = { ...NDJSON, 'idempotency-key': 'k' };
     const { text } = await ask('POST', `${PATH}?from=${LIMITS.batchJobs}`, { body: specs(3).join('\n'), headers });
@@ -558,8 +558,8 @@ describe('a batch under a key', () => {
   });
 });
 
-describe('what a batch does not take', () => {
-  it('is another content type', async () => {
+describe('a batch is refused', () => {
+  it('with another content type', async () => {
     const { ask } = await serve();
     const answer = await ask('POST', PATH, { body: spec('a'), headers: { 'content-type': 'text/plain' } });
     expect(answer.status).toBe(415);
@@ -568,7 +568,7 @@ describe('what a batch does not take', () => {
   it.each([
     ['a key that is none', PATH, 'two words', 'Idempotency-Key'],
     ['a first line that is none', `${PATH}?from=0`, 'k', 'from'],
-  ])('is %s', async (_what, path, key, field) => {
+  ])('with %s', async (_what, path, key, field) => {
     const { ask, core } = await serve();
     const answer = await ask('POST', path, { body: spec('a'), headers: { ...NDJSON, 'idempotency-key': key } });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest', field });

@@ -28,8 +28,8 @@ async function receive(): Promise<{
   return { raw, response, answered, send: (text) => call.write(text), end: () => call.end('last') };
 }
 
-describe('reading a body as it comes', () => {
-  it('gives up a client that stops sending', async () => {
+describe('streaming a body', () => {
+  it('times out when a client stops sending', async () => {
     const { raw, send } = await receive();
     const chunks = readChunks(raw, 50);
     send('a');
@@ -37,7 +37,7 @@ describe('reading a body as it comes', () => {
     await expect(chunks.next()).rejects.toMatchObject({ code: 'timedOut' });
   });
 
-  it('does not count the time in which nothing is asked of the client', async () => {
+  it('does not count the time in which it is not reading', async () => {
     const { raw, send } = await receive();
     const chunks = readChunks(raw, 200);
     send('a');
@@ -47,7 +47,7 @@ describe('reading a body as it comes', () => {
     expect(String((await chunks.next()).value)).toBe('b');
   });
 
-  it('leaves the request open to be answered when it is left early', async () => {
+  it('keeps the request open for a response when reading stops early', async () => {
     const { raw, response, send, answered } = await receive();
     send('a');
     for await (const _ of readChunks(raw)) break;
@@ -55,7 +55,7 @@ describe('reading a body as it comes', () => {
     expect(await answered).toBeDefined();
   });
 
-  it('discards the rest when it is left early, because its client may read only after it has sent everything', async () => {
+  it('discards the rest when reading stops early, because a client may read only after it has sent everything', async () => {
     const { raw, send, end } = await receive();
     send('a');
     for await (const _ of readChunks(raw)) break;

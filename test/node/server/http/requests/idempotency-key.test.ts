@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { canonicalJson } from '../../../../../node/server/http/requests/idempotency-key.ts';
 
 describe('canonical JSON', () => {
-  it('is one text for equal values in whatever order of keys, and is JSON of the same value', () => {
+  it('is the same for equal values in any key order, and parses to the same value', () => {
     fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (value) => {
         const turned = Object.fromEntries(Object.entries(value).toReversed());
@@ -13,7 +13,7 @@ describe('canonical JSON', () => {
     );
   });
 
-  it('keeps the order of arrays and leaves out what is undefined', () => {
+  it('keeps the order of arrays and omits undefined values', () => {
     expect(canonicalJson({ b: [2, 1], a: undefined })).toBe('{"b":[2,1]}');
   });
 });

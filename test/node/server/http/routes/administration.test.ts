@@ -21,12 +21,12 @@ describe('runners', () => {
 });
 
 describe('the cluster', () => {
-  it('is told', async () => {
+  it('is described', async () => {
     const { ask } = await serve();
     expect((await ask('GET', '/v1/cluster')).json()).toMatchObject({ clusterId: 'cluster-1', leader: 'node-1' });
   });
 
-  it('has its members promoted, demoted and removed, and its leadership handed on', async () => {
+  it('has its members promoted, demoted and removed, and its leadership transferred', async () => {
     const { ask, core } = await serve();
     await ask('POST', '/v1/cluster/members', { json: { id: 'node-2', role: 'voter' } });
     await ask('POST', '/v1/cluster/members', { json: { id: 'node-2', role: 'learner', force: true } });
@@ -52,7 +52,7 @@ describe('the cluster', () => {
     expect(core.called('tokens.createJoinToken')[0]?.[1]).toEqual({ uses: 1, ttlMs: 600_000 });
   });
 
-  it('has its settings changed, each by itself', async () => {
+  it('has each of its settings changed separately', async () => {
     const { ask, core } = await serve();
     for (const json of [{ voters: 5 }, { replaceDeadAfter: '10m' }, { replaceDeadAfter: 'never' }, {}]) {
       expect((await ask('PUT', '/v1/cluster/settings', { json })).status).toBe(200);
@@ -82,7 +82,7 @@ describe('the cluster', () => {
     expect((await ask('POST', path, { json })).problem()).toMatchObject({ status: 400, field });
   });
 
-  it('takes no JSON under the type of a form', async () => {
+  it('refuses JSON with a form content type', async () => {
     const { ask } = await serve();
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     expect((await ask('POST', '/v1/cluster/transfer', { body: '{"to":"a"}', headers })).status).toBe(415);
@@ -100,7 +100,7 @@ describe('tokens', () => {
     });
   });
 
-  it('are made with 201 and revoked with 204', async () => {
+  it('are created with 201 and revoked with 204', async () => {
     const { ask, core } = await serve();
     const made = await ask('POST', '/v1/tokens', { json: { name: 'ci', scopes: ['jobs:write'], ttl: '2h' } });
     expect(made.status).toBe(201);
@@ -116,7 +116,7 @@ describe('tokens', () => {
     expect([revoked.status, revoked.text]).toEqual([204, '']);
   });
 
-  it('give no more than their maker has', async () => {
+  it('cannot have more scopes than their creator', async () => {
     const { ask, core } = await serve();
     core.addToken('narrow', ['tokens:write', 'jobs:read']);
     const headers = { authorization: 'Bearer narrow' };
@@ -142,7 +142,7 @@ describe('tokens', () => {
     expect((await ask('POST', '/v1/tokens', { json })).problem()).toMatchObject({ status: 400, field });
   });
 
-  it('for joining are made with uses and a time', async () => {
+  it('for joining are created with a number of uses and a lifetime', async () => {
     const { ask, core } = await serve();
     expect((await ask('POST', '/v1/tokens/join', { json: {} })).json()).toMatchObject({ token: 'join-text', uses: 1 });
     await ask('POST', '/v1/tokens/join', { json: { uses: 3, ttl: '10m' } });
@@ -155,7 +155,7 @@ describe('tokens', () => {
   });
 });
 
-describe('the described shapes', () => {
+describe('the response schemas', () => {
   it.each([
     ['GET', '/v1/jobs', undefined, pageOf(jobView)],
     ['GET', '/v1/runners', undefined, pageOf(runnerView)],
@@ -164,7 +164,7 @@ describe('the described shapes', () => {
     ['POST', '/v1/tokens', { name: 'n', scopes: ['admin'] }, createdToken],
     ['POST', '/v1/tokens/join', {}, createdJoinToken],
     ['POST', '/v1/jobs', { command: ['a'] }, jobView],
-  ])('are those of the answer to %s %s', async (method, path, json, schema) => {
+  ])('match the response to %s %s', async (method, path, json, schema) => {
     const core = new FakeCore();
     core.addJob();
     const { ask } = await serve(core);

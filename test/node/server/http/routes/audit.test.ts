@@ -13,7 +13,7 @@ it('lists the audit log with its filters', async () => {
   expect((await ask('GET', '/v1/audit?cursor=x')).problem()).toMatchObject({ code: 'invalidRequest', field: 'cursor' });
 });
 
-it('streams it, on after the last entry that the client has', async () => {
+it('streams the audit log from the last entry that the client has', async () => {
   const core = new FakeCore();
   const { open } = await serve(core);
   const call = open('GET', '/v1/audit/stream?outcome=refused', { 'last-event-id': '1.2.3.4.5' });

@@ -20,7 +20,7 @@ function pathOf(hash: string): string {
 }
 
 describe('PUT of a blob', () => {
-  it('keeps the bytes as they come, of any type', async () => {
+  it('stores the bytes unchanged, with any content type', async () => {
     const { open, blobs } = await serveBlobs();
     const bytes = randomBytes(300_000);
     const hash = new FakeBlobs().add(bytes);
@@ -34,13 +34,13 @@ describe('PUT of a blob', () => {
     expect(blobs.stored.get(hash)).toEqual(bytes);
   });
 
-  it('answers 200 when the bytes are here already', async () => {
+  it('answers 200 when the blob already exists', async () => {
     const { ask, blobs } = await serveBlobs();
     const answer = await ask('PUT', pathOf(blobs.add(Buffer.from('here'))), { body: 'here' });
     expect(answer.status).toBe(200);
   });
 
-  it('answers 413 when more than the limit came', async () => {
+  it('answers 413 when the body exceeds the limit', async () => {
     const blobs = new FakeBlobs();
     blobs.put = async () => {
       throw new Rejection('tooLarge', 'too much');
@@ -49,7 +49,7 @@ describe('PUT of a blob', () => {
     expect((await ask('PUT', pathOf('a'.repeat(64)), { body: 'x' })).status).toBe(413);
   });
 
-  it('takes the empty blob', async () => {
+  it('accepts the empty blob', async () => {
     const { ask, blobs } = await serveBlobs();
     const hash = new FakeBlobs().add(Buffer.alloc(0));
     expect((await ask('PUT', pathOf(hash), { body: '' })).status).toBe(201);
@@ -86,7 +86,7 @@ describe('PUT of a blob', () => {
 });
 
 describe('POST of many small blobs', () => {
-  it('keeps each and tells their names in order', async () => {
+  it('stores each and returns their names in order', async () => {
     const { ask, blobs } = await serveBlobs();
     const texts = ['one', 'two'].map((text) => Buffer.from(text));
     const answer = await ask('POST', '/v1/blobs', {
@@ -97,7 +97,7 @@ describe('POST of many small blobs', () => {
     expect([...blobs.stored.values()]).toEqual(texts);
   });
 
-  it('answers 400 to what is cut short', async () => {
+  it('answers 400 to a truncated body', async () => {
     const { ask } = await serveBlobs();
     const answer = await ask('POST', '/v1/blobs', { body: Buffer.of(0, 0, 0, 9, 1) });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest' });
@@ -105,7 +105,7 @@ describe('POST of many small blobs', () => {
 });
 
 describe('GET of a blob', () => {
-  it('gives the bytes to be saved, never to be shown', async () => {
+  it('returns the bytes as an attachment', async () => {
     const { ask, blobs } = await serveBlobs();
     const bytes = Buffer.from('<script>alert(1)</script>');
     const answer = await ask('GET', pathOf(blobs.add(bytes)));
@@ -135,7 +135,7 @@ describe('GET of a blob', () => {
     expect(logged()).toContain('"code":"corrupt"');
   });
 
-  it('gives one range with 206', async () => {
+  it('returns one range with 206', async () => {
     const { ask, blobs } = await serveBlobs();
     const hash = blobs.add(Buffer.from('0123456789'));
     const answer = await ask('GET', pathOf(hash), { headers: { range: 'bytes=2-4' } });
@@ -143,7 +143,7 @@ describe('GET of a blob', () => {
     expect(answer.headers['content-length']).toBe('3');
   });
 
-  it('answers 416 behind the end and tells the size', async () => {
+  it('answers 416 with the size to a range past the end', async () => {
     const { ask, blobs } = await serveBlobs();
     const hash = blobs.add(Buffer.from('0123456789'));
     const answer = await ask('GET', pathOf(hash), { headers: { range: 'bytes=10-' } });
@@ -151,7 +151,7 @@ describe('GET of a blob', () => {
     expect(answer.problem().code).toBe('rangeNotSatisfiable');
   });
 
-  it('answers 404 to what is not there', async () => {
+  it('answers 404 for a missing blob', async () => {
     const { ask } = await serveBlobs();
     expect((await ask('GET', pathOf('a'.repeat(64)))).problem()).toMatchObject({ status: 404, code: 'notFound' });
   });
@@ -193,7 +193,7 @@ describe('a conditional request', () => {
 });
 
 describe('HEAD of a blob', () => {
-  it('tells the size without the bytes, or 404', async () => {
+  it('returns the size without the bytes, or 404', async () => {
     const { ask, blobs } = await serveBlobs();
     const answer = await ask('HEAD', pathOf(blobs.add(Buffer.from('0123456789'))));
     expect([answer.status, answer.headers['content-length'], answer.text]).toEqual([200, '10', '']);
@@ -221,7 +221,7 @@ describe('a Range header', () => {
     expect(parseRange(header, 10)).toEqual(wanted);
   });
 
-  it('over nothing cannot be satisfied', () => {
+  it('cannot be satisfied for an empty blob', () => {
     expect(parseRange('bytes=0-', 0)).toEqual({ kind: 'unsatisfiable' });
     expect(parseRange('bytes=-1', 0)).toEqual({ kind: 'unsatisfiable' });
   });

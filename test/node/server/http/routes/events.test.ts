@@ -25,7 +25,7 @@ async function asked(query: string, given: Given = {}) {
 }
 
 describe('GET /v1/events', () => {
-  it('sends each item with its id, until its reader leaves', async () => {
+  it('sends each item with its id, until the client disconnects', async () => {
     const core = new FakeCore();
     const left = Promise.withResolvers<void>();
     core.feed = async function* (_after, _filter, signal) {
@@ -55,11 +55,11 @@ describe('GET /v1/events', () => {
     expect(await registry.getSingleMetricAsString('quorate_http_event_followers')).toContain(' 0');
   });
 
-  it('follows everything from now on when nothing is said', async () => {
+  it('follows all new events by default', async () => {
     expect((await asked('')).query).toEqual({ after: null, filter: { kinds: new Set(EVENT_KINDS) } });
   });
 
-  it('narrows by what the query names', async () => {
+  it('filters by the query', async () => {
     const { query } = await asked(
       `?kind=job&kind=group&state=failed&state=lost&job=${JOB}&project=p&queue=q&group=${GROUP}&parent=${JOB}&label=a=1&label=b=x%3Dy`,
     );
@@ -82,7 +82,7 @@ describe('GET /v1/events', () => {
     ['?after=12', {}, { index: 12, ordinal: Infinity }],
     ['', { headers: { 'last-event-id': '12.3' } }, { index: 12, ordinal: 3 }],
     ['?after=5', { headers: { 'last-event-id': '12.3' } }, { index: 12, ordinal: 3 }],
-  ])('goes on behind the last id: %s %j', async (search, given, after) => {
+  ])('resumes after the last id: %s %j', async (search, given, after) => {
     expect((await asked(search, given)).query).toMatchObject({ after });
   });
 
@@ -92,13 +92,13 @@ describe('GET /v1/events', () => {
     ['?after=x', {}],
     ['?label=a', {}],
     ['', { headers: { 'last-event-id': 'x' } }],
-  ])('refuses what it cannot read: %s %j', async (search, given) => {
+  ])('refuses invalid input: %s %j', async (search, given) => {
     const { answer, query } = await asked(search, given);
     expect(answer?.problem()).toMatchObject({ status: 400, code: 'invalidRequest' });
     expect(query).toBeUndefined();
   });
 
-  it('leaves out what the token may not read, and refuses what it asks for of that', async () => {
+  it('omits kinds that the token may not read, and refuses explicit requests for them', async () => {
     const headers = { authorization: 'Bearer jobs' };
     expect((await asked('', { headers })).query).toMatchObject({
       filter: { kinds: new Set(['job', 'group', 'queue']) },
@@ -107,7 +107,7 @@ describe('GET /v1/events', () => {
     expect(answer?.problem()).toMatchObject({ status: 403, code: 'forbidden', field: 'kind' });
   });
 
-  it('lets a job follow its own children alone', async () => {
+  it('lets a job follow only its own children', async () => {
     const core = new FakeCore();
     core.anonymous = { principal: jobPrincipal({ id: JOB, attempt: 1 }), scopes: ['jobs:read', 'jobs:write'] };
     const { ask } = await serve(core);
@@ -117,7 +117,7 @@ describe('GET /v1/events', () => {
     expect(core.called('events.follow')).toHaveLength(1);
   });
 
-  it('ends with a problem when the node cannot go on', async () => {
+  it('ends with a problem when the node cannot continue', async () => {
     const core = new FakeCore();
     core.feed = async function* () {
       yield [EVENT];
@@ -127,7 +127,7 @@ describe('GET /v1/events', () => {
     expect((await ask('GET', '/v1/events')).text).toContain('event: error\ndata: {');
   });
 
-  it('is refused to one too many', () => {
+  it('is refused above the limit of followers', () => {
     const followers = new Followers('eventFollowers');
     const signal = new AbortController().signal;
     for (let n = 0; n < LIMITS.eventFollowers; n += 1) followers.admit(signal);

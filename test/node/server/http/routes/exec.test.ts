@@ -99,7 +99,7 @@ describe('GET /v1/jobs/ID/exec', () => {
     expect(output.map(String)).toEqual(['\x01out', '\x02err']);
   });
 
-  it('reports to a client that names no command in time', async () => {
+  it('times out when a client sends no command', async () => {
     const { port } = await serve();
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
@@ -110,14 +110,14 @@ describe('GET /v1/jobs/ID/exec', () => {
     expect(answers).toMatchObject([{ type: 'error', code: 'timedOut' }]);
   });
 
-  it('refuses a command that is too long for a message, and the client says so', async () => {
+  it('refuses a command that is too long for a message, and the client reports that', async () => {
     const { port } = await serve();
     const transport = new Transport({ urls: [`http://127.0.0.1:${port}`] });
     const started = execInJob(transport, BASE, { command: ['x'.repeat(300_000)] });
     await expect(started).rejects.toMatchObject({ code: 'tooLarge' });
   });
 
-  it('regularly shows the client that the connection works', async () => {
+  it('sends regular keep-alive messages', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const { socket, answers } = await open();
@@ -150,14 +150,14 @@ describe('GET /v1/jobs/ID/exec', () => {
     expect(await closed).toBe(1000);
   });
 
-  it('ends the process when the client is gone', async () => {
+  it('ends the process when the client disconnects', async () => {
     const { channel, socket, asked } = await open();
     await expect.poll(() => asked.length).toBe(1);
     socket.terminate();
     await expect.poll(() => channel.isClosed).toBe(true);
   });
 
-  it('ends the process when the client answers no pings for longer than a break, though its connection is open', async () => {
+  it('ends the process when the client stops answering pings, although its connection is open', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const [alive, silent] = [await open(), await open(START, { autoPong: false })];

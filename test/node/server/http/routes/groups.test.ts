@@ -9,7 +9,7 @@ const GROUP = groupId(1);
 const OTHER = '00000000-0000-7000-9000-000000000002';
 
 describe('groups', () => {
-  it('are made, with what they are made for', async () => {
+  it('are created with their settings', async () => {
     const { ask, core } = await serve();
     const answer = await ask('POST', '/v1/groups', { json: { name: 'all', maxRunning: 4, failFast: true } });
     expect(answer.status).toBe(201);
@@ -20,13 +20,13 @@ describe('groups', () => {
     ]);
   });
 
-  it('are made of nothing, too', async () => {
+  it('are created from an empty body', async () => {
     const { ask, core } = await serve();
     expect((await ask('POST', '/v1/groups', { body: '{}' })).status).toBe(201);
     expect(core.proposed).toMatchObject([{ spec: { maxRunning: null, onFailure: 'continue' } }]);
   });
 
-  it('are made once under one key', async () => {
+  it('are created once per idempotency key', async () => {
     const { ask } = await serve();
     const make = async (json: object) => await ask('POST', '/v1/groups', { json, headers: { 'idempotency-key': 'k' } });
     const [first, again] = [await make({ name: 'all' }), await make({ project: 'default', name: 'all' })];
@@ -41,7 +41,7 @@ describe('groups', () => {
     [{ failFast: 'yes' }, 'invalidRequest', 'failFast'],
     [{ project: 'a b' }, 'invalidRequest', 'project'],
     [{ limit: 3 }, 'unknownField', 'limit'],
-  ])('are not made of %j', async (json, code, field) => {
+  ])('are not created from %j', async (json, code, field) => {
     const { ask } = await serve();
     expect((await ask('POST', '/v1/groups', { json })).problem()).toMatchObject({ status: 400, code, field });
   });
@@ -57,14 +57,14 @@ describe('groups', () => {
     expect(core.called('groups.wait')[0]?.slice(0, 2)).toEqual([GROUP, 5]);
   });
 
-  it('that nobody made, or nobody can have made, are not found', async () => {
+  it('with an unknown or malformed id are not found', async () => {
     const { ask } = await serve();
     for (const id of [OTHER, 'x', `${GROUP}0`]) {
       expect((await ask('GET', `/v1/groups/${id}`)).problem()).toMatchObject({ status: 404, code: 'unknownGroup' });
     }
   });
 
-  it('take one job under one key, and another group is another body', async () => {
+  it('accept one job per key, and treat another group as another body', async () => {
     const { ask, core } = await serve();
     const submit = async (path: string, json: object) =>
       await ask('POST', path, { json, headers: { 'idempotency-key': 'k' } });
@@ -77,7 +77,7 @@ describe('groups', () => {
     expect(core.stored.size).toBe(1);
   });
 
-  it('take jobs by their path', async () => {
+  it('accept jobs at their path', async () => {
     const { ask, core } = await serve();
     const answer = await ask('POST', `/v1/groups/${GROUP}/jobs`, { json: { command: ['true'] } });
     expect(answer.status).toBe(201);
@@ -89,7 +89,7 @@ describe('groups', () => {
 });
 
 describe('a job', () => {
-  it('explains why it is where it is', async () => {
+  it('explains its state', async () => {
     const { ask, core } = await serve();
     const answer = await ask('GET', `/v1/jobs/${core.addJob().id}/explain`);
     expect(explanationView.parse(answer.json())).toMatchObject({ state: 'queued', fitting: 0 });
@@ -108,7 +108,7 @@ describe('a job', () => {
     [{ dependsOn: [{ job: OTHER }, { job: OTHER, on: 'failed' }] }, 'dependsOn'],
     [{ parent: 'x' }, 'parent'],
     [{ resourceGroup: 'a b' }, 'resourceGroup'],
-  ])('is not made of %j', async (some, field) => {
+  ])('is not created from %j', async (some, field) => {
     const { ask } = await serve();
     const answer = await ask('POST', '/v1/jobs', { json: { command: ['true'], ...some } });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest', field });

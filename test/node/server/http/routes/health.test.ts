@@ -20,14 +20,14 @@ interface Operation {
 }
 
 describe('health', () => {
-  it('is ok as long as the loop turns, ready or not', async () => {
+  it('is ok while the event loop runs, ready or not', async () => {
     const { ask, core } = await serve();
     core.ready = { ready: false, missing: ['a leader'] };
     const answer = await ask('GET', '/healthz');
     expect([answer.status, answer.text]).toEqual([200, 'ok\n']);
   });
 
-  it('is ready with 200, and with 503 tells what is missing', async () => {
+  it('answers 200 when ready, and otherwise 503 with what is missing', async () => {
     const { ask, core } = await serve();
     const ready = await ask('GET', '/readyz');
     expect([ready.status, ready.json()]).toEqual([200, { ready: true, missing: [] }]);
@@ -63,7 +63,7 @@ describe('the description of the API', () => {
     return (await ask('GET', '/openapi.json')).json<OpenApi>();
   }
 
-  it('holds every path of the contract', async () => {
+  it('contains every path of the contract', async () => {
     const { openapi, info, paths } = await describeApi();
     expect(openapi).toBe('3.1.0');
     expect(info.version).toBe('1.2.3');
@@ -158,7 +158,7 @@ describe('the description of the API', () => {
     ]);
   });
 
-  it('tells for each operation its scope, its path parameters and what a problem looks like', async () => {
+  it('has the scope, path parameters and problem schema of each operation', async () => {
     const { paths } = await describeApi();
     for (const [path, methods] of Object.entries(paths)) {
       const named = [...path.matchAll(/\{(\w+)\}/g)].map((match) => match[1]);
@@ -173,7 +173,7 @@ describe('the description of the API', () => {
     }
   });
 
-  it('refers only to schemas that it holds, and takes the job spec from its own schema', async () => {
+  it('refers only to schemas that it contains, and derives the job spec from its schema', async () => {
     const described = await describeApi();
     const text = JSON.stringify(described);
     for (const [, name = ''] of text.matchAll(/"#\/components\/schemas\/(\w+)"/g)) {

@@ -11,7 +11,7 @@ import { responseTo, serve } from '../serving.ts';
 const UNKNOWN = '00000000-0000-7000-8000-0000000000ff';
 
 describe('POST /v1/jobs', () => {
-  it('answers 201 with the job and where it is', async () => {
+  it('answers 201 with the job and its location', async () => {
     const { ask } = await serve();
     const answer = await ask('POST', '/v1/jobs', { json: { command: ['echo', 'hi'], priority: 7 } });
     const job = answer.json<JobView>();
@@ -21,7 +21,7 @@ describe('POST /v1/jobs', () => {
   });
 
   it.each([{}, { 'content-type': 'application/x-www-form-urlencoded' }, { 'content-type': 'APPLICATION/JSON; a=b' }])(
-    'takes JSON as curl sends it, with the headers %j',
+    'accepts JSON as curl sends it, with the headers %j',
     async (headers) => {
       const { ask } = await serve();
       expect((await ask('POST', '/v1/jobs', { body: '{"command":["echo","hi"]}', headers })).status).toBe(201);
@@ -46,21 +46,21 @@ describe('POST /v1/jobs', () => {
     expect(answer.status).toBe(415);
   });
 
-  it('tells where malformed JSON goes wrong', async () => {
+  it('reports the position of malformed JSON', async () => {
     const { ask } = await serve();
     const answer = await ask('POST', '/v1/jobs', { body: '{"command":\n["a" "b"]}' });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest' });
     expect(answer.problem().detail).toContain('position 17 (line 2, column 6)');
   });
 
-  it.each(['', ' ', '{', '{"command":["a"]'])('tells of the text %j that it ends too early', async (body) => {
+  it.each(['', ' ', '{', '{"command":["a"]'])('reports that the text %j ends too early', async (body) => {
     const { ask } = await serve();
     const answer = await ask('POST', '/v1/jobs', { body });
     expect(answer.status).toBe(400);
     expect(answer.problem().detail).toContain(`ends too early at position ${body.length}`);
   });
 
-  it('takes a file as Windows saves it', async () => {
+  it('accepts a file as Windows saves it', async () => {
     const { ask } = await serve();
     for (const encoding of ['utf8', 'utf16le'] as const) {
       const body = Buffer.from('\uFEFF{"command":["a"]}\r\n', encoding);
@@ -101,14 +101,14 @@ describe('POST /v1/jobs', () => {
     expect((await response).statusCode).toBe(413);
   });
 
-  it('hands the principal of the token to the core', async () => {
+  it('passes the principal of the token to the core', async () => {
     const { ask, core } = await serve();
     core.addToken('writer', ['jobs:write']);
     await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers: { authorization: 'Bearer writer' } });
     expect(core.called('jobs.submit')[0]?.[0]).toMatchObject({ principal: { id: 'token:writer' } });
   });
 
-  it('answers what the core refused with its code', async () => {
+  it('returns a refusal of the core with its code', async () => {
     const core = new FakeCore();
     const limit = { name: 'queued', value: 3 };
     core.jobs.submit = async () => [{ ok: false, code: 'queueFull', message: 'full', field: 'queue', limit }];
@@ -118,7 +118,7 @@ describe('POST /v1/jobs', () => {
     expect(answer.headers['retry-after']).toBe('1');
   });
 
-  it('asks the cluster when the own replica does not hold the job', async () => {
+  it('reads linearizably when the local replica does not have the job', async () => {
     const core = new FakeCore();
     const read = core.jobs.get.bind(core);
     core.jobs.get = async (id, consistency) => {
@@ -131,7 +131,7 @@ describe('POST /v1/jobs', () => {
 });
 
 describe('Idempotency-Key', () => {
-  it('of a job that is purged by now is answered with that, and makes no second one', async () => {
+  it('of a purged job is reported as gone, and creates no second job', async () => {
     const { ask, core } = await serve();
     const submit = async () =>
       await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers: { 'idempotency-key': 'k' } });
@@ -145,7 +145,7 @@ describe('Idempotency-Key', () => {
 
   const headers = { 'idempotency-key': 'deploy-17' };
 
-  it('gives the same job with 200 to the same body in another order of keys', async () => {
+  it('returns the same job with 200 for the same body in another key order', async () => {
     const { ask } = await serve();
     const first = await ask('POST', '/v1/jobs', { json: { command: ['a'], env: { A: '1', B: '2' } }, headers });
     const again = await ask('POST', '/v1/jobs', { body: '{"env":{"B":"2","A":"1"}, "command":["a"]}', headers });
@@ -160,7 +160,7 @@ describe('Idempotency-Key', () => {
     expect(other.problem()).toMatchObject({ status: 409, code: 'idempotencyConflict' });
   });
 
-  it('hands on a hash of 64 digits, and nothing without the header', async () => {
+  it('passes on a hash of 64 digits, and nothing without the header', async () => {
     const { ask, core } = await serve();
     await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers });
     await ask('POST', '/v1/jobs', { json: { command: ['a'] } });
@@ -179,7 +179,7 @@ describe('Idempotency-Key', () => {
 });
 
 describe('reading jobs', () => {
-  it('gives one job, linearizable unless asked otherwise', async () => {
+  it('returns one job, linearizable by default', async () => {
     const { ask, core } = await serve();
     const job = core.addJob('succeeded');
     expect((await ask('GET', `/v1/jobs/${job.id}`)).json()).toEqual(job);
@@ -212,7 +212,7 @@ describe('reading jobs', () => {
     ]);
   });
 
-  it('lists a hundred from the start when nothing is asked', async () => {
+  it('lists the first hundred by default', async () => {
     const { ask, core } = await serve();
     await ask('GET', '/v1/jobs');
     expect(core.called('jobs.list')[0]).toEqual([{ filter: {}, limit: 100, cursor: null }, 'linearizable']);
@@ -234,7 +234,7 @@ describe('reading jobs', () => {
     expect((await ask('GET', `/v1/jobs?${query}`)).problem()).toMatchObject({ status: 400, code, field });
   });
 
-  it('refuses parameters where a route takes none', async () => {
+  it('refuses parameters on a route that has none', async () => {
     const { ask } = await serve();
     expect((await ask('GET', '/v1/tokens?limit=1')).problem()).toMatchObject({ code: 'unknownField', field: 'limit' });
   });
@@ -252,13 +252,13 @@ describe('waiting for a job', () => {
     expect(core.called('jobs.wait')[0]?.[1]).toBe(timeoutMs);
   });
 
-  it('answers 400 to a timeout that is none', async () => {
+  it('answers 400 to an invalid timeout', async () => {
     const { ask, core } = await serve();
     const answer = await ask('GET', `/v1/jobs/${core.addJob().id}/wait?timeout=soon`);
     expect(answer.problem()).toMatchObject({ status: 400, field: 'timeout' });
   });
 
-  it('stops when the client leaves', async () => {
+  it('stops when the client disconnects', async () => {
     const { open, core } = await serve();
     const waiting = waitForAbort(core);
     const call = open('GET', `/v1/jobs/${core.addJob().id}/wait`);
@@ -315,7 +315,7 @@ describe('cancelling and retrying', () => {
     expect(core.called('jobs.retry')[0]?.[1]).toBe(id);
   });
 
-  it('refuses a body where none is taken', async () => {
+  it('refuses an unexpected body', async () => {
     const { ask, core } = await serve();
     const { id } = core.addJob();
     expect((await ask('POST', `/v1/jobs/${id}/cancel`, { json: { mode: 'queued' } })).status).toBe(400);
@@ -324,11 +324,11 @@ describe('cancelling and retrying', () => {
   });
 });
 
-describe('trouble', () => {
+describe('errors', () => {
   const retryable: readonly FaultCode[] = ['noLeader', 'notLeader', 'overloaded', 'timedOut', 'peerUnreachable'];
 
   it.each([...retryable, 'runnerUnavailable', 'stopping'] as const)(
-    'answers 503 to %s and says when to come back',
+    'answers 503 to %s with Retry-After',
     async (code) => {
       const core = new FakeCore();
       core.jobs.list = async () => {
@@ -341,21 +341,18 @@ describe('trouble', () => {
     },
   );
 
-  it.each(['diskFull', 'diskFailed', 'corrupt'] as const)(
-    'keeps paths in the message of %s to itself',
-    async (code) => {
-      const core = new FakeCore();
-      core.jobs.list = async () => {
-        throw new Fault(code, 'cannot write /secret/path');
-      };
-      const { ask } = await serve(core);
-      const answer = await ask('GET', '/v1/jobs');
-      expect(answer.status).toBeGreaterThanOrEqual(500);
-      expect(answer.text).not.toContain('/secret/path');
-    },
-  );
+  it.each(['diskFull', 'diskFailed', 'corrupt'] as const)('hides paths in the message of %s', async (code) => {
+    const core = new FakeCore();
+    core.jobs.list = async () => {
+      throw new Fault(code, 'cannot write /secret/path');
+    };
+    const { ask } = await serve(core);
+    const answer = await ask('GET', '/v1/jobs');
+    expect(answer.status).toBeGreaterThanOrEqual(500);
+    expect(answer.text).not.toContain('/secret/path');
+  });
 
-  it('answers 500 to a bug with nothing of it but the id under which it is logged', async () => {
+  it('answers 500 to a bug, with only the id under which it is logged', async () => {
     const core = new FakeCore();
     core.jobs.list = async () => {
       throw new TypeError('SECRET internals');

@@ -58,7 +58,7 @@ function live() {
 }
 
 describe('the log as text', () => {
-  it('has the octets as they were written', async () => {
+  it('has the bytes as they were written', async () => {
     const octets = Buffer.from([0x68, 0xff, 0x00, 0xc3, 0x1b, 0x5b, 0x0a]);
     const { ask, path } = await serveLogs(() => items(event(octets), event('err', 'stderr')));
     const answer = await ask('GET', path);
@@ -85,7 +85,7 @@ describe('the log as text', () => {
     },
   );
 
-  it('answers with a status what fails before the first byte', async () => {
+  it('reports a failure before the first byte with a status', async () => {
     const core = new FakeCore();
     core.logs.read = async () => {
       throw new Fault('logUnavailable', 'the machine that has it is gone');
@@ -95,7 +95,7 @@ describe('the log as text', () => {
     expect(answer.problem()).toMatchObject({ status: 404, code: 'logUnavailable' });
   });
 
-  it('is cut, not ended, by what fails later', async () => {
+  it('is aborted, not ended, by a later failure', async () => {
     const { ask, path } = await serveLogs(async function* () {
       yield event('begun');
       throw new Fault('peerUnreachable', 'gone');
@@ -105,7 +105,7 @@ describe('the log as text', () => {
 });
 
 describe('following a log', () => {
-  it('sends the head at once and each piece as it comes', async () => {
+  it('sends the headers at once and each piece as it arrives', async () => {
     const log = live();
     const { open, path } = await serveLogs(log.follow);
     const call = open('GET', `${path}?follow=true`);
@@ -121,7 +121,7 @@ describe('following a log', () => {
     expect((await chunks.next()).done).toBe(true);
   });
 
-  it('stops the core when the client leaves, and makes room for another', async () => {
+  it('stops reading when the client disconnects, and frees its slot', async () => {
     const log = live();
     const { open, path, registry } = await serveLogs(log.follow);
     const call = open('GET', `${path}?follow=true`);
@@ -134,7 +134,7 @@ describe('following a log', () => {
     expect(await registry.getSingleMetricAsString('quorate_http_log_followers')).toContain(' 0');
   });
 
-  it('is cut when the node stops, so that it does not look whole', async () => {
+  it('is aborted when the node stops, so that it does not look complete', async () => {
     const log = live();
     const { open, path, server } = await serveLogs(log.follow);
     const call = open('GET', `${path}?follow=true`);
@@ -148,7 +148,7 @@ describe('following a log', () => {
     await closed;
   });
 
-  it('takes no more from the core than its reader takes', async () => {
+  it('reads from the core no faster than its client', async () => {
     let produced = 0;
     const { open, path } = await serveLogs(async function* (_query, signal) {
       while (!signal.aborted) {
@@ -173,7 +173,7 @@ describe('following a log', () => {
     call.destroy();
   }, 60_000);
 
-  it('is refused to one too many', () => {
+  it('is refused above the limit of followers', () => {
     const followers = new Followers('logFollowers');
     const controllers = Array.from({ length: LIMITS.logFollowers }, () => new AbortController());
     for (const { signal } of controllers) followers.admit(signal);
@@ -206,7 +206,7 @@ describe('the log as events', () => {
     );
   });
 
-  it('keeps a character together that comes in two pieces of its stream', async () => {
+  it('keeps a character together that is split between two pieces of its stream', async () => {
     const [first, second] = [Buffer.from('é').subarray(0, 1), Buffer.from('é').subarray(1)];
     const texts = await textsOf(items(event(first), event('between', 'stderr'), event(second), event(first)));
     expect(texts).toEqual(['between', 'é', '\ufffd']);
@@ -222,7 +222,7 @@ describe('the log as events', () => {
     expect(answer.text).not.toContain('event: end');
   });
 
-  it('has a comment now and then while nothing comes', async () => {
+  it('has periodic comments while there is no output', async () => {
     const log = live();
     const abort = new AbortController();
     const stream = eventStream(log.follow(null, abort.signal), abort.signal, { encoding: 'text', heartbeatMs: 5 });
@@ -248,10 +248,10 @@ async function textsOf(events: AsyncIterable<LogEvent>): Promise<readonly string
   return texts;
 }
 
-describe('an output that was longer than is kept', () => {
+describe('a truncated output', () => {
   const cut = { ...event('', 'stderr'), truncated: true } as const;
 
-  it('is told at the end of the events, and adds nothing to the text', async () => {
+  it('is reported at the end of the events, and adds nothing to the text', async () => {
     const { ask, path } = await serveLogs(() => items(event('begun'), cut));
     const { text } = await ask('GET', path, { headers: EVENTS });
     expect(text).toContain(`event: truncated\ndata: {"stream":"stderr","at":"${AT}"}\n\nevent: end`);
@@ -259,17 +259,17 @@ describe('an output that was longer than is kept', () => {
   });
 });
 
-describe('a log that is read on after a cut', () => {
+describe('a log that is resumed after a disconnect', () => {
   const next = { attempt: 2, stdout: 7, stderr: 3 };
 
-  it('tells with each event where it goes on behind it', async () => {
+  it('has the resume position in each event', async () => {
     const { ask, path } = await serveLogs(() => items({ ...event('text'), next }));
     for (const accept of ['text/event-stream', 'text/event-stream; encoding=base64']) {
       expect((await ask('GET', path, { headers: { accept } })).text).toContain('id: 2.7.3\nevent: log\n');
     }
   });
 
-  it('comes again to a character that was parted', async () => {
+  it('resumes before a character that was split', async () => {
     const [first, rest] = [Buffer.from('aä').subarray(0, 2), Buffer.from('aä').subarray(2)];
     const { ask, path } = await serveLogs(() =>
       items({ ...event(first), next }, { ...event(rest), next: { ...next, stdout: 8 } }),
@@ -281,7 +281,7 @@ describe('a log that is read on after a cut', () => {
     ]);
   });
 
-  it('goes on where the reader says', async () => {
+  it('resumes at the position that the client sends', async () => {
     const { ask, path, core } = await serveLogs(() => items());
     const headers = { ...EVENTS, 'last-event-id': '2.7.3' };
     expect((await ask('GET', path, { headers })).status).toBe(200);

@@ -37,7 +37,7 @@ async function serveNames() {
   return { ...served, core, blobs, client, digest };
 }
 
-describe('names for content', () => {
+describe('content names', () => {
   it('are set, found, listed in pages and deleted, whatever characters they have', async () => {
     const { client, digest, ask } = await serveNames();
     for (const name of KEYS) {
@@ -61,7 +61,7 @@ describe('names for content', () => {
     expect(answers.map(({ status }) => status)).toEqual([201, 200]);
   });
 
-  it('are found by the newest with the first fallback that fits', async () => {
+  it('resolve to the newest match of the first matching fallback', async () => {
     const { client, core } = await serveNames();
     for (const name of ['deps-main-1', 'deps-main-2', 'deps-1']) {
       core.replica.at += 1000;
@@ -140,7 +140,7 @@ describe('the content of a name', () => {
     expect([status, code, problem.field?.split('.')[0]]).toEqual([400, 'invalidRequest', field]);
   });
 
-  it('is set and deleted by who may write blobs, of caches by who may submit jobs too, and of images only by the registry', async () => {
+  it('is set and deleted with blobs:write, for caches also with jobs:write, and for images only by the registry', async () => {
     const { ask, core, digest } = await serveNames();
     core.addToken('reader', ['blobs:read']);
     core.addToken('writer', ['blobs:write']);

@@ -29,8 +29,8 @@ async function serveOutputs(files: Readonly<Record<string, string>>, links: Read
 
 const FILES = { 'dist/a': 'one', 'dist/run.sh': 'two', top: 'three' };
 
-describe('what a job left', () => {
-  it('is listed, each folder before what it holds', async () => {
+describe('the output of a job', () => {
+  it('is listed with each folder before its contents', async () => {
     const { ask, path, tree } = await serveOutputs(FILES, { 'dist/link': 'a' });
     const told = (await ask('GET', path)).json<OutputsView>();
     expect(told).toMatchObject({ rootDigest: formatName(tree.root), nextCursor: null });
@@ -61,7 +61,7 @@ describe('what a job left', () => {
     expect(paths).toEqual(['top', 'dist', 'dist/a', 'dist/run.sh']);
   });
 
-  it('is listed while others are served, however large it is', async () => {
+  it('is listed without blocking other requests, however large it is', async () => {
     const names = Array.from({ length: 200 }, (_, n) => `${n}`);
     // Of these folders three are different, so that nothing is waited for but these.
     const files = names.flatMap((above) => names.map((folder) => [`${above}/${folder}/file`, '']));
@@ -83,7 +83,7 @@ describe('what a job left', () => {
     clearImmediate(counting!);
   });
 
-  it('is continued only while it is the same file', async () => {
+  it('is resumed only while it is the same file', async () => {
     const { ask, path } = await serveOutputs(FILES);
     const asked = await ask('HEAD', `${path}/top`, { headers: { range: 'bytes=2-' } });
     expect([asked.status, asked.headers['content-length'], asked.text]).toEqual([200, '5', '']);
@@ -105,14 +105,14 @@ describe('what a job left', () => {
     expect(opened).toHaveLength(5);
   });
 
-  it('is told of one file alone', async () => {
+  it('is listed for a single file', async () => {
     const { ask, path } = await serveOutputs(FILES);
     const told = (await ask('GET', `${path}?path=dist/run.sh`)).json<OutputsView>();
     expect(told.items).toMatchObject([{ path: 'dist/run.sh', size: 3, executable: true }]);
     expect((await ask('GET', `${path}?path=dist`)).problem()).toMatchObject({ code: 'notFound' });
   });
 
-  it('is told to be gone when there was no room for it any more', async () => {
+  it('is reported as gone when it was evicted', async () => {
     const { ask, blobs, path, tree } = await serveOutputs(FILES);
     blobs.stored.delete(digestOf(Buffer.from('one')).hash);
     const file = await ask('GET', `${path}/dist/a`);
@@ -123,7 +123,7 @@ describe('what a job left', () => {
     expect([list.status, list.json<Problem>().code]).toEqual([410, 'gone']);
   });
 
-  it('is nothing for an attempt that left nothing', async () => {
+  it('is empty for an attempt without outputs', async () => {
     const { ask, path } = await serveOutputs(FILES);
     expect((await ask('GET', `${path}?attempt=1`)).json()).toEqual({
       rootDigest: null,
@@ -136,7 +136,7 @@ describe('what a job left', () => {
     expect((await ask('GET', `${path}?attempt=3`)).problem()).toMatchObject({ code: 'notFound', field: 'attempt' });
   });
 
-  it('is read file by file, all or a range', async () => {
+  it('is read file by file, whole or as a range', async () => {
     const { ask, path } = await serveOutputs(FILES);
     const whole = await ask('GET', `${path}/dist/run.sh`);
     expect([whole.status, whole.text, whole.headers['content-disposition']]).toEqual([200, 'two', 'attachment']);
@@ -154,10 +154,10 @@ describe('what a job left', () => {
     ['nope', 'there is no nope'],
     ['dist', 'dist is a folder'],
     ['dist/link', 'is a symbolic link to ../../../etc/passwd'],
-    ['dist/link/x', 'there is no folder'],
-    ['top/x', 'there is no folder'],
-    ['..%2f..%2fetc%2fpasswd', 'there is no'],
-    ['dist/%2e%2e/top', 'there is no'],
+    ['dist/link/x', 'no parent folder'],
+    ['top/x', 'no parent folder'],
+    ['..%2f..%2fetc%2fpasswd', 'no parent folder'],
+    ['dist/%2e%2e/top', 'no parent folder'],
   ])('has no file %s', async (name, detail) => {
     const { ask, path } = await serveOutputs(FILES, { 'dist/link': '../../../etc/passwd' });
     const problem = (await ask('GET', `${path}/${name}`)).problem();
@@ -165,7 +165,7 @@ describe('what a job left', () => {
     expect(problem.detail).toContain(detail);
   });
 
-  it('comes all at once as an archive that tar reads', async () => {
+  it('is downloaded as an archive that tar reads', async () => {
     const big = 'x'.repeat(1_000_000);
     const { ask, path } = await serveOutputs({ ...FILES, [`deep/${'n'.repeat(200)}/file`]: big }, { 'dist/link': 'a' });
     const { bytes, headers } = await ask('GET', `${path}?format=tar`);
@@ -177,7 +177,7 @@ describe('what a job left', () => {
     expect(execFileSync('tar', ['-xOf', '-', `deep/${'n'.repeat(200)}/file`], { input: bytes }).toString()).toBe(big);
   });
 
-  it('is cut when a blob of it is gone, so that the archive does not look whole', async () => {
+  it('is aborted when one of its blobs is gone, so that the archive does not look complete', async () => {
     const { ask, path, blobs } = await serveOutputs(FILES);
     blobs.stored.delete(digestOf(Buffer.from('two')).hash);
     await expect(ask('GET', `${path}?format=tar`)).rejects.toThrow('aborted');
@@ -187,14 +187,14 @@ describe('what a job left', () => {
 });
 
 describe('POST /v1/blobs/missing', () => {
-  it('tells which are nowhere, in their order', async () => {
+  it('returns the missing blobs in order', async () => {
     const { ask } = await serveOutputs({ a: 'one' });
     const names = ['two', 'one', 'three'].map((text) => formatName(digestOf(Buffer.from(text))));
     const answer = await ask('POST', '/v1/blobs/missing', { json: { names } });
     expect(answer.json()).toEqual({ missing: [names[0], names[2]] });
   });
 
-  it.each(['x', `sha512:${'a'.repeat(128)}`])('refuses %s, which no file has as its name', async (name) => {
+  it.each(['x', `sha512:${'a'.repeat(128)}`])('refuses %s, which is not a valid name', async (name) => {
     const { ask } = await serveOutputs({});
     const answer = await ask('POST', '/v1/blobs/missing', { json: { names: [name] } });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest' });

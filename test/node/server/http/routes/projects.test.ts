@@ -12,7 +12,7 @@ function serveProjects() {
 }
 
 describe('projects', () => {
-  it('are as by default until they are set, then as they were set, and listed', async () => {
+  it('have default settings until they are set, and are listed', async () => {
     const { ask, core } = await serveProjects();
     const before = await ask('GET', '/v1/projects/team-a%2Fweb');
     expect(projectView.parse(before.json())).toEqual(before.json());
@@ -42,7 +42,7 @@ describe('projects', () => {
     expect((await ask('PUT', '/v1/projects/p', { json })).problem()).toMatchObject({ status: 400, code, field });
   });
 
-  it('are seen by who reads jobs in them, and set by who may change the cluster', async () => {
+  it('are visible to tokens that read their jobs, and set by those that may change the cluster', async () => {
     const { ask, core } = await serveProjects();
     await ask('PUT', '/v1/projects/team-a', { json: { weight: 2 } });
     await ask('PUT', '/v1/projects/team-b', { json: { weight: 2 } });

@@ -5,7 +5,7 @@ import { serve } from '../serving.ts';
 const NONE = { running: null, cpu: null, memory: null };
 
 describe('queues', () => {
-  it('are as by default until they are set, then as they were set, and listed', async () => {
+  it('have default settings until they are set, and are listed', async () => {
     const { ask, core } = await serve();
     const before = await ask('GET', '/v1/queues/nightly');
     expect(queueView.parse(before.json())).toEqual(before.json());
@@ -37,7 +37,7 @@ describe('queues', () => {
     expect((await ask('DELETE', '/v1/queues/nightly')).json()).toMatchObject({ weight: 1, paused: false, index: null });
   });
 
-  it('leave what is left out, and lift what is null', async () => {
+  it('keep omitted settings, and clear those that are null', async () => {
     const { ask, core } = await serve();
     await ask('PUT', '/v1/queues/team%2Fnightly', { json: { projectLimits: { cpu: null } } });
     const change = { projectLimits: { cpuMilli: null } };
@@ -61,7 +61,7 @@ describe('queues', () => {
     expect((await ask('PUT', '/v1/queues/q', { json })).problem()).toMatchObject({ status: 400, code, field });
   });
 
-  it('have names as jobs know them', async () => {
+  it('follow the naming rules of job specs', async () => {
     const { ask } = await serve();
     expect((await ask('PUT', '/v1/queues/a%20b', { json: {} })).problem()).toMatchObject({
       status: 400,
@@ -69,7 +69,7 @@ describe('queues', () => {
     });
   });
 
-  it('are seen by who sees jobs, and set by who may change the cluster', async () => {
+  it('are visible to tokens that read jobs, and set by those that may change the cluster', async () => {
     const { ask, core } = await serve();
     core.addToken('jobs', ['jobs:read', 'jobs:write']);
     const headers = { authorization: 'Bearer jobs' };

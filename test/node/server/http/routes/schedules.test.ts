@@ -6,7 +6,7 @@ const SPEC = { command: ['make', 'test'] };
 const NIGHTLY = { name: 'nightly', cron: '0 2 * * *', spec: SPEC };
 
 describe('schedules', () => {
-  it('are made with what is left out as by default, and the same again is told to be there', async () => {
+  it('are created with defaults for omitted settings, and an identical one is reported as existing', async () => {
     const { ask, core } = await serve();
     const made = await ask('POST', '/v1/schedules', { json: NIGHTLY });
     expect(made.status).toBe(201);
@@ -20,7 +20,7 @@ describe('schedules', () => {
     expect((await ask('POST', '/v1/schedules', { json: NIGHTLY })).status).toBe(200);
   });
 
-  it('are listed, read, changed in parts, and deleted', async () => {
+  it('are listed, read, partially updated and deleted', async () => {
     const { ask, core } = await serve();
     const json = { ...NIGHTLY, timeZone: 'Asia/Tokyo', overlap: 'bufferOne', catchUp: '5m', paused: true };
     await ask('POST', '/v1/schedules', { json });
@@ -41,7 +41,7 @@ describe('schedules', () => {
     }
   });
 
-  it('are triggered, and tell the id of the job', async () => {
+  it('are triggered, and return the id of the job', async () => {
     const { ask, core } = await serve();
     await ask('POST', '/v1/schedules', { json: NIGHTLY });
     const firing = (await ask('POST', '/v1/schedules/nightly/trigger')).json<{ job: string }>();
@@ -69,7 +69,7 @@ describe('schedules', () => {
     [{ spec: { ...SPEC, parent: '00000000-0000-7000-8000-000000000001' } }, 'invalidRequest', 'spec.parent'],
     [{ spec: { ...SPEC, dependsOn: [] } }, 'invalidRequest', 'spec.dependsOn'],
     [{ spec: { ...SPEC, notBefore: '2030-01-01T00:00:00Z' } }, 'invalidRequest', 'spec.notBefore'],
-  ])('are not made with %j', async (some, code, field) => {
+  ])('are not created with %j', async (some, code, field) => {
     const { ask, core } = await serve();
     const { status, ...problem } = (await ask('POST', '/v1/schedules', { json: { ...NIGHTLY, ...some } })).problem();
     expect([status, problem.code, problem.field]).toEqual([400, code, field]);
@@ -77,7 +77,7 @@ describe('schedules', () => {
     expect(core.called('schedules.create')).toEqual([]);
   });
 
-  it('are seen by who sees jobs, made by who submits them, and not for the token of a job', async () => {
+  it('are visible to tokens that read jobs, created by those that submit jobs, and refused to job tokens', async () => {
     const { ask, core } = await serve();
     core.addToken('reader', ['jobs:read']);
     core.addToken('writer', ['jobs:write']);
@@ -102,7 +102,7 @@ describe('schedules', () => {
     expect(asJob.map((answer) => answer.problem().code)).toEqual(['forbidden', 'forbidden', 'forbidden']);
   });
 
-  it('narrow a list of jobs', async () => {
+  it('filter a list of jobs', async () => {
     const { ask, core } = await serve();
     await ask('GET', '/v1/jobs?schedule=nightly');
     expect(core.called('jobs.list')[0]?.[0]).toMatchObject({ filter: { schedule: 'nightly' } });

@@ -23,7 +23,7 @@ describe('secrets', () => {
     expect((await ask('DELETE', '/v1/secrets/TOKEN?project=web')).problem()).toMatchObject({ status: 404 });
   });
 
-  it('have the names that programs give their variables', async () => {
+  it('have the names of environment variables', async () => {
     const { ask } = await serve();
     const json = { name: 'spring.datasource.pass-word', value: VALUE };
     expect((await ask('POST', '/v1/secrets', { json })).status).toBe(201);
@@ -39,14 +39,14 @@ describe('secrets', () => {
     [{ name: 'TOKEN', value: `${VALUE}\0` }, 'value'],
     [{ name: 'TOKEN', value: 'horse'.repeat(LIMITS.secretBytes / 4) }, 'value'],
     [{ name: 'TOKEN', value: [VALUE] }, 'value'],
-  ])('are refused without a word of the value: %#', async (json, field) => {
+  ])('are refused without revealing the value: %#', async (json, field) => {
     const { ask, logged } = await serve();
     const answer = await ask('POST', '/v1/secrets', { json });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest', field });
     expect(answer.text + logged()).not.toContain('horse');
   });
 
-  it('are set by who may do that, and not by who reads their names or submits jobs', async () => {
+  it('need their own scope to be set, not that to read their names or submit jobs', async () => {
     const { ask, core } = await serve();
     core.addToken('jobs', ['jobs:read', 'jobs:write']);
     core.addToken('reader', ['secrets:read']);

@@ -3,7 +3,7 @@ import { statsView } from '../../../../../src/api/views/stats-view.ts';
 import { serve } from '../serving.ts';
 
 describe('the stats', () => {
-  it('are told as of now, or as this node has them', async () => {
+  it('are read linearizably or from the local state', async () => {
     const { ask, core } = await serve();
     const answer = await ask('GET', '/v1/stats');
     expect(statsView.parse(answer.json())).toEqual(answer.json());
@@ -21,7 +21,7 @@ describe('the stats', () => {
     expect(core.called('state.read')).toEqual([['linearizable'], ['stale']]);
   });
 
-  it('take the scope jobs:read', async () => {
+  it('need the scope jobs:read', async () => {
     const { ask, core } = await serve();
     core.anonymous = null;
     core.addToken('reader', ['jobs:read']);

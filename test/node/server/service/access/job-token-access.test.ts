@@ -58,7 +58,7 @@ describe('with its token a job may see', () => {
   });
 });
 
-it('anyone else may name what they like', async () => {
+it('other tokens are not restricted', async () => {
   const { mayUse } = setUp();
   const local: Identity = { principal: LOCAL, scopes: ['admin'] };
   expect(await mayUse({ kind: 'job', id: jobId(4) }, local)).toBe(true);

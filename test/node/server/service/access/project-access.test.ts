@@ -41,7 +41,7 @@ const limited = (project: string, ...scopes: Grant['scopes']): Identity => ({
 });
 
 describe('a token that is limited to projects', () => {
-  it('reaches what is in them, as far as its scopes go', async () => {
+  it('has access to their contents within its scopes', async () => {
     const { access } = setUp();
     for (const thing of THINGS) {
       await access.check(limited('team', 'jobs:read'), 'jobs:read', thing);
@@ -52,7 +52,7 @@ describe('a token that is limited to projects', () => {
     }
   });
 
-  it('is answered for other projects as if there was nothing', async () => {
+  it('gets not-found errors for other projects', async () => {
     const { access } = setUp();
     const other = limited('other', 'jobs:read', 'jobs:write');
     for (const [at, thing] of THINGS.entries()) {

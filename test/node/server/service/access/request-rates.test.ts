@@ -46,7 +46,7 @@ test('a project sends at most the requests of one second at once, and then as ma
   expect(accepted(limitedTo('a'))).toBe(7);
 });
 
-test('the limit of a project counts for what is below it and for its jobs', () => {
+test('the limit of a project applies to its subprojects and its jobs', () => {
   const { accepted, pass } = setUp({ a: 5, 'a/b': 3 });
   expect(accepted(limitedTo('a/b/*'))).toBe(3);
   expect(accepted(limitedTo('a/*'))).toBe(2);

@@ -32,8 +32,8 @@ function setUp() {
   return { view, hear: (from: NodeId) => hear(from, advert) };
 }
 
-describe('what machines tell of their load', () => {
-  it('is believed of members, and of nobody else', () => {
+describe('the load that machines report', () => {
+  it('is accepted only from members', () => {
     const { view, hear } = setUp();
     hear(MEMBER);
     hear(STRANGER);
@@ -41,14 +41,14 @@ describe('what machines tell of their load', () => {
     expect(view.loadOf(STRANGER)).toBe(null);
   });
 
-  it('is forgotten with a member that was removed', () => {
+  it('is forgotten when a member is removed', () => {
     const { view, hear } = setUp();
     hear(MEMBER);
     view.changed([{ kind: 'node', id: MEMBER, node: null }]);
     expect(view.loadOf(MEMBER)).toBe(null);
   });
 
-  it('tells how full the heaps are, its own as it is now', () => {
+  it('includes the heap use, with the current value for this node', () => {
     const { view, hear } = setUp();
     hear(MEMBER);
     hear(STRANGER);
@@ -58,7 +58,7 @@ describe('what machines tell of their load', () => {
     ]);
   });
 
-  it('tells how much less a runner has free than the state says, until that is half a minute old', () => {
+  it('shows how much less a runner has free than the state says, for half a minute', () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     try {
       const { view, hear } = setUp();

@@ -70,7 +70,7 @@ function view(some: Some) {
 
 const codes = (some: Some): readonly string[] => view(some).warnings.map(({ code }) => code);
 
-it('of a node that removed itself names the others, and does not call them dead', () => {
+it('the view of a node that removed itself lists the others, and does not report them as dead', () => {
   const removed = withoutSelf(view({ voters: 'abcd', learners: 'e', alive: 'a' }));
   expect(removed.members.map(({ id, health }) => [id, health])).toEqual(ids('bcde').map((id) => [id, 'unknown']));
   expect(removed).toMatchObject({ leader: null, faultTolerance: 1, warnings: [] });
@@ -122,7 +122,7 @@ it('advises against jobs that run as root, but not in a cluster of one', () => {
 });
 
 describe('a member', () => {
-  it('is told with its role, positions, lag and when it was heard of', () => {
+  it('is shown with its role, positions, lag and last contact', () => {
     const { members } = view({ voters: 'ab', learners: 'c', alive: 'ab' });
     expect(members).toMatchObject([
       { id: 'a', role: 'voter', health: 'alive', commitIndex: 9, appliedIndex: 8, lag: 0 },

@@ -10,14 +10,14 @@ const HERE: HeapUse = { node: 'here' as NodeId, share: 0.2 };
 const FULL: HeapUse = { node: 'small' as NodeId, share: 0.86 };
 
 describe('room for further jobs', () => {
-  it('is there until one node has used most of what it may', () => {
+  it('is available until one node has used most of its memory limit', () => {
     expect(() => new HeapRoom(() => [HERE, { ...FULL, share: 0.84 }]).expectRoom()).not.toThrow();
     expect(() => new HeapRoom(() => [HERE, FULL]).expectRoom()).toThrow(
       expect.objectContaining({ code: 'overloaded', message: expect.stringContaining('the node small uses 86 %') }),
     );
   });
 
-  it('is asked for before anything is proposed', async () => {
+  it('is checked before anything is proposed', async () => {
     const replica = { propose: () => expect.unreachable() } as unknown as Replica;
     const room = new HeapRoom(() => [FULL]);
     const jobs = new JobService({
@@ -33,7 +33,7 @@ describe('room for further jobs', () => {
     await expect(submission).rejects.toMatchObject({ code: 'overloaded' });
   });
 
-  it('is measured as a part of what the process may use', () => {
+  it('is measured as a share of the heap limit', () => {
     expect(heapShare()).toBeGreaterThan(0);
     expect(heapShare()).toBeLessThan(1);
   });

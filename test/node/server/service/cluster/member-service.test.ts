@@ -104,11 +104,11 @@ describe('removing a member', () => {
     expect(state.nodes.get(B)?.desiredRole).toBe('leave');
   });
 
-  it('waits for its blobs to be elsewhere, unless forced', async () => {
+  it('waits for its blobs to be handed over, unless forced', async () => {
     const { members, proposed } = setUp({ voters: 'abc', self: 'b', blobsLeft: 7 }, without('b'));
     await expect(members.remove(ADMIN, B, 'safely')).rejects.toMatchObject({
       code: 'timedOut',
-      message: expect.stringContaining('7 are not at other nodes yet'),
+      message: expect.stringContaining('7 are not on other nodes yet'),
     });
     expect(proposed).toEqual([]);
     await members.remove(ADMIN, B, 'force');
@@ -131,14 +131,14 @@ describe('removing a member', () => {
     expect(asked).toEqual([[B, 'none']]);
   });
 
-  it('takes a dead voter out, and not the last one', async () => {
+  it('removes a dead voter, but not the last one', async () => {
     const { members } = setUp({ voters: 'abc', dead: 'b', self: 'b' }, without('b'));
     await members.remove(ADMIN, B, 'safely');
     const alone = setUp({ voters: 'a' });
     await expect(alone.members.remove(ADMIN, 'a' as NodeId, 'safely')).rejects.toMatchObject({ code: 'invalidChange' });
   });
 
-  it('of the asked node itself is answered also when it hears of that by asking the others', async () => {
+  it('succeeds for the serving node itself, also when it learns of its removal from the others', async () => {
     const { members, findRemoved } = setUp({ voters: 'abc', self: 'b' });
     const leaving = members.remove(ADMIN, B, 'safely');
     findRemoved();
@@ -146,7 +146,7 @@ describe('removing a member', () => {
     await expect(members.remove(ADMIN, 'c' as NodeId, 'safely')).rejects.toMatchObject({ code: 'timedOut' });
   });
 
-  it('that was cut short is ended, and one that was ended is no error', async () => {
+  it('completes an interrupted removal, and accepts a completed one', async () => {
     const { members, state, proposed } = setUp({ voters: 'ab' }, without('b'));
     state.nodes.set(D, { id: D, addresses: [], http: null, version: '1' });
     await members.remove(ADMIN, D, 'safely');
@@ -156,7 +156,7 @@ describe('removing a member', () => {
     await expect(members.remove(ADMIN, 'x' as NodeId, 'safely')).rejects.toMatchObject({ code: 'notFound' });
   });
 
-  it('needs the scope for it', async () => {
+  it('needs the scope cluster:write', async () => {
     const { members, proposed } = setUp({ voters: 'ab' });
     const reader: Identity = { ...ADMIN, scopes: ['cluster:read'] };
     await expect(members.remove(reader, B, 'safely')).rejects.toMatchObject({ code: 'forbidden' });
@@ -167,7 +167,7 @@ describe('removing a member', () => {
 });
 
 describe('giving a member a role', () => {
-  it('lets a learner vote that has caught up', async () => {
+  it('promotes a learner that has caught up', async () => {
     const { members, proposed } = setUp({ voters: 'ab', learners: 'd' }, ({ voters }) => {
       return { voters: [...voters, D], outgoing: [], learners: [], learnersNext: [] };
     });
@@ -208,7 +208,7 @@ describe('giving a member a role', () => {
 });
 
 describe('transferring leadership', () => {
-  it('answers once the voter leads', async () => {
+  it('returns once the voter is the leader', async () => {
     const { members, asked, become } = setUp({ voters: 'abc' });
     const done = members.transfer(ADMIN, B);
     setTimeout(() => become('b'), 5);
@@ -218,11 +218,11 @@ describe('transferring leadership', () => {
     expect(asked).toHaveLength(1);
   });
 
-  it('that does not come about is told, with who leads', async () => {
+  it('that does not complete is reported with the current leader', async () => {
     const { members } = setUp({ voters: 'abc' });
     await expect(members.transfer(ADMIN, B)).rejects.toMatchObject({
       code: 'timedOut',
-      message: expect.stringContaining('a leads'),
+      message: expect.stringContaining('a is the leader'),
     });
   });
 

@@ -37,7 +37,7 @@ function setUp() {
 }
 
 describe('the warnings in the log', () => {
-  it('come once, and tell when they are over', () => {
+  it('are written once, and again when they are resolved', () => {
     const { review, told, become } = setUp();
     review(5);
     expect(told()).toEqual([]);
@@ -49,7 +49,7 @@ describe('the warnings in the log', () => {
     expect(told()).toEqual(['over quorumAtRisk', 'over voterUnreachable']);
   });
 
-  it('do not come for what passes by itself', () => {
+  it('are not written for transient conditions', () => {
     const { review, told, become } = setUp();
     for (const alive of ['ab', 'abc', 'ab', 'abc']) {
       become({ alive });
@@ -58,7 +58,7 @@ describe('the warnings in the log', () => {
     expect(told()).toEqual([]);
   });
 
-  it('are those of the leader, the next one too', () => {
+  it('are written by the leader, and again by the next one', () => {
     const { review, told, become } = setUp();
     become({ alive: 'ab', role: 'follows' });
     review(10);
@@ -70,7 +70,7 @@ describe('the warnings in the log', () => {
 });
 
 describe('the metrics', () => {
-  it('tell the fault tolerance, the voters and the warnings', async () => {
+  it('report the fault tolerance, the voters and the warnings', async () => {
     const { become, registry } = setUp();
     become({ alive: 'ab' });
     const text = await registry.metrics();

@@ -50,7 +50,7 @@ function change(feed: EventFeed, index: number, count = 1): void {
 }
 
 describe('the feed of events', () => {
-  it('tells what comes, in order, by entry and place in it', async () => {
+  it('yields events in order, by entry and position in it', async () => {
     const feed = new EventFeed(4, FEED_LIMITS, TIMES);
     const reader = follow(feed);
     expect(await reader.take(1)).toEqual(['alive 4']);
@@ -61,7 +61,7 @@ describe('the feed of events', () => {
     expect(await reader.take(1)).toEqual(['8.0']);
   });
 
-  it('tells nothing of tokens, and counts on without them', async () => {
+  it('omits tokens, and does not count them in positions', async () => {
     const feed = new EventFeed(0, FEED_LIMITS, TIMES);
     const reader = follow(feed);
     feed.changed([tokenChange, queueChange('a'), tokenChange, queueChange('b')], 1, 0);
@@ -74,7 +74,7 @@ describe('the feed of events', () => {
     ['2', ['3.0']],
     ['1', ['2.0', '2.1', '3.0']],
     ['1.7', ['2.0', '2.1', '3.0']],
-  ])('goes on behind %s', async (after, expected) => {
+  ])('resumes after %s', async (after, expected) => {
     const feed = new EventFeed(0, FEED_LIMITS, TIMES);
     change(feed, 1);
     change(feed, 2, 2);
@@ -83,7 +83,7 @@ describe('the feed of events', () => {
     expect(await reader.take(1 + expected.length)).toEqual([`alive ${after}`, ...expected]);
   });
 
-  it('tells what is forgotten as a gap, and goes on with what it has', async () => {
+  it('reports dropped events as a gap, and continues with the kept ones', async () => {
     const feed = new EventFeed(0, { ...FEED_LIMITS, weight: 3 }, TIMES);
     for (let index = 1; index <= 6; index += 1) change(feed, index);
     const reader = follow(feed, parsePosition('1.0'));
@@ -91,13 +91,13 @@ describe('the feed of events', () => {
     expect(await follow(feed, parsePosition('3.0')).take(2)).toEqual(['alive 3.0', '4.0']);
   });
 
-  it('tells a reader from before its start of the gap', async () => {
+  it('reports a gap to a reader from before its start', async () => {
     const feed = new EventFeed(50, FEED_LIMITS, TIMES);
     expect(await follow(feed, parsePosition('49.2')).take(2)).toEqual(['alive 49.2', 'gap 49.2-50']);
     expect(await follow(feed, parsePosition('50.2')).take(1)).toEqual(['alive 50.2']);
   });
 
-  it('tells everyone of a gap when a snapshot took the place of the state', async () => {
+  it('reports a gap to all readers when a snapshot replaced the state', async () => {
     const feed = new EventFeed(0, FEED_LIMITS, TIMES);
     const reader = follow(feed);
     change(feed, 1);
@@ -107,7 +107,7 @@ describe('the feed of events', () => {
     expect(await reader.take(2)).toEqual(['gap 1.0-90', '91.0']);
   });
 
-  it('tells a reader that was at a node further ahead nothing twice', async () => {
+  it('repeats no event for a reader that comes from a node further ahead', async () => {
     const feed = new EventFeed(0, FEED_LIMITS, TIMES);
     const reader = follow(feed, parsePosition('3.0'));
     expect(await reader.take(1)).toEqual(['alive 3.0']);
@@ -117,7 +117,7 @@ describe('the feed of events', () => {
     expect(await reader.take(2)).toEqual(['3.1', '4.0']);
   });
 
-  it('finds a reader that is ahead still there when what it skips is forgotten meanwhile', async () => {
+  it('keeps the position of a reader that is ahead when the events that it skips are dropped', async () => {
     const feed = new EventFeed(0, { ...FEED_LIMITS, weight: 1 }, TIMES);
     const reader = follow(feed, parsePosition('8.0'));
     expect(await reader.take(1)).toEqual(['alive 8.0']);
@@ -125,14 +125,14 @@ describe('the feed of events', () => {
     expect(await reader.take(1)).toEqual(['9.0']);
   });
 
-  it('gives a sign of life with the id up to which nothing is left', async () => {
+  it('sends a keep-alive with the id up to which all events were delivered', async () => {
     const feed = new EventFeed(0, FEED_LIMITS, { gatherMs: 0, aliveMs: 20 });
     const reader = follow(feed, null, { kinds: new Set(['job']) });
     change(feed, 5);
     expect(await reader.take(2)).toEqual(['alive 0', 'alive 5']);
   });
 
-  it('lets the event loop turn among events that a reader does not want', async () => {
+  it('yields to the event loop while it skips filtered events', async () => {
     const feed = new EventFeed(0, { ...FEED_LIMITS, scans: 10 }, { ...TIMES, aliveMs: 1000 });
     change(feed, 1, 95);
     feed.changed([{ kind: 'runner', id: 'r', runner: null } as unknown as ChangeEvent], 2, 0);
@@ -158,7 +158,7 @@ describe('the feed of events', () => {
     expect(await next).toEqual({ done: true, value: undefined });
   });
 
-  it('gives each reader every event once or tells of the gap, whatever it keeps and wherever the reader begins', async () => {
+  it('delivers every event once or reports a gap, for any buffer size and start position', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.integer({ min: 0, max: 4 }), { minLength: 1, maxLength: 30 }),

@@ -65,7 +65,7 @@ function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
 }
 
 describe('a command in a running job', () => {
-  it('is started by the member that runs the job, which logs who wanted it, and is in the audit log without its text', async () => {
+  it('is started by the member that runs the job, which logs the caller, and is in the audit log without its text', async () => {
     const { exec, asked, recorded, logged } = setUp(RUNNING);
     expect(await exec()).toEqual([EXITED]);
     expect(asked).toEqual([{ key: { job: ID, attempt: 2 }, command: ['sh', '-c', 'date'], terminal: null }]);

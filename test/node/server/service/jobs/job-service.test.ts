@@ -55,13 +55,13 @@ function setUp() {
 }
 
 describe('JobService', () => {
-  it('proposes small jobs that come together in one breath', async () => {
+  it('proposes small jobs that arrive together in one proposal', async () => {
     const { proposed, submit } = setUp();
     await submit(512, 'x');
     expect(proposed.map((commands) => commands.length)).toEqual([512]);
   });
 
-  it('proposes large ones in parts, and answers each in its place', async () => {
+  it('proposes large jobs in parts, and returns the results in order', async () => {
     const { proposed, submit } = setUp();
     const results = await submit(9, 'x'.repeat(200 * 1024));
     expect(proposed.map((commands) => commands.length)).toEqual([5, 4]);
@@ -111,7 +111,7 @@ function setUpState() {
 }
 
 describe('a job that depends on others', () => {
-  it('is taken without a look at those that are not final or come with it', async () => {
+  it('is accepted without reading those that are not final or are submitted with it', async () => {
     const { jobs, item, replica, barriers, looked } = setUpState();
     await jobs.submit(IDENTITY, [item(1)]);
     const first = jobs.submit(IDENTITY, [item(2, 1), item(3, 2)]);
@@ -121,7 +121,7 @@ describe('a job that depends on others', () => {
     expect(replica.job(4)).toMatchObject({ state: 'waiting', missing: [jobId(3), jobId(1)] });
   });
 
-  it('goes by the end of one that was final before', async () => {
+  it('uses the outcome of one that is already final', async () => {
     const { jobs, item, end, replica, barriers, proposed } = setUpState();
     await jobs.submit(IDENTITY, [item(1)]);
     end(1);
@@ -130,7 +130,7 @@ describe('a job that depends on others', () => {
     expect(replica.job(2).state).toBe('assigned');
   });
 
-  it('is proposed again, with those behind it, when one ends in the moment of its submission', async () => {
+  it('is proposed again, with its dependents, when one ends during its submission', async () => {
     const { jobs, item, end, before, proposed } = setUpState();
     await jobs.submit(IDENTITY, [item(1)]);
     before.push(() => end(1));
@@ -157,14 +157,14 @@ describe('a job that depends on others', () => {
     expect(proposed.slice(1).map((commands) => commands.length)).toEqual([2, 2, 1, 1]);
   });
 
-  it('is not proposed again when there is none of that id', async () => {
+  it('is not proposed again when a dependency does not exist', async () => {
     const { jobs, item, proposed } = setUpState();
     const results = await jobs.submit(IDENTITY, [item(1, 9), item(2, 1)]);
     expect(results.map((result) => result.ok || result.code)).toEqual(['unknownDependency', 'unknownDependency']);
     expect(proposed).toHaveLength(1);
   });
 
-  it('learns nothing of the ends of others when a job asks for its child', async () => {
+  it('does not reveal the outcomes of other jobs when a job submits a child', async () => {
     const { jobs, item, end, replica } = setUpState();
     await jobs.submit(IDENTITY, [item(1), item(2)]);
     end(1);
@@ -200,7 +200,7 @@ describe('a batch that is sent again under its key', () => {
     batch: { key: 'k', line, base },
   });
 
-  it('is counted from where it was counted the first time', async () => {
+  it('uses the same base id as the first time', async () => {
     const { jobs } = setUpState();
     const base = await jobs.batchBase(IDENTITY, 'k');
     await jobs.submit(IDENTITY, [itemOf(base, 1, 'a')]);
@@ -238,7 +238,7 @@ describe('a batch that is sent again under its key', () => {
     },
   );
 
-  it('is answered with its jobs, but for lines that are others now and jobs that are gone', async () => {
+  it('is answered with its jobs, except for lines that have changed and jobs that are gone', async () => {
     const { jobs, replica } = setUpState();
     const base = jobId(0);
     await jobs.submit(IDENTITY, [itemOf(base, 1, 'a'), itemOf(base, 2, 'b'), itemOf(base, 3, 'c')]);
@@ -259,7 +259,7 @@ describe('a batch that is sent again under its key', () => {
   });
 });
 
-describe('a job that somebody follows', () => {
+describe('a followed job', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
@@ -278,7 +278,7 @@ describe('a job that somebody follows', () => {
     return { happen, left, next: (from: JobState | null) => jobs.changed(jobId(1), from, 1000, left.signal) };
   }
 
-  it('is told once it is final, without what it passed in a moment', async () => {
+  it('is returned once it is final, without its brief intermediate states', async () => {
     const { happen, next } = setUpFollowed();
     const told = next(null);
     await vi.advanceTimersByTimeAsync(900);
@@ -290,7 +290,7 @@ describe('a job that somebody follows', () => {
     expect(await next(null)).toMatchObject({ state: 'succeeded' });
   });
 
-  it('is told as it is when it was not final for some time, and again when that has changed for as long', async () => {
+  it('is returned in a state that has lasted for some time, and again after each lasting change', async () => {
     const { happen, next } = setUpFollowed();
     const first = next(null);
     await vi.advanceTimersByTimeAsync(1000);
@@ -305,7 +305,7 @@ describe('a job that somebody follows', () => {
     expect(await second).toBe('assigned');
   });
 
-  it('is told no more when who follows has left', async () => {
+  it('is not returned after its follower has left', async () => {
     const { left, next } = setUpFollowed();
     const told = expect(next('queued')).rejects.toThrow('aborted');
     left.abort();
@@ -314,7 +314,7 @@ describe('a job that somebody follows', () => {
   });
 });
 
-it('explains what an assigned job waits for, as the member that runs it says', async () => {
+it('explains what an assigned job waits for, as its member reports it', async () => {
   const replica = TestReplica.withRunner();
   replica.local(submit(1));
   replica.system(assign(1, 1));

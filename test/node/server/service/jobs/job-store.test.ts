@@ -40,7 +40,7 @@ async function pagesOf(store: JobStore, limit: number): Promise<number[]> {
 const ALL = { filter: {}, limit: 100, cursor: null };
 
 describe('JobStore', () => {
-  it('finds the log of an attempt as its machine had it, and only without one what was copied', async () => {
+  it('prefers the log that the machine of an attempt archived to a copy', async () => {
     const whole = { blob: 'sha256:aa', at: 0, times: 0, stdout: 9, stderr: 0 };
     const copy = { ...whole, stdout: 5 };
     const kept = new Map([[copiedLogKey(jobId(1), 1), copy]]);
@@ -53,7 +53,7 @@ describe('JobStore', () => {
     expect(await store.findLog(jobId(1), 1)).toEqual(whole);
   });
 
-  it('tells in a list what a job still waits for, which is not written at each step', async () => {
+  it('lists the current dependencies of a job, which are not written at each step', async () => {
     const replica = TestReplica.withRunner();
     const dependsOn = [1, 2, 3, 4].map((n) => ({ job: jobId(n), on: 'finished' as const }));
     replica.local(submit(1), submit(2), submit(3), submit(4), submit(5, { spec: { dependsOn } }));
@@ -69,7 +69,7 @@ describe('JobStore', () => {
     expect(list.jobs).toMatchObject([{ state: 'waiting', missing: [jobId(2), jobId(3), jobId(4)] }]);
   });
 
-  it('ends a page where its jobs are large, and goes on behind them', async () => {
+  it('ends a page early when its jobs are large, and continues after them', async () => {
     const stdin = 'x'.repeat(LIMITS.specBytes);
     const jobs = Array.from({ length: 20 }, (_, position) => jobWith(20 - position, stdin));
     expect(await pagesOf(storeOf(jobs), 1000)).toEqual([16, 4]);
@@ -86,7 +86,7 @@ describe('JobStore', () => {
     [{ project: 'default', queue: 'default' }, 'jobs'],
     [{ name: 'n', label: { a: 'b' } }, 'jobs'],
     [{ state: 'failed', label: { invocation: 'b' } }, 'invocation b'],
-  ] as const)('asks for as few as it can where the filter is %o', async (filter, asked) => {
+  ] as const)('uses the narrowest index for the filter %o', async (filter, asked) => {
     const seen: string[] = [];
     const told = async function* (what: string) {
       seen.push(what);
@@ -101,7 +101,7 @@ describe('JobStore', () => {
     expect(seen).toEqual([asked]);
   });
 
-  it('finds those that run in the heap, newest first, and filters them as the others', async () => {
+  it('finds running jobs in memory, newest first, and filters them like others', async () => {
     const replica = TestReplica.withRunner();
     const placement = { runner: R1, incarnation: I1 };
     const resources = { cpu: 0.1 };
@@ -118,7 +118,7 @@ describe('JobStore', () => {
     expect(await listed({ state: 'running', project: 'p' }, jobId(3))).toEqual([jobId(1)]);
   });
 
-  it('finds those that wait in memory, in the order of the database', async () => {
+  it('finds waiting jobs in memory, in the order of the database', async () => {
     const replica = TestReplica.withRunner();
     replica.local(...[1, 2, 3, 4].map((n) => submit(n, { spec: { resources: { gpu: 1 } } })));
     replica.local(cancel(3));
@@ -133,7 +133,7 @@ describe('JobStore', () => {
     expect(page.jobs).toEqual([4, 2, 1].map((n) => replica.job(n)));
   });
 
-  it('reads only the jobs of one page of those that run', async () => {
+  it('reads only one page of running jobs', async () => {
     const jobs = new Map(Array.from({ length: 100 }, (_, n) => [jobId(n), { ...jobWith(n, ''), state: 'running' }]));
     const read = vi.spyOn(jobs, 'get');
     const state = { allocations: new Map([['r', { jobs: new Set(jobs.keys()) }]]), jobs };

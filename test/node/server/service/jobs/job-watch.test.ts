@@ -7,11 +7,11 @@ const change = (value: Job) => ({ kind: 'job' as const, job: value, before: null
 const never = new AbortController().signal;
 
 describe('JobWatch', () => {
-  it('gives what the first look finds without waiting', async () => {
+  it('returns the result of the first check without waiting', async () => {
     expect(await new JobWatch().until('a', never, () => 'found')).toBe('found');
   });
 
-  it('looks again at each change of that job, and at no other', async () => {
+  it('checks again at each change of that job, and at no other', async () => {
     const watch = new JobWatch();
     const seen: (string | undefined)[] = [];
     const done = watch.until('a', never, (changed) => {
@@ -26,7 +26,7 @@ describe('JobWatch', () => {
     expect(seen).toEqual([undefined, 'running', 'succeeded']);
   });
 
-  it('misses no change that comes while it looks', async () => {
+  it('misses no change during a check', async () => {
     const watch = new JobWatch();
     const done = watch.until('a', never, async (changed) => {
       if (changed === null) {
@@ -46,7 +46,7 @@ describe('JobWatch', () => {
     expect(await done).toBeNull();
   });
 
-  it('looks again when the state was replaced', async () => {
+  it('checks again when the state was replaced', async () => {
     const watch = new JobWatch();
     let looks = 0;
     const done = watch.until('a', never, () => {

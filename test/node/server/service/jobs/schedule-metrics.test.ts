@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { registerScheduleMetrics } from '../../../../../node/server/service/jobs/schedule-metrics.ts';
 import { createSchedule, fireSchedule, planSchedule, START, TestReplica } from '../../../../src/builders.ts';
 
-it('schedules are counted by state, and their firings by outcome, as long as they are there', async () => {
+it('existing schedules are counted by state, and their firings by outcome', async () => {
   const replica = TestReplica.founded();
   const registry = new Registry();
   registerScheduleMetrics(registry, () => replica.state);

@@ -46,7 +46,7 @@ const code = async (asked: Promise<unknown>) =>
   );
 
 describe('ScheduleService', () => {
-  it('tells the next times of one that no leader has planned yet, as of one that was', async () => {
+  it('returns the same next times whether or not a leader has planned the schedule', async () => {
     const { replica, service } = setUp();
     const { schedule, existed } = await service.create(WHO, 'nightly', SETTINGS);
     expect(existed).toBe(false);
@@ -57,7 +57,7 @@ describe('ScheduleService', () => {
     expect((await service.set(WHO, 'nightly', { mode: 'paused' })).next).toEqual([]);
   });
 
-  it('takes no line that cannot be read, never fires, or is of no known place', async () => {
+  it('refuses a cron line that is invalid, never fires, or has an unknown time zone', async () => {
     const { replica, service } = setUp();
     const make = (some: Partial<ScheduleSettings>) => code(service.create(WHO, 's', { ...SETTINGS, ...some }));
     expect(await make({ cron: '61 * * * *' })).toBe('invalidCron');
@@ -80,7 +80,7 @@ describe('ScheduleService', () => {
     expect([second.items.map(({ name }) => name), second.nextCursor]).toEqual([['c'], null]);
   });
 
-  it('tells of a trigger whether the job was submitted or waits', async () => {
+  it('reports whether the job of a trigger was submitted or buffered', async () => {
     const { replica, service } = setUp();
     await service.create(WHO, 's', { ...SETTINGS, overlap: 'bufferOne' });
     const fired = await service.trigger(WHO, 's', null);
@@ -91,7 +91,7 @@ describe('ScheduleService', () => {
     expect(await service.get('s', 'stale')).toMatchObject({ unfinished: 1, buffered: { due: null }, fired: 1 });
   });
 
-  it('triggers once under a key, and tells the same job again', async () => {
+  it('triggers once per key, and returns the same job again', async () => {
     const { replica, service } = setUp();
     await service.create(WHO, 's', { ...SETTINGS, overlap: 'allowAll' });
     const key = { key: 'k', bodyHash: 'h' };
@@ -101,7 +101,7 @@ describe('ScheduleService', () => {
     expect(replica.state.jobs.size).toBe(21);
   });
 
-  it('takes none and triggers none while a node has no room for jobs, and pauses them', async () => {
+  it('refuses to create and trigger schedules while a node has no room for jobs, but pauses them', async () => {
     const { service, fill } = setUp();
     await service.create(WHO, 's', SETTINGS);
     fill();
@@ -110,7 +110,7 @@ describe('ScheduleService', () => {
     expect(await code(service.set(WHO, 's', { mode: 'paused' }))).toBe('none');
   });
 
-  it('knows none that is not there', async () => {
+  it('reports an unknown schedule', async () => {
     const { service } = setUp();
     const asked = [
       service.get('s', 'linearizable'),

@@ -52,12 +52,12 @@ async function read(service: LogService, query: LogQuery): Promise<string> {
   return text;
 }
 
-describe('who follows a job', () => {
+describe('a reader that follows a job', () => {
   it('reads its next attempt when the log of one is lost with its machine', async () => {
     expect(await read(serviceFor(2), FROM_FIRST)).toBe('second');
   });
 
-  it('is told that a log is lost when nothing comes behind it, or it was asked for', async () => {
+  it('gets an error for a lost log if no attempt follows, or if it asked for that attempt', async () => {
     const lost = { code: 'logUnavailable' };
     await expect(read(serviceFor(1), FROM_FIRST)).rejects.toMatchObject(lost);
     await expect(read(serviceFor(2), { ...FROM_FIRST, attempt: 1 })).rejects.toMatchObject(lost);

@@ -102,8 +102,8 @@ function textOf(pieces: number): string {
   return Array.from({ length: pieces }, (_, i) => String(i).padEnd(PIECE_BYTES, '.')).join('');
 }
 
-describe('a log that many read', () => {
-  it('is fetched once, and everyone gets all of it', async () => {
+describe('a log with many readers', () => {
+  it('is fetched once, and each reader gets all of it', async () => {
     const { holder, logs, readAll } = setUp();
     const text = textOf(35);
     holder.write(text);
@@ -115,7 +115,7 @@ describe('a log that many read', () => {
     expect(logs.cachedBytes).toBe(0);
   });
 
-  it('is given on as it is written, in one reading', async () => {
+  it('is delivered as it is written, from one fetch', async () => {
     const { holder, reader } = setUp();
     const readers = Array.from({ length: 20 }, () => reader());
     for (const line of ['one\n', 'two\n']) {
@@ -129,7 +129,7 @@ describe('a log that many read', () => {
     expect(holder.opened).toEqual([0]);
   });
 
-  it('does not wait for one who takes nothing, and keeps no more for him than is allowed', async () => {
+  it('does not wait for a stalled reader, and buffers no more for it than the limit', async () => {
     const cacheBytes = 8 * PIECE_BYTES;
     const { holder, logs, reader, readAll } = setUp({ cacheBytes });
     const text = textOf(60);
@@ -141,7 +141,7 @@ describe('a log that many read', () => {
     expect(Buffer.from(first?.data ?? []).toString() + (await readAll(slow))).toBe(text);
   });
 
-  it('is read by few at once, however far apart its readers are', async () => {
+  it('is fetched with limited concurrency, however far apart its readers are', async () => {
     const { holder, reader, readAll } = setUp({ cacheBytes: 2 * PIECE_BYTES, busyRuns: 3, runIdleMs: 600_000 });
     const text = textOf(100);
     holder.write(text);
@@ -160,7 +160,7 @@ describe('a log that many read', () => {
     expect(holder.mostOpen).toBe(3);
   });
 
-  it('that nothing is written to holds no other log up', async () => {
+  it('does not block other logs while it is idle', async () => {
     const { holder, logs, reader } = setUp({ busyRuns: 1, runIdleMs: 1 });
     const leave = new AbortController();
     const silent = logs.read({ ...name, attempt: 2 }, { stdout: 5, stderr: 0 }, leave.signal).next();
@@ -170,7 +170,7 @@ describe('a log that many read', () => {
     await silent;
   });
 
-  it('goes on from its beginning for all when the job empties it', async () => {
+  it('restarts from its beginning for all readers when the job truncates it', async () => {
     const { holder, reader, readAll } = setUp();
     holder.write(textOf(2));
     const [early, late] = [reader(), reader()];
@@ -186,7 +186,7 @@ describe('a log that many read', () => {
     expect([first + rest, all]).toEqual([again, textOf(2) + again]);
   });
 
-  it('that cannot be read is told to all who wait, and read again for the next', async () => {
+  it('reports a failure to all waiting readers, and is fetched again for the next', async () => {
     const { holder, reader, readAll } = setUp();
     const kept = reader();
     holder.write('a');
@@ -199,7 +199,7 @@ describe('a log that many read', () => {
     expect(await readAll()).toBe('a');
   });
 
-  it('is let go of when all have left', async () => {
+  it('is released when all readers have left', async () => {
     const { holder, logs, reader } = setUp();
     const leave = new AbortController();
     const reads = [reader(leave.signal), reader(leave.signal)].map((one) => one.next());
@@ -214,7 +214,7 @@ describe('a log that many read', () => {
 });
 
 describe('turns', () => {
-  it('are taken by so many between two turns of the event loop, in order', async () => {
+  it('are limited per turn of the event loop, and granted in order', async () => {
     const turns = new FairTurns({ perTurn: 4 });
     const went: number[] = [];
     let inThisTurn = 0;
