@@ -17,14 +17,14 @@ export const bazel: Table = {
     'trivial actions',
     'took',
     'of the sandbox’s time',
-    'processor time an action: Bazel',
+    'processor time per action: Bazel',
     'processes',
     'cluster',
   ],
   async measure(run) {
     const absent = whyNoBazel();
     if (absent !== null) {
-      run.tell(`bazel: not measured: ${absent}`);
+      run.progress(`bazel: not measured: ${absent}`);
       return [];
     }
     const workspace = await BazelWorkspace.create();
@@ -56,7 +56,7 @@ async function measureIn(run: BenchRun, workspace: BazelWorkspace): Promise<read
       return { seconds, bazel: spent('bazel'), processes: spent('processes'), cluster: spent('cluster') };
     };
     for (let round = 1; round <= run.rounds; round += 1) {
-      run.tell(`bazel: round ${round}, ${count} actions`);
+      run.progress(`bazel: round ${round}, ${count} actions`);
       await workspace.write('many/BUILD', rules(count, round));
       // What is read and analysed once is no part of any figure.
       await workspace.run('build', ['--nobuild', '//many:all']);
@@ -65,7 +65,7 @@ async function measureIn(run: BenchRun, workspace: BazelWorkspace): Promise<read
         figures.record(what, { ...measured, part: measured.seconds / sandbox.seconds });
       record('in Bazel’s sandbox', sandbox);
       record('on a cluster of one', await build('cold'));
-      record('all in its cache', await build('cached'));
+      record('all cached', await build('cached'));
     }
   });
   return figures.rows((row) => [

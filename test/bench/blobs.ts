@@ -29,12 +29,12 @@ const WAITING = { command: ['true'], notBefore: '2099-01-01T00:00:00Z' };
 export const blobs: Table = {
   name: 'blobs',
   heading: 'Blobs',
-  columns: ['1 blob', 'MB/s', 'submit p50', 'submit p99', 'longest event-loop delay', 'changes of leader'],
+  columns: ['1 blob', 'MB/s', 'submit p50', 'submit p99', 'longest event-loop delay', 'leader changes'],
   async measure(run) {
     const figures = new WatchedFigures();
     await withCluster(run, { size: 3 }, async (cluster) => {
       for (let round = 1; round <= run.rounds; round += 1) {
-        run.tell(`blobs: round ${round}`);
+        run.progress(`blobs: round ${round}`);
         await measureRound(run, cluster, figures, round);
       }
     });
@@ -58,8 +58,8 @@ async function measureRound(
   const path = join(cluster.folder, `blob-${round}`);
   const alone = async (what: string, work: () => Promise<unknown>): Promise<void> =>
     figures.record(what, { rate: await perSecond(size, work) });
-  await alone('written and synced alone', () => writeFile(path, size, round));
-  await alone('read alone, from memory', () => readThrough(path));
+  await alone('write and sync only', () => writeFile(path, size, round));
+  await alone('read only, from memory', () => readThrough(path));
   await alone('`sha256sum` alone', () => promisify(execFile)('sha256sum', [path]));
 
   const hash = await hashOf(path);
@@ -73,7 +73,7 @@ async function measureRound(
     beside(what, async () => ({ rate: await perSecond(size, work) }));
   await beside('nothing', () => sleep(IDLE_MS, {}));
   await moved('put at a follower, two copies', () => put({ node: taker, token }, path, size, hash));
-  await moved('get where it is', () => get({ node: taker, token }, hash, size));
+  await moved('get at a node that has it', () => get({ node: taker, token }, hash, size));
   const other = await without(cluster, hash);
   if (other !== null) await moved('get through a node without it', () => get({ node: other, token }, hash, size));
   await rm(path);
@@ -100,9 +100,9 @@ async function whileSubmitting(
       await sleep(PAUSE_MS);
     }
   })();
-  const told = await work().finally(() => (isOver = true));
+  const result = await work().finally(() => (isOver = true));
   await submitting;
-  return { ...told, p50: quantileOf(latencies, 0.5), p99: quantileOf(latencies, 0.99) };
+  return { ...result, p50: quantileOf(latencies, 0.5), p99: quantileOf(latencies, 0.99) };
 }
 
 async function writeFile(path: string, bytes: number, seed: number): Promise<void> {

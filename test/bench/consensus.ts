@@ -35,9 +35,9 @@ export const consensus: Table = {
   async measure(run) {
     const figures = new Figures();
     for (let round = 1; round <= run.rounds; round += 1) {
-      run.tell(`consensus, round ${round}: one node`);
+      run.progress(`consensus, round ${round}: one node`);
       await measureCluster(run, 1, (cluster) => measurePlace(run, figures, 'one', cluster.leader));
-      run.tell(`consensus, round ${round}: three nodes`);
+      run.progress(`consensus, round ${round}: three nodes`);
       await measureCluster(run, 3, async ({ leader, followers }) => {
         await measurePlace(run, figures, 'leader', leader);
         for (const follower of followers.slice(0, 1)) await measurePlace(run, figures, 'follower', follower);
@@ -79,8 +79,8 @@ function nameOf(place: Place, { clients, commands }: Cell): string {
 function rowOf(figures: Figures, cell: Cell): readonly string[] {
   const cells = PLACES.map(({ place }) => {
     const name = nameOf(place, cell);
-    const spread = `p50 ${figures.tell(`${name} p50`, 2)} ms, p99 ${figures.tell(`${name} p99`, 2)} ms`;
-    return `${figures.tell(`${name} rate`)}/s, ${spread}, loop ≤ ${figures.tell(`${name} delay`)} ms`;
+    const spread = `p50 ${figures.format(`${name} p50`, 2)} ms, p99 ${figures.format(`${name} p99`, 2)} ms`;
+    return `${figures.format(`${name} rate`)}/s, ${spread}, loop ≤ ${figures.format(`${name} delay`)} ms`;
   });
   return [`${cell.clients}`, `${cell.commands}`, ...cells];
 }

@@ -16,11 +16,11 @@ type SizeName = keyof typeof SIZES;
 export const costs: Table = {
   name: 'costs',
   heading: 'What a `true` job costs',
-  columns: ['processor time a job', 'a quarter processor each', 'a whole processor each', '`xargs`'],
+  columns: ['processor time per job', 'a quarter processor each', 'a whole processor each', '`xargs`'],
   async measure(run) {
     const figures = new Figures();
     for (let round = 1; round <= run.rounds; round += 1) {
-      run.tell(`costs, round ${round}`);
+      run.progress(`costs, round ${round}`);
       await measureRound(run, figures, round);
     }
     return rowsOf(figures);
@@ -93,15 +93,15 @@ function record(figures: Figures, size: SizeName, before: Look, after: Look, cou
 }
 
 function rowsOf(figures: Figures): readonly (readonly string[])[] {
-  const time = (name: string): string => `${figures.tell(name, 3)} ms`;
+  const time = (name: string): string => `${figures.format(name, 3)} ms`;
   const both = (of: (size: SizeName) => string): string[] => [of('quarter'), of('whole')];
   return [
     ['node', ...both((size) => time(`${size} node`)), ''],
     ['runner', ...both((size) => time(`${size} runner`)), ''],
     ['the process itself', ...both((size) => time(`${size} process`)), ''],
     ['together', ...both((size) => time(`${size} together`)), time('xargs together')],
-    ['entries of the log', ...both((size) => figures.tell(`${size} entries`, 2)), ''],
-    ['syncs', ...both((size) => figures.tell(`${size} syncs`, 2)), ''],
-    ['jobs a second, of `xargs`', ...both((size) => `${figures.tell(`${size} ratio`)} %`), '100 %'],
+    ['log entries', ...both((size) => figures.format(`${size} entries`, 2)), ''],
+    ['syncs', ...both((size) => figures.format(`${size} syncs`, 2)), ''],
+    ['jobs per second, relative to `xargs`', ...both((size) => `${figures.format(`${size} ratio`)} %`), '100 %'],
   ];
 }

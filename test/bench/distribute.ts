@@ -32,7 +32,7 @@ export const distribute: Table = {
     const figures = new Figures();
     for (let round = 1; round <= run.rounds; round += 1) {
       for (const row of ROWS) {
-        run.tell(`distribute, round ${round}: ${row.what}`);
+        run.progress(`distribute, round ${round}: ${row.what}`);
         const { seconds, busiest } = await measureOnce(run, { name, bytes }, row);
         figures.record(`${row.what} seconds`, seconds);
         figures.record(`${row.what} copies`, busiest / bytes);

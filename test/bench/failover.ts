@@ -24,12 +24,12 @@ const WAITING = { command: ['true'], notBefore: '2099-01-01T00:00:00Z' };
  */
 export const failover: Table = {
   name: 'failover',
-  heading: 'Without service after the death of the leader',
+  heading: 'Unavailability after the leader is killed',
   columns: ['kills', 'p50', 'p90', 'p99', 'longest', 'aim'],
   async measure(run) {
     const times = await measureKills(run, run.scaled(KILLS));
-    const told = [0.5, 0.9, 0.99, 1].map((quantile) => `${formatNumber(quantileOf(times, quantile))} ms`);
-    return [[String(times.length), ...told, 'p99 ≤ 1 s']];
+    const quantiles = [0.5, 0.9, 0.99, 1].map((quantile) => `${formatNumber(quantileOf(times, quantile))} ms`);
+    return [[String(times.length), ...quantiles, 'p99 ≤ 1 s']];
   },
 };
 
@@ -41,7 +41,7 @@ async function measureKills(run: BenchRun, count: number): Promise<readonly numb
     while (times.length < count) {
       await sleep(CALM_MS * (1 + Math.random()));
       times.push(await measureKill(cluster, clients));
-      if (times.length % 10 === 0) run.tell(`failover: ${times.length} kills`);
+      if (times.length % 10 === 0) run.progress(`failover: ${times.length} kills`);
     }
     return times;
   });
@@ -59,7 +59,7 @@ async function measureKill(cluster: TestCluster, clients: Clients): Promise<numb
 }
 
 async function caughtUp(cluster: TestCluster): Promise<void> {
-  await waitUntil('all nodes to have what is committed', async () => {
+  await waitUntil('all nodes to apply the committed entries', async () => {
     const views = await Promise.all(cluster.nodes.map((node) => node.api.cluster()));
     const committed = Math.max(...views.map((view) => view.commitIndex));
     const known = new Set(views.map((view) => view.leader));

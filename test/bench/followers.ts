@@ -32,13 +32,13 @@ function clockOf(lines: number): readonly string[] {
 export const followers: Table = {
   name: 'followers',
   heading: 'Followers of logs',
-  columns: ['what', 'p50', 'p99', 'all', 'longest event-loop delay', 'changes of leader'],
+  columns: ['what', 'p50', 'p99', 'all', 'longest event-loop delay', 'leader changes'],
   async measure(run) {
     const figures = new WatchedFigures();
     using generator = new GeneratorProcess();
     await withCluster(run, { size: 3 }, async (cluster) => {
       for (let round = 1; round <= run.rounds; round += 1) {
-        run.tell(`followers: round ${round}`);
+        run.progress(`followers: round ${round}`);
         const bench = { run, figures, generator, cluster, token: await cluster.adminToken() };
         await measureDelays(bench);
         for (const count of [1, run.scaled(FOLLOWERS)]) await measureCrowd(bench, count, round);

@@ -29,7 +29,7 @@ const SHAPES: readonly Shape[] = [
   { name: 'layers of 1,000, each on 4 of the one before', share: 1, dependsOn: inLayers(4), outcome: 'succeeded' },
   { name: 'layers of 1,000, each on 256 of it', share: 0.05, dependsOn: inLayers(256), outcome: 'succeeded' },
   { name: 'a chain', share: 1, dependsOn: (n) => (n === 0 ? [] : [n - 1]), outcome: 'succeeded' },
-  { name: 'a chain whose first fails', share: 1, dependsOn: (n) => (n === 0 ? [] : [n - 1]), outcome: 'failed' },
+  { name: 'a chain whose first job fails', share: 1, dependsOn: (n) => (n === 0 ? [] : [n - 1]), outcome: 'failed' },
   { name: 'all on one', share: 1, dependsOn: (n) => (n === 0 ? [] : [0]), outcome: 'succeeded' },
   { name: 'all on one, which fails', share: 1, dependsOn: (n) => (n === 0 ? [] : [0]), outcome: 'failed' },
 ];
@@ -43,13 +43,13 @@ export const graphs: Table = {
   heading: 'Graphs',
   columns: [
     'jobs that depend on others',
-    'submitted: µs a job',
+    'submit: µs per job',
     'longest entry',
-    'heap a job',
-    'run to the end: µs a job',
+    'heap per job',
+    'run to the end: µs per job',
     'longest entry ',
     'entries',
-    'written a job',
+    'written per job',
   ],
   async measure(run) {
     const rows: string[][] = [];
@@ -57,18 +57,18 @@ export const graphs: Table = {
       const jobs = run.scaled(JOBS * shape.share);
       const figures = new Figures();
       for (let round = 1; round <= run.rounds; round += 1) {
-        run.tell(`graphs: ${shape.name}, round ${round}`);
+        run.progress(`graphs: ${shape.name}, round ${round}`);
         measureShape(shape, jobs, figures);
       }
       rows.push([
         `${formatNumber(jobs)}: ${shape.name}`,
-        figures.tell('submit'),
-        `${figures.tell('submitLongest')} ms`,
-        `${figures.tell('heap', 1)} KiB`,
-        figures.tell('run'),
-        `${figures.tell('runLongest')} ms`,
-        figures.tell('entries'),
-        `${figures.tell('written', 1)} KiB`,
+        figures.format('submit'),
+        `${figures.format('submitLongest')} ms`,
+        `${figures.format('heap', 1)} KiB`,
+        figures.format('run'),
+        `${figures.format('runLongest')} ms`,
+        figures.format('entries'),
+        `${figures.format('written', 1)} KiB`,
       ]);
     }
     return rows;

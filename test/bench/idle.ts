@@ -21,12 +21,12 @@ export const idle: Table = {
     const figures = new Figures();
     for (let round = 1; round <= run.rounds; round += 1) {
       for (const size of SIZES) {
-        run.tell(`idle: ${size} nodes, round ${round}`);
+        run.progress(`idle: ${size} nodes, round ${round}`);
         await withCluster(run, { size }, (cluster) => measureNode(figures, size, cluster.node(size - 1)));
       }
     }
     const row = (name: string, unit: string, digits: number) =>
-      SIZES.map((size) => `${figures.tell(`${name} ${size}`, digits)} ${unit}`);
+      SIZES.map((size) => `${figures.format(`${name} ${size}`, digits)} ${unit}`);
     return [
       ['processor time until ready', ...row('start', 's', 2), TARGETS[0] ?? ''],
       ['processor time while idle, of one core', ...row('idle', '%', 2), TARGETS[1] ?? ''],

@@ -37,11 +37,11 @@ export const isolation: Table = {
     }
     const rows = Object.keys(WAYS).map((way) => [
       way === 'image' ? 'in an image' : way === 'sandbox' ? 'in a sandbox' : 'as a process',
-      `${figures.tell(`${way} first`, 1)} ms`,
-      `${figures.tell(way, 1)} ms`,
-      `${figures.tell(`${way} rate`)}/s`,
+      `${figures.format(`${way} first`, 1)} ms`,
+      `${figures.format(way, 1)} ms`,
+      `${figures.format(`${way} rate`)}/s`,
     ]);
-    return [...rows, ['for comparison: `podman run`', '', `${figures.tell('podman')} ms`, '']];
+    return [...rows, ['for comparison: `podman run`', '', `${figures.format('podman')} ms`, '']];
   },
 };
 
@@ -51,7 +51,7 @@ async function measureRound(run: BenchRun, figures: Figures, round: number): Pro
     const node = cluster.node(0);
     const target = await targetOf(node, await cluster.adminToken());
     for (const [way, spec] of Object.entries(WAYS)) {
-      run.tell(`isolation, round ${round}: ${way}`);
+      run.progress(`isolation, round ${round}: ${way}`);
       const text = JSON.stringify(spec);
       const first = await generator.run({ kind: 'roundTrip', target, count: 1, spec: text });
       figures.record(`${way} first`, first.p50Ms);

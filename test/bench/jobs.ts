@@ -26,7 +26,7 @@ export const jobs: Table = {
     const figures = new Figures();
     for (let round = 1; round <= run.rounds; round += 1) {
       for (const size of [1, 3] as const) {
-        run.tell(`jobs, round ${round}: ${size === 1 ? 'one node' : 'three nodes'}`);
+        run.progress(`jobs, round ${round}: ${size === 1 ? 'one node' : 'three nodes'}`);
         await measureCluster(run, figures, size, round);
       }
     }
@@ -92,13 +92,13 @@ export async function targetOf(node: NodeProcess, token: string): Promise<Target
 }
 
 const SUBMITS = [
-  { name: 'oneByOne', what: 'submit one by one', tells: 'all', digits: 2, aims: { 1: '', 3: 'p50 ≤ 3 ms' } },
-  { name: 'clients', what: 'submit, 128 clients', tells: 'all', digits: 1, aims: { 1: '', 3: '≥ 4,000/s' } },
-  { name: 'batch', what: 'submit in a batch', tells: 'rate', digits: 0, aims: { 1: '≥ 25,000/s', 3: '≥ 10,000/s' } },
+  { name: 'oneByOne', what: 'submit one by one', shows: 'all', digits: 2, aims: { 1: '', 3: 'p50 ≤ 3 ms' } },
+  { name: 'clients', what: 'submit, 128 clients', shows: 'all', digits: 1, aims: { 1: '', 3: '≥ 4,000/s' } },
+  { name: 'batch', what: 'submit in a batch', shows: 'rate', digits: 0, aims: { 1: '≥ 25,000/s', 3: '≥ 10,000/s' } },
   {
     name: 'roundTrip',
     what: '`true`, from submit to succeeded',
-    tells: 'spread',
+    shows: 'spread',
     digits: 1,
     aims: { 1: 'p50 ≤ 8 ms', 3: 'p50 ≤ 15 ms' },
   },
@@ -109,22 +109,22 @@ function rowsOf(figures: Figures): readonly Row[] {
     ...submitRows(figures, 1, 'one node'),
     processRow(figures, 'whole', 'one node: `true` jobs, a whole processor each', ''),
     processRow(figures, 'small', 'one node: `true` jobs, a quarter processor each', '≥ 80 %'),
-    ['beside it: `xargs -P2 -n1 /bin/true`', `${figures.tell('xargs')}/s`, '', ''],
+    ['for comparison: `xargs -P2 -n1 /bin/true`', `${figures.format('xargs')}/s`, '', ''],
     ...submitRows(figures, 3, 'three nodes, at a follower'),
   ];
 }
 
 function submitRows(figures: Figures, size: Size, where: string): readonly Row[] {
-  return SUBMITS.map(({ name, what, tells, digits, aims }) => {
+  return SUBMITS.map(({ name, what, shows, digits, aims }) => {
     const key = `${size} ${name}`;
-    const rate = `${figures.tell(`${key} perSecond`)}/s`;
-    const spread = `p50 ${figures.tell(`${key} p50`, digits)} ms, p99 ${figures.tell(`${key} p99`, digits)} ms`;
-    const figure = { rate, spread, all: `${rate}, ${spread}` }[tells];
-    return [`${where}: ${what}`, figure, `${figures.tell(`${key} delay`)} ms`, aims[size]];
+    const rate = `${figures.format(`${key} perSecond`)}/s`;
+    const spread = `p50 ${figures.format(`${key} p50`, digits)} ms, p99 ${figures.format(`${key} p99`, digits)} ms`;
+    const figure = { rate, spread, all: `${rate}, ${spread}` }[shows];
+    return [`${where}: ${what}`, figure, `${figures.format(`${key} delay`)} ms`, aims[size]];
   });
 }
 
 function processRow(figures: Figures, name: 'whole' | 'small', what: string, aim: string): Row {
-  const figure = `${figures.tell(name)}/s, ${figures.tell(`${name} ratio`)} % of xargs`;
-  return [what, figure, `${figures.tell(`${name} delay`)} ms`, aim];
+  const figure = `${figures.format(name)}/s, ${figures.format(`${name} ratio`)} % of xargs`;
+  return [what, figure, `${figures.format(`${name} delay`)} ms`, aim];
 }

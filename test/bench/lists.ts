@@ -27,7 +27,7 @@ const CASES: readonly (readonly [string, JobFilter])[] = [
   ['by state, as failed', { state: 'failed' }],
   ['by project', { project: 'wanted' }],
   ['by queue', { queue: 'wanted' }],
-  ['by name: looks at all', { name: 'wanted' }],
+  ['by name: full scan', { name: 'wanted' }],
 ];
 
 /** The database of one node alone: no HTTP, no barrier. */
@@ -39,7 +39,7 @@ export const lists: Table = {
     const temp = await makeTempFolder('lists');
     run.removeAtTheEnd(temp);
     const count = run.scaled(JOBS);
-    run.tell(`lists: writing ${formatNumber(count)} finished jobs`);
+    run.progress(`lists: writing ${formatNumber(count)} finished jobs`);
     const store = await openStateStore(join(temp.path, 'state'));
     try {
       const written = await measureWrites(store, count);
@@ -47,7 +47,7 @@ export const lists: Table = {
       for (const [what, filter] of CASES) rows.push([what, ...(await measureList(store, filter, run.rounds))]);
       return [
         ...rows,
-        [`writing ${formatNumber(count)} of them`, '', `${written.seconds} s`, `${written.each} µs a job`],
+        [`writing ${formatNumber(count)} of them`, '', `${written.seconds} s`, `${written.each} µs per job`],
       ];
     } finally {
       await store.close();
@@ -93,7 +93,7 @@ async function measureList(store: StateStore, filter: JobFilter, rounds: number)
     const { user, system } = process.cpuUsage(cpu);
     figures.record('cpu', (user + system) / 1000);
   }
-  return [String(requests), `${figures.tell('ms', 1)} ms`, `${figures.tell('cpu', 1)} ms`];
+  return [String(requests), `${figures.format('ms', 1)} ms`, `${figures.format('cpu', 1)} ms`];
 }
 
 function finalJob(state: FinalState, sequence: number, more: Partial<JobSpec>): Job {

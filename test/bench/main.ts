@@ -65,7 +65,7 @@ const folders: { remove(): Promise<void> }[] = [];
 const run: BenchRun = {
   rounds,
   scaled: (count) => Math.max(LEAST_COUNT, Math.round(count * scale)),
-  tell: (text) => process.stderr.write(`${text}\n`),
+  progress: (text) => process.stderr.write(`${text}\n`),
   removeAtTheEnd: (folder) => folders.push(folder),
 };
 

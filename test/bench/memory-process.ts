@@ -3,7 +3,7 @@ import { DelayWatch } from './support/event-loop-delay.ts';
 import { openReplica } from './support/open-replica.ts';
 import { PlayedLeader } from './support/played-leader.ts';
 
-/** A follower that applies as many entries as it is told to, and tells of its memory on the way. */
+/** A follower that applies the requested number of entries, and reports its memory meanwhile. */
 const plan = JSON.parse(process.argv[2] ?? '') as MemoryPlan;
 const collectGarbage = globalThis.gc as () => void;
 const delay = new DelayWatch();

@@ -7,7 +7,7 @@ import type { BenchRun, Table } from './support/table.ts';
 
 const ENTRIES = 10_000_000;
 const SAMPLES = 10;
-/** On a busy machine fewer entries are applied; the rows tell how many. */
+/** On a busy machine fewer entries are applied; the rows show how many. */
 const MINUTES = 5;
 const BYTES_OF_MIB = 2 ** 20;
 
@@ -72,13 +72,13 @@ async function samplesOf(run: BenchRun): Promise<readonly MemorySample[]> {
     samples: SAMPLES,
     endsAfterMs: MINUTES * 60_000,
   };
-  run.tell(`memory: ${formatNumber(plan.entries)} entries, once`);
+  run.progress(`memory: ${formatNumber(plan.entries)} entries, once`);
   const program = join(import.meta.dirname, 'memory-process.ts');
   const child = fork(program, [JSON.stringify(plan)], { execArgv: ['--expose-gc'] });
   const samples: MemorySample[] = [];
   child.on('message', (sample: MemorySample) => {
     samples.push(sample);
-    run.tell(`memory: ${formatNumber(sample.applied)} applied, ${mib(sample.residentBytes)} resident`);
+    run.progress(`memory: ${formatNumber(sample.applied)} applied, ${mib(sample.residentBytes)} resident`);
   });
   const kill = (): void => void child.kill('SIGKILL');
   process.once('exit', kill);

@@ -31,7 +31,7 @@ type Row = [what: string, measured: string, processor: string, delay: string];
  */
 export const million: Table = {
   name: 'million',
-  heading: 'A million jobs that wait',
+  heading: 'A million waiting jobs',
   columns: ['what', 'measured', 'processor time of the nodes', 'longest event-loop delay'],
   async measure(run) {
     return [...(await measureCluster(run, 1)), ...(await measureExpiry(run)), ...(await measureCluster(run, 3))];
@@ -66,7 +66,7 @@ async function measureBench(
 ): Promise<readonly Row[]> {
   using generator = new GeneratorProcess();
   return await withCluster(run, { size }, async (cluster) => {
-    const bench = new MillionBench(cluster, generator, (text) => run.tell(`million: ${text}`));
+    const bench = new MillionBench(cluster, generator, (text) => run.progress(`million: ${text}`));
     await measure(bench);
     return bench.rows;
   });
@@ -81,16 +81,16 @@ class MillionBench {
   readonly rows: Row[] = [];
   readonly #cluster: TestCluster;
   readonly #generator: GeneratorProcess;
-  readonly #tell: (text: string) => void;
+  readonly #progress: (text: string) => void;
   readonly #place: string;
   /** Processor milliseconds by process, as they were last looked at. */
   readonly #used = new Map<number, number>();
   #group = '';
 
-  constructor(cluster: TestCluster, generator: GeneratorProcess, tell: (text: string) => void) {
+  constructor(cluster: TestCluster, generator: GeneratorProcess, progress: (text: string) => void) {
     this.#cluster = cluster;
     this.#generator = generator;
-    this.#tell = tell;
+    this.#progress = progress;
     this.#place = cluster.nodes.length === 1 ? 'one node' : 'three nodes';
   }
 
@@ -107,7 +107,7 @@ class MillionBench {
       ...extra,
     };
     await this.#batch(`${formatNumber(count)} submitted in a batch`, count, { ...spec, resources: { cpu: 0.1 } });
-    this.#row('memory of each node then', await this.#resident(), null);
+    this.#row('memory of each node afterwards', await this.#resident(), null);
   }
 
   async lookAtThem(count: number): Promise<void> {
@@ -172,7 +172,7 @@ class MillionBench {
     });
     await this.#setPaused(true);
     const { items } = await this.node.api.jobs('state=succeeded&limit=1000');
-    const what = `then given out, at most ${placesOff(items)} places away from their order`;
+    const what = `then assigned, at most ${placesOff(items)} places away from their order`;
     this.#row(what, `${formatNumber((ended / took) * 1000)}/s`, await this.#cost());
   }
 
@@ -210,7 +210,7 @@ class MillionBench {
     await this.#untilAllEnded(`${formatNumber(count)} that expire at once, restart included`, count, () =>
       this.#cluster.restart(this.node),
     );
-    this.#tell(`all expired ${seconds(performance.now() - began)} after the start`);
+    this.#progress(`all expired ${seconds(performance.now() - began)} after the start`);
   }
 
   /** Asked for everything. */
@@ -280,11 +280,11 @@ class MillionBench {
     const processor = cost === null ? '' : seconds(cost.processorMs);
     const delay = cost === null ? '' : ms(cost.delayMs);
     this.rows.push([`${this.#place}: ${what}`, measured, processor, delay]);
-    this.#tell(`${this.#place}: ${what}: ${measured}; ${processor}; ${delay}`);
+    this.#progress(`${this.#place}: ${what}: ${measured}; ${processor}; ${delay}`);
   }
 }
 
-/** Between the order in which jobs were submitted and that in which they were assigned. Times tell no more than milliseconds. */
+/** Between the order in which jobs were submitted and that in which they were assigned. Times have a resolution of milliseconds. */
 function placesOff(jobs: readonly JobView[]): number {
   const bySubmission = jobs.toSorted(
     (a, b) => Date.parse(a.submittedAt) - Date.parse(b.submittedAt) || (a.id < b.id ? -1 : 1),

@@ -26,7 +26,7 @@ interface Digest {
 export const remoteExecution: Table = {
   name: 'remote-execution',
   heading: 'Remote execution: blobs and results',
-  columns: ['at a follower of three nodes', 'rate', 'p50', 'p99', 'longest event-loop delay', 'changes of leader'],
+  columns: ['at a follower of three nodes', 'rate', 'p50', 'p99', 'longest event-loop delay', 'leader changes'],
   async measure(run) {
     const figures = new WatchedFigures();
     await withCluster(run, { size: 3 }, async (cluster) => {
@@ -38,7 +38,7 @@ export const remoteExecution: Table = {
       );
       const known = await storeResults(client, RESULTS);
       for (let round = 1; round <= run.rounds; round += 1) {
-        run.tell(`remote-execution: round ${round}`);
+        run.progress(`remote-execution: round ${round}`);
         const size = run.scaled(SIZE_MIB);
         const digest = digestOfBlocks(size, round);
         await figures.watch(cluster, 'ByteStream.Write, two copies', () =>
@@ -97,14 +97,14 @@ async function write(client: GrpcClient, { hash, sizeBytes }: Digest, seed: numb
     }
   }
   const { committedSize } = await client.service(ByteStream).write(messages());
-  if (committedSize !== sizeBytes) throw new Error(`${committedSize} bytes were taken`);
+  if (committedSize !== sizeBytes) throw new Error(`${committedSize} bytes were committed`);
 }
 
 async function read(client: GrpcClient, { hash, sizeBytes }: Digest): Promise<void> {
   let received = 0;
   const pieces = client.service(ByteStream).read({ resourceName: `blobs/${hash}/${sizeBytes}` });
   for await (const { data } of pieces) received += data.length;
-  if (received !== Number(sizeBytes)) throw new Error(`${received} bytes came`);
+  if (received !== Number(sizeBytes)) throw new Error(`${received} bytes were received`);
 }
 
 /** Results that name one file each. */

@@ -16,12 +16,12 @@ interface Case {
 }
 
 const CASES: readonly Case[] = [
-  { name: 'nothing', count: 0, aim: '', what: () => 'as it was made', plant: async () => undefined },
+  { name: 'nothing', count: 0, aim: '', what: () => 'empty', plant: async () => undefined },
   {
     name: 'entries',
     count: 1_000_000,
     aim: '',
-    what: (count) => `${count} entries in the log that the state does not hold yet`,
+    what: (count) => `${count} entries in the log that are not applied yet`,
     plant: plantEntries,
   },
   {
@@ -35,7 +35,7 @@ const CASES: readonly Case[] = [
     name: 'waiting',
     count: 200_000,
     aim: '',
-    what: (count) => `${count} jobs that wait`,
+    what: (count) => `${count} waiting jobs`,
     plant: (dataDir, count) => plantJobs(dataDir, count, 'waiting'),
   },
 ];
@@ -44,7 +44,7 @@ const CASES: readonly Case[] = [
 export const restart: Table = {
   name: 'restart',
   heading: 'Restart of one node',
-  columns: ['what its folder holds', 'until it is ready', 'resident then', 'aim'],
+  columns: ['contents of its folder', 'until it is ready', 'resident memory', 'aim'],
   async measure(run) {
     const rows: string[][] = [];
     for (const one of CASES) rows.push(await measureCase(run, one));
@@ -55,7 +55,7 @@ export const restart: Table = {
 async function measureCase(run: BenchRun, one: Case): Promise<string[]> {
   const figures = new Figures();
   const count = one.count === 0 ? 0 : run.scaled(one.count);
-  run.tell(`restart: ${one.what(formatNumber(count))}`);
+  run.progress(`restart: ${one.what(formatNumber(count))}`);
   await withCluster(run, { size: 1 }, async (cluster) => {
     const node = cluster.node(0);
     await node.stop();
@@ -70,7 +70,7 @@ async function measureCase(run: BenchRun, one: Case): Promise<string[]> {
       await copyFolder(kept, node.dataDir);
     }
   });
-  const cells = [`${figures.tell('seconds', 2)} s`, `${figures.tell('resident')} MiB`];
+  const cells = [`${figures.format('seconds', 2)} s`, `${figures.format('resident')} MiB`];
   return [one.what(formatNumber(count)), ...cells, one.aim];
 }
 

@@ -29,7 +29,7 @@ interface Mix {
 }
 
 const MIXES: readonly Mix[] = [
-  { name: 'all alike, one project', spec: () => ({}) },
+  { name: 'identical jobs, one project', spec: () => ({}) },
   {
     name: '20 sizes, 20 queues of 5 projects',
     spec: (n) => ({
@@ -45,21 +45,21 @@ const MIXES: readonly Mix[] = [
 export const scheduling: Table = {
   name: 'scheduling',
   heading: 'Scheduling',
-  columns: ['queued jobs', 'decisions/s', 'longest call', 'a call that finds no room', 'the next at an end'],
+  columns: ['queued jobs', 'decisions/s', 'longest call', 'a call without free capacity', 'the next job after an end'],
   async measure(run) {
     const rows: string[][] = [];
     for (const mix of MIXES) {
       const figures = new Figures();
       for (let round = 1; round <= run.rounds; round += 1) {
-        run.tell(`scheduling: ${mix.name}, round ${round}`);
+        run.progress(`scheduling: ${mix.name}, round ${round}`);
         measureMix(mix, run.scaled(JOBS), run.scaled(DECISIONS), figures);
       }
       rows.push([
         `${formatNumber(run.scaled(JOBS))}: ${mix.name}`,
-        figures.tell('rate'),
-        `${figures.tellMax('longest', 1)} ms`,
-        `${figures.tell('full', 1)} ms`,
-        `${figures.tell('atEnd', 3)} ms`,
+        figures.format('rate'),
+        `${figures.formatMax('longest', 1)} ms`,
+        `${figures.format('full', 1)} ms`,
+        `${figures.format('atEnd', 3)} ms`,
       ]);
     }
     return rows;
@@ -111,7 +111,7 @@ function decide(state: ClusterState, decisions: number, random: () => number): {
   return { spent, made };
 }
 
-/** Each machine has told of its load. */
+/** Each machine has reported its load. */
 function loadIn({ allocations }: ClusterState): LoadOf {
   const measured = { load1: 1, memoryFree: 2 ** 39, processors: 64 };
   return (runner) => loadBeyondJobs(measured, allocations.get(runner));

@@ -11,15 +11,15 @@ import type { Table } from './support/table.ts';
 const JOBS = 1_000_000;
 const BYTES_OF_MIB = 2 ** 20;
 
-/** A node joins a cluster of one whose log no longer begins at its beginning; its own log tells what came and when. */
+/** A node joins a cluster of one whose log is compacted; its own log shows what arrived and when. */
 export const snapshot: Table = {
   name: 'snapshot',
-  heading: 'Snapshot to a node that joins',
-  columns: ['state', 'size', 'transfer', 'then in its place', "leader's longest event-loop delay", "joiner's"],
+  heading: 'Snapshot to a joining node',
+  columns: ['state', 'size', 'transfer', 'installed in', "leader's longest event-loop delay", "joiner's"],
   async measure(run) {
     const figures = new Figures();
     const count = run.scaled(JOBS);
-    run.tell(`snapshot: ${formatNumber(count)} finished jobs`);
+    run.progress(`snapshot: ${formatNumber(count)} finished jobs`);
     await withCluster(run, { size: 1 }, async (cluster) => {
       const leader = cluster.node(0);
       await leader.stop();
@@ -55,10 +55,10 @@ function loggedBy(node: NodeProcess, message: string): Promise<Record<string, un
 function rowOf(figures: Figures, count: number): readonly string[] {
   return [
     `${formatNumber(count)} finished jobs`,
-    `${figures.tell('mib')} MiB`,
-    `${figures.tell('rate', 1)} MiB/s`,
-    `${figures.tell('installed', 2)} s`,
-    `${figures.tell('leader')} ms`,
-    `${figures.tell('joiner')} ms`,
+    `${figures.format('mib')} MiB`,
+    `${figures.format('rate', 1)} MiB/s`,
+    `${figures.format('installed', 2)} s`,
+    `${figures.format('leader')} ms`,
+    `${figures.format('joiner')} ms`,
   ];
 }

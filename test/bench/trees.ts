@@ -19,13 +19,13 @@ const PATIENCE_MS = 600_000;
 export const trees: Table = {
   name: 'trees',
   heading: 'Files of jobs',
-  columns: ['a folder of many files of 4 KiB', 'measured', 'longest event-loop delay', 'changes of leader'],
+  columns: ['a folder of many files of 4 KiB', 'measured', 'longest event-loop delay', 'leader changes'],
   async measure(run) {
     const figures = new WatchedFigures();
     const count = run.scaled(FILES);
     await withCluster(run, { size: 3 }, async (cluster) => {
       for (let round = 1; round <= run.rounds; round += 1) {
-        run.tell(`trees: round ${round}, ${count} files`);
+        run.progress(`trees: round ${round}, ${count} files`);
         const folder = join(cluster.folder, `tree-${round}`);
         await makeFiles(folder, count, round);
         await measureFolder(cluster, figures, folder);
@@ -73,6 +73,6 @@ async function send(folder: string, to: NodeProcess, token: string): Promise<Job
   const env = { QUORATE_URL: (await to.requireFile()).http, QUORATE_TOKEN: token };
   const args = ['submit', '--input', folder, '--not-before', '2099-01-01T00:00:00Z', '--json', '--', 'true'];
   const { code, stdout, stderr } = await runQuorate(args, { env, timeoutMs: PATIENCE_MS });
-  if (code !== 0) throw new Error(`the folder was not taken: ${stderr}`);
+  if (code !== 0) throw new Error(`the folder was not uploaded: ${stderr}`);
   return (JSON.parse(stdout) as JobView).spec.inputs;
 }

@@ -38,7 +38,7 @@ const COMMAND_LINE = new BinaryWriter()
   .join()
   .finish();
 
-/** Events that tell a command each, the last of which ends the stream when it is wanted. */
+/** Events that each report a command, the last of which ends the stream when it is wanted. */
 async function* events(
   invocationId: string,
   from: number,
@@ -48,9 +48,9 @@ async function* events(
   for (let n = from; n <= until; n += 1) {
     const payload = { case: 'started', value: { command: `run ${n} ${token}` } } as const;
     const value = Buffer.concat([toBinary(BazelEventSchema, create(BazelEventSchema, { payload })), COMMAND_LINE]);
-    const told: Event = { case: 'bazelEvent', value: { typeUrl: 'type/build_event_stream.BuildEvent', value } };
+    const command: Event = { case: 'bazelEvent', value: { typeUrl: 'type/build_event_stream.BuildEvent', value } };
     const isLast = n === until && last === 'finished';
-    const event = { event: isLast ? ({ case: 'componentStreamFinished', value: {} } satisfies Event) : told };
+    const event = { event: isLast ? ({ case: 'componentStreamFinished', value: {} } satisfies Event) : command };
     yield { orderedBuildEvent: { streamId: { invocationId }, sequenceNumber: BigInt(n), event } };
   }
 }

@@ -97,7 +97,7 @@ async function buildOn(cluster: TestCluster, program: CProgram, output: string):
   );
 }
 
-function tell(what: string, took: Took, beside?: Took): void {
+function printTime(what: string, took: Took, beside?: Took): void {
   const { seconds, processorSeconds } = took;
   const ratio = (of: keyof Took): string => (took[of] / (beside?.[of] ?? took[of])).toFixed(2);
   const ratios = beside === undefined ? '' : `: ${ratio('seconds')} and ${ratio('processorSeconds')} times as much`;
@@ -112,17 +112,17 @@ try {
   const program = await mbedTls(given ?? (await fetchDebianSource('mbedtls', temp.path)));
   console.log(`${program.sources.length} files to compile, ${program.headers.length} headers\n`);
   const byMake = await makeIn(join(temp.path, 'by-make'), program);
-  tell(`make -j${JOBS_AT_ONCE}`, byMake);
+  printTime(`make -j${JOBS_AT_ONCE}`, byMake);
 
   const cluster = await TestCluster.start({ size: 3 });
   const output = join(temp.path, 'program');
   try {
     await mkdir(output);
     const byCluster = await buildOn(cluster, program, join(output, program.name));
-    tell('three nodes', byCluster, byMake);
+    printTime('three nodes', byCluster, byMake);
     // Other objects of the same sources, by nodes that have done it before.
     const changed = { ...program, flags: [...program.flags, '-DBUILT_AGAIN'] };
-    tell('… once more', await buildOn(cluster, changed, join(temp.path, 'again')), byMake);
+    printTime('… once more', await buildOn(cluster, changed, join(temp.path, 'again')), byMake);
   } catch (error) {
     process.stderr.write(`${cluster.logTails()}\n`);
     throw error;

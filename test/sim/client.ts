@@ -131,7 +131,11 @@ export class Client {
   #checkSubmitted(key: string, job: JobId): void {
     const { reference } = this.#simulation.invariants;
     const known = reference.jobOf(key);
-    ensure(known === job, 'acknowledged is committed', () => `${key} was answered with ${job}, not committed so`);
+    ensure(
+      known === job,
+      'acknowledged is committed',
+      () => `${key} was answered with ${job}, which differs from the committed job`,
+    );
     this.#simulation.acknowledged.set(key, job);
   }
 }

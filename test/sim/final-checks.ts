@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { picture } from '../src/builders.ts';
-import { FINAL_JOB_LETTER, TABLE_LETTERS } from '../../node/server/storage/state-keys.ts';
+import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from '../../node/server/storage/state-keys.ts';
 import { checkInvariants } from '../../src/state/invariants.ts';
 import { call } from './caller.ts';
 import { LOCAL } from './client.ts';
@@ -12,9 +12,9 @@ import { ensure } from './support/violation.ts';
 
 /** After the faults: the cluster serves through every member, all are equal, and nothing acknowledged is lost. */
 export async function checkHealed(simulation: Simulation): Promise<void> {
-  await simulation.until('somebody leads', () => leaderOf(simulation) !== null);
+  await simulation.until('a leader exists', () => leaderOf(simulation) !== null);
   for (const machine of simulation.machines) if (isMember(simulation, machine)) await serve(simulation, machine);
-  await simulation.until('all members hold everything', () =>
+  await simulation.until('all members have the whole log', () =>
     simulation.machines.every((machine) => !isMember(simulation, machine) || isLevel(simulation, machine)),
   );
   for (const machine of simulation.machines) if (isMember(simulation, machine)) compare(simulation, machine);
@@ -63,9 +63,9 @@ function compare({ invariants }: Simulation, { id, replica, disk }: Machine): vo
   const { reference } = invariants;
   if (replica === null) return;
   checkInvariants(replica.state);
-  ensure(disk.state.hash === reference.image.hash, 'equal states', () => `${id} has another database`);
+  ensure(disk.state.hash === reference.image.hash, 'equal states', () => `${id} has a different database`);
   const same = isDeepStrictEqual(picture(replica.state), picture(reference.state));
-  ensure(same, 'equal states', () => `${id} has another heap than a replica that only applied the log`);
+  ensure(same, 'equal states', () => `${id} differs in memory from a replica that only applied the log`);
 }
 
 function checkAcknowledged({ acknowledged, invariants, machines }: Simulation): void {
@@ -74,7 +74,7 @@ function checkAcknowledged({ acknowledged, invariants, machines }: Simulation): 
     ensure(known === job, 'acknowledged is never lost', () => `${key} was ${job} and is ${known}`);
     for (const { id, replica, disk } of machines) {
       if (replica === null || disk.state.applied < invariants.reference.last) continue;
-      const there = disk.state.rows.has(TABLE_LETTERS.job + job) || disk.state.rows.has(FINAL_JOB_LETTER + job);
+      const there = disk.state.rows.has(TABLE_PREFIXES.job + job) || disk.state.rows.has(FINAL_JOB_PREFIX + job);
       ensure(there, 'acknowledged is never lost', () => `${id} does not hold ${job}`);
     }
   }

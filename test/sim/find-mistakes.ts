@@ -37,8 +37,8 @@ export async function findMistakes(filter: string, minutes: number): Promise<num
   for (const mistake of MISTAKES.filter(({ name }) => name.includes(filter))) {
     const { seed, invariant, seconds } = await findMistake(mistake, minutes);
     if (seed === null) missed += 1;
-    const told = seed === null ? 'NOT FOUND' : `seed ${seed}: ${invariant}`;
-    console.log(`${seconds.toFixed(1).padStart(6)} s  ${mistake.name}\n          ${told}`);
+    const result = seed === null ? 'NOT FOUND' : `seed ${seed}: ${invariant}`;
+    console.log(`${seconds.toFixed(1).padStart(6)} s  ${mistake.name}\n          ${result}`);
   }
   return missed;
 }

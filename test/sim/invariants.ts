@@ -131,8 +131,8 @@ export class Invariants {
     const same = disk.log.termAt(stable) === memory.termAt(stable);
     ensure(
       same,
-      'durable is on the disk',
-      () => `${id} takes ${stable} for durable, its disk has something else there`,
+      'durable entries are on disk',
+      () => `${id} considers ${stable} durable, but its disk has another entry there`,
     );
   }
 
@@ -165,7 +165,7 @@ export class Invariants {
     }
     const known =
       memory.base <= this.reference.last && memory.termAt(memory.base) === this.reference.termAt(memory.base);
-    ensure(known, 'state machine safety', () => `${machine.id} begins behind a snapshot that was never committed`);
+    ensure(known, 'state machine safety', () => `${machine.id} begins after a snapshot that was never committed`);
   }
 
   #quorumOf({ voters, outgoing }: Configuration, holds: (log: LogImage) => boolean): boolean {

@@ -64,7 +64,7 @@ function found(state: KeyState, answer: Answer | undefined): Next {
   return { ok: true, state: answer.state === 'live' ? state : { ...state, life: 'final' } };
 }
 
-/** @throws Violation when no order of the operations explains what the clients were told */
+/** @throws Violation when no order of the operations explains the responses to the clients */
 export function checkHistory({ operations }: History): void {
   const observed = operations.map(({ client, question, calledAt, returnedAt, answer }): Observed<Question, Answer> => {
     const asked = { client, call: calledAt, input: question };
@@ -74,12 +74,12 @@ export function checkHistory({ operations }: History): void {
   });
   const verdict = checkLinearizable(JOBS, observed, { maxSteps: STEPS_MAX, maxMs: Infinity });
   if (verdict.kind === 'violation') {
-    const told = operations
+    const lines = operations
       .filter(({ question }) => question.key === verdict.partition)
       .map(({ calledAt, returnedAt, question, answer }) => {
         return `  ${calledAt} to ${returnedAt}: ${JOBS.describe?.(question, answer ?? undefined)}`;
       });
-    throw new Violation('linearizable', `what was told of ${verdict.partition}:\n${told.join('\n')}`);
+    throw new Violation('linearizable', `the history of ${verdict.partition}:\n${lines.join('\n')}`);
   }
   if (verdict.kind === 'unknown') throw new Violation('linearizable', `undecided: ${verdict.undecided.join(' ')}`);
 }

@@ -136,7 +136,7 @@ export class Machine {
     running.process.die();
     const batch = running.log?.crash() ?? 'nothing';
     loseWrites();
-    this.#world.trace.note(`${running.session} ${how}, batch under way: ${batch}, state at ${this.disk.state.applied}`);
+    this.#world.trace.note(`${running.session} ${how}, batch in flight: ${batch}, state at ${this.disk.state.applied}`);
     running.end.breakStreams();
     this.running = null;
     if (this.state === 'up') this.state = 'down';
@@ -226,7 +226,7 @@ export class Machine {
   #logger(session: string): Logger {
     const { trace } = this.#world;
     const log = (fields: object, message: string): void => {
-      if (trace.isRead) trace.tell(`${session} logs: ${message} ${JSON.stringify(fields)}`);
+      if (trace.isRead) trace.write(`${session} logs: ${message} ${JSON.stringify(fields)}`);
     };
     return { debug: log, info: log, warn: log, error: log } as unknown as Logger;
   }
@@ -237,7 +237,7 @@ function describe(error: unknown): string {
   return error.cause === undefined ? String(error) : `${String(error)}: ${describe(error.cause)}`;
 }
 
-/** What a damaged disk makes a node say; the damaged byte may be the one that tells the version. */
+/** What a damaged disk makes a node say; the damaged byte may be the one that holds the version. */
 function isRefusal(error: unknown): boolean {
   return (
     (error instanceof Fault && error.code === 'corrupt') ||

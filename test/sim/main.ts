@@ -6,7 +6,7 @@ import { search, type SearchOptions } from './search.ts';
 import { simulate } from './simulation.ts';
 import { Totals, type TotalsData } from './totals.ts';
 
-const USAGE = `scripts/sim --seed S [--trace]      runs one seed again, exactly
+const USAGE = `scripts/sim --seed S [--trace]      replays one seed
 scripts/sim --minutes N [--fixed F] searches new seeds, after the seeds 1 to F
             [--from S] [--workers 2] [--first]
 scripts/sim --mutants [--only TEXT] shows that known mistakes are found`;
@@ -46,12 +46,12 @@ async function replay(seed: number): Promise<void> {
   process.exitCode = 1;
 }
 
-function tell(seed: number, violation: string): void {
+function printViolation(seed: number, violation: string): void {
   console.log(`VIOLATION seed ${seed}: ${violation}\n  replay: scripts/sim --seed ${seed} --trace`);
 }
 
 async function searchAlone(options: SearchOptions): Promise<TotalsData> {
-  return (await search({ ...options, found: tell })).data;
+  return (await search({ ...options, found: printViolation })).data;
 }
 
 /** Each worker takes every n-th seed. */

@@ -44,7 +44,7 @@ export class Operator {
       if (configuration !== null) await this.#grow(configuration);
       await this.#simulation.loop.sleep(PAUSE_MS);
     }
-    this.#simulation.violate('the cluster heals', 'it never came to its voters');
+    this.#simulation.violate('the cluster heals', 'it never reached its number of voters');
   }
 
   async #grow(configuration: Configuration): Promise<void> {
@@ -80,7 +80,7 @@ export class Operator {
       replica.change({ kind: 'replace', voters, learners }),
     );
     this.#underWay -= 1;
-    if (outcome.kind === 'answered') this.#simulation.tally.add('joint changes taken');
+    if (outcome.kind === 'answered') this.#simulation.tally.add('joint changes accepted');
     this.#simulation.trace.note(`operator at ${leader.id}: voters become ${voters.join(' ')}: ${outcome.kind}`);
   }
 
@@ -142,7 +142,7 @@ export class Operator {
     const asked = this.#simulation.anyMachine(this.#chance);
     const outcome = await call(this.#simulation, asked, (replica) => replica.changeMembership(node, role));
     this.#underWay -= 1;
-    if (outcome.kind === 'answered') tally.add('membership changes taken');
+    if (outcome.kind === 'answered') tally.add('membership changes accepted');
     trace.note(`operator at ${asked.id}: ${node} becomes ${role}: ${outcome.kind}`);
   }
 }

@@ -70,7 +70,7 @@ export class Reference {
   /** Whether a state with this hash is the one behind `index`. */
   check(who: string, index: Index, hash: number): void {
     const expected = index === 0 ? 0 : this.#committed[index - 1]?.hash;
-    ensure(expected === hash, 'state machine safety', () => `${who} has another state at ${index}`);
+    ensure(expected === hash, 'state machine safety', () => `${who} has a different state at ${index}`);
   }
 
   #apply(entry: Entry): void {
@@ -84,7 +84,7 @@ export class Reference {
       if (entry.index % CHECK_ENTRIES === 0) checkInvariants(this.state);
     } catch (error) {
       if (error instanceof Violation) throw error;
-      throw new Violation('the domain', `entry ${entry.index}: ${String(error)}`, { cause: error });
+      throw new Violation('state invariants', `entry ${entry.index}: ${String(error)}`, { cause: error });
     }
     this.image.write(changes, entry.index);
     this.image.flush();

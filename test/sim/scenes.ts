@@ -55,7 +55,7 @@ export class Scenes {
    * The disk of a member stands still with what a leader wrote there last, and that leader reaches nobody any more.
    * Another one is elected meanwhile and has the member write something else in the same places.
    */
-  async writeAnew(leader: Machine): Promise<void> {
+  async overwrite(leader: Machine): Promise<void> {
     const { loop, network } = this.#simulation;
     const member = this.#spared(leader);
     if (member === null) return;

@@ -54,7 +54,7 @@ export class Simulation implements World {
   readonly faults = new Tally();
   readonly tally = new Tally();
   readonly machines: Machine[] = [];
-  /** Every submission ever tried, and those that a client was told are taken. */
+  /** Every submission ever tried, and those that were acknowledged to a client. */
   readonly submissions: { readonly key: string; readonly job: JobId }[] = [];
   readonly acknowledged = new Map<string, JobId>();
   readonly operator: Operator;

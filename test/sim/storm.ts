@@ -136,8 +136,8 @@ export class Storm {
       case 'readLate':
         this.#simulation.watch(this.#scenes.readLate(leader ?? machine));
         break;
-      case 'writeAnew':
-        this.#simulation.watch(this.#scenes.writeAnew(leader ?? machine));
+      case 'overwrite':
+        this.#simulation.watch(this.#scenes.overwrite(leader ?? machine));
         break;
     }
     return 'struck';

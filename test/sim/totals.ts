@@ -86,7 +86,7 @@ export class Totals {
     const byCount = [...this.#faults.counts, ...this.#tally.counts].toSorted(([, left], [, right]) => right - left);
     return [
       `${this.#runs} runs, ${hours.toFixed(2)} simulated hours, ${this.#events} events, ${this.#entries} entries committed`,
-      `${(this.#runs / seconds).toFixed(1)} seeds a second, ${((hours / seconds) * 60).toFixed(2)} simulated hours a minute`,
+      `${(this.#runs / seconds).toFixed(1)} seeds per second, ${((hours / seconds) * 60).toFixed(2)} simulated hours per minute`,
       `${this.#operations} client operations, ${this.#acknowledged} acknowledged`,
       `${this.#faults.total} faults`,
       ...byCount.map(([name, count]) => `  ${String(count).padStart(9)}  ${name}`),

@@ -5,7 +5,7 @@ import type { Simulation } from './simulation.ts';
 
 /**
  * A follower loses its disk and comes back under its old id, which nobody must do. The design promises this much: where
- * the others do not need what it had promised, the leader starts it anew, and acknowledgements of its former start that
+ * the others do not need what it had promised, the leader resets its progress, and acknowledgements of its former start that
  * arrive late do not count (the session of a node).
  */
 export class WrongReturn {

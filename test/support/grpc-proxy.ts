@@ -29,11 +29,11 @@ function forward(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, { addr
   };
   session.on('error', cut);
   upstream.on('error', cut);
-  upstream.on('trailers', (told) => (trailers = told));
-  upstream.on('response', (told) => {
+  upstream.on('trailers', (received) => (trailers = received));
+  upstream.on('response', (received) => {
     // An error may come as headers alone.
-    if (told['grpc-status'] !== undefined) trailers = told;
-    stream.respond(told, trailers === null ? { waitForTrailers: true } : { endStream: true });
+    if (received['grpc-status'] !== undefined) trailers = received;
+    stream.respond(received, trailers === null ? { waitForTrailers: true } : { endStream: true });
     if (trailers === null) upstream.on('data', (bytes: Buffer) => stream.write(bytes));
   });
   upstream.on('end', () => (trailers === null ? cut() : stream.end()));

@@ -1,6 +1,6 @@
 import { median } from './statistics.ts';
 
-/** What the rounds measured, by name; told as medians. */
+/** What the rounds measured, by name; reported as medians. */
 export class Figures {
   readonly #values = new Map<string, number[]>();
 
@@ -8,17 +8,17 @@ export class Figures {
     this.#values.set(name, [...(this.#values.get(name) ?? []), value]);
   }
 
-  tell(name: string, digits = 0): string {
+  format(name: string, digits = 0): string {
     return formatNumber(median(this.#values.get(name) ?? []), digits);
   }
 
   /** Nothing where it was not measured. */
   cell(name: string, unit: string, digits = 0): string {
-    return this.#values.has(name) ? `${this.tell(name, digits)}${unit}` : '';
+    return this.#values.has(name) ? `${this.format(name, digits)}${unit}` : '';
   }
 
   /** The largest of all rounds. */
-  tellMax(name: string, digits = 0): string {
+  formatMax(name: string, digits = 0): string {
     return formatNumber(Math.max(...(this.#values.get(name) ?? [])), digits);
   }
 }

@@ -54,7 +54,7 @@ export async function followTogether({ targets, job, count, go, checksum }: Crow
       if (sum === null) await onFirst();
       sum = crc32(chunk as Buffer, sum ?? 0);
     }
-    if (sum !== checksum) throw new Error('a follower got something else than the job wrote');
+    if (sum !== checksum) throw new Error('a follower received other output than the job wrote');
     return performance.now() - goneOnAt;
   };
   const places = Array.from({ length: count }, (_, at) => targets[at % targets.length]);

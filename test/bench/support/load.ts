@@ -3,7 +3,7 @@ import { type Crowd, delaysOf, type FollowedLog, followTogether } from './follow
 import { formatRequest, RawConnection, type Target } from './raw-connection.ts';
 import { quantileOf } from './statistics.ts';
 
-/** What the generator is told to do; plain data, since it crosses a process boundary. */
+/** The task of the generator; plain data, since it crosses a process boundary. */
 export type LoadOrder =
   | {
       readonly kind: 'submit';

@@ -1,7 +1,7 @@
 import { type ClusterOptions, TestCluster } from '../../support/nodes/cluster.ts';
 import type { BenchRun } from './table.ts';
 
-/** Measures a cluster of its own; when that fails, the ends of all its logs are told. */
+/** Measures a cluster of its own; when that fails, the tails of all its logs are printed. */
 export async function withCluster<Result>(
   run: BenchRun,
   options: ClusterOptions,
@@ -11,7 +11,7 @@ export async function withCluster<Result>(
   try {
     return await measure(cluster);
   } catch (error) {
-    run.tell(cluster.logTails());
+    run.progress(cluster.logTails());
     throw error;
   } finally {
     cluster.end();

@@ -104,7 +104,7 @@ export async function startReplicas(run: BenchRun, size: number): Promise<Replic
       peers.push(await ReplicaPeer.start({ key, clusterKey, folder: join(folder.path, `${count}`) }));
     }
     for (const peer of peers) await peer.open(peers);
-    const leader = await waitUntil('a leader that all know', async () => {
+    const leader = await waitUntil('a leader that all replicas know', async () => {
       const [first, ...others] = await Promise.all(peers.map((peer) => peer.leader()));
       return others.every((other) => other === first) ? (peers.find(({ self }) => self === first) ?? null) : null;
     });

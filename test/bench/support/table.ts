@@ -13,8 +13,8 @@ export interface BenchRun {
   readonly rounds: number;
   /** @returns the count of a whole run, made smaller for a quick look */
   scaled(count: number): number;
-  /** Tells what is being measured. */
-  tell(text: string): void;
+  /** Prints what is being measured. */
+  progress(text: string): void;
   /**
    * Folders go when everything is measured: an ext4 without a journal takes long to create files for some minutes after
    * many were removed.

@@ -12,7 +12,7 @@ export class WatchedFigures {
     for (const [name, value] of Object.entries(values)) figures.record(name, value);
   }
 
-  /** Records what the work tells, the longest event-loop delay of all nodes as `delay`, and changes of leader as `terms`. */
+  /** Records the figures that the work returns, the longest event-loop delay of all nodes as `delay`, and changes of leader as `terms`. */
   async watch(cluster: TestCluster, row: string, work: () => Promise<Readonly<Record<string, number>>>): Promise<void> {
     const term = await termOf(cluster);
     await longestOf(cluster);

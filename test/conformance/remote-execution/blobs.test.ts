@@ -41,9 +41,9 @@ async function* inPieces(name: string, bytes: Uint8Array, { from = 0, until = by
 
 describe('GetCapabilities', () => {
   it('offers execution and both digest functions', async () => {
-    const told = await client.service(Capabilities).getCapabilities({});
-    expect(told.executionCapabilities?.execEnabled).toBe(true);
-    expect(told.cacheCapabilities?.digestFunctions).toEqual([DigestFunction.SHA256, DigestFunction.BLAKE3]);
+    const capabilities = await client.service(Capabilities).getCapabilities({});
+    expect(capabilities.executionCapabilities?.execEnabled).toBe(true);
+    expect(capabilities.cacheCapabilities?.digestFunctions).toEqual([DigestFunction.SHA256, DigestFunction.BLAKE3]);
   });
 });
 

@@ -30,7 +30,7 @@ const text = (bytes: Uint8Array | undefined) => Buffer.from(bytes ?? []).toStrin
 describe('an action', () => {
   it('gets its inputs, stores its outputs, and is not run again', async () => {
     const script =
-      'cat name; echo told >&2; cp name out/a; mkdir -p dir/deep; echo x >dir/deep/x; ln -s a out/link; date +%N >out/t';
+      'cat name; echo warning >&2; cp name out/a; mkdir -p dir/deep; echo x >dir/deep/x; ln -s a out/link; date +%N >out/t';
     const actionDigest = await uploadAction(client, {
       command: sh(script, { outputPaths: ['out/a', 'dir', 'out/link', 'out/t', 'none'] }),
       inputs: { name: 'content' },
@@ -39,7 +39,7 @@ describe('an action', () => {
     expect(response.status?.code).toBe(status.OK);
     const { result } = response;
     expect(result).toMatchObject({ exitCode: 0, outputSymlinks: [{ path: 'out/link', target: 'a' }] });
-    expect([text(result?.stdoutRaw), text(result?.stderrRaw)]).toEqual(['content', 'told\n']);
+    expect([text(result?.stdoutRaw), text(result?.stderrRaw)]).toEqual(['content', 'warning\n']);
     expect(result?.outputFiles.map(({ path }) => path)).toEqual(['out/a', 'out/t']);
     const treeDigest = result?.outputDirectories[0]?.treeDigest;
     const { responses } = await client.service(ContentAddressableStorage).batchReadBlobs({ digests: [treeDigest!] });

@@ -365,11 +365,11 @@ describe('a result that a client uploads', () => {
     const actionCache = client.service(ActionCache);
     // No message begins so, whatever follows.
     const [present] = await upload(client, Buffer.concat([Buffer.of(7), randomBytes(10)]));
-    const tell = (digest: DigestMessage) =>
+    const updateResult = (digest: DigestMessage) =>
       actionCache.updateActionResult({ actionDigest, actionResult: { outputFiles: [{ path: 'a', digest }] } });
-    await tell(absent);
+    await updateResult(absent);
     expect(await codeOf(actionCache.getActionResult({ actionDigest }))).toBe(status.NOT_FOUND);
-    await tell(present!);
+    await updateResult(present!);
     expect((await actionCache.getActionResult({ actionDigest })).outputFiles).toHaveLength(1);
     const elsewhere = actionCache.getActionResult({ actionDigest, instanceName: 'other' });
     expect(await codeOf(elsewhere)).toBe(status.NOT_FOUND);

@@ -27,9 +27,9 @@ afterAll(() => {
 
 function metadataIn(operation: Operation | undefined): ExecuteOperationMetadata {
   const metadata = operation?.metadata;
-  const told = metadata === undefined ? undefined : anyUnpack(metadata, ExecuteOperationMetadataSchema);
-  if (told === undefined) throw new Error('the operation tells nothing of itself');
-  return told;
+  const progress = metadata === undefined ? undefined : anyUnpack(metadata, ExecuteOperationMetadataSchema);
+  if (progress === undefined) throw new Error('the operation has no metadata');
+  return progress;
 }
 
 async function read(client: GrpcClient, resourceName: string, range: { readOffset?: bigint; readLimit?: bigint } = {}) {
@@ -45,9 +45,9 @@ describe('the output of an action', () => {
     const script = `echo one; echo why >&2; while [ ! -e ${gate} ]; do sleep 0.1; done; echo two`;
     const actionDigest = await uploadAction(first, { command: sh(script) });
     const operations = first.service(Execution).execute({ actionDigest })[Symbol.asyncIterator]();
-    let told = metadataIn((await operations.next()).value);
-    while (told.stdoutStreamName === '') told = metadataIn((await operations.next()).value);
-    const { stdoutStreamName, stderrStreamName } = told;
+    let progress = metadataIn((await operations.next()).value);
+    while (progress.stdoutStreamName === '') progress = metadataIn((await operations.next()).value);
+    const { stdoutStreamName, stderrStreamName } = progress;
     const followed = await Promise.all(
       others.map(async (client) => {
         const stream = client.service(ByteStream).read({ resourceName: stdoutStreamName })[Symbol.asyncIterator]();

@@ -54,14 +54,14 @@ describe.skipIf(absent !== null)(`the build events of Bazel${absent === null ? '
     expect(await run.done).toMatchObject({ code: 0 });
     const built = await client.invocations.get(ID);
     expect(built).toMatchObject({ state: 'succeeded', command: 'build //...', exitCode: 0, actions: 10, cacheHits: 0 });
-    const told = await Array.fromAsync(
+    const kinds = await Array.fromAsync(
       sizeDelimitedDecodeStream(BuildEventSchema, await client.invocations.events(ID)),
       ({ payload }) => payload.case,
     );
     // All but the one that ends the stream, and each once.
-    expect(told).toHaveLength(built.events.count - 1);
+    expect(kinds).toHaveLength(built.events.count - 1);
     for (const once of ['started', 'finished', 'buildToolLogs']) {
-      expect(told.filter((kind) => kind === once)).toHaveLength(1);
+      expect(kinds.filter((kind) => kind === once)).toHaveLength(1);
     }
     expect((await client.jobs.list({ labels: { invocation: ID }, limit: 100 })).items).toHaveLength(9);
   });

@@ -9,7 +9,7 @@ import { chromiumArguments, SKIP_BROWSER_TESTS } from '../../support/chromium.ts
 import { installClient } from '../../support/packages/client-package.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 
-/** Submits jobs as a page's own script does, and tells this test what came of it. */
+/** Submits jobs as a page's own script does, and reports the result to this test. */
 const PAGE = `<!doctype html><script type="module">
 import { QuorateClient } from '/client.js';
 const { url, token } = await (await fetch('/node')).json();

@@ -144,18 +144,18 @@ export async function useGroups(): Promise<void> {
     console.log(item + 1, (job satisfies EndedJob).exitCode, running);
   }
   const followed: EventOptions = { kinds: ['job'], states: ['failed'], group: group.id, after: String(group.index) };
-  for await (const told of client.events.follow(followed))
-    console.log(told.kind === 'gap' ? gap(told.gap) : event(told.event));
+  for await (const item of client.events.follow(followed))
+    console.log(item.kind === 'gap' ? gap(item.gap) : event(item.event));
 }
 
 function gap({ after, resumed }: EventGap): string {
   return after + resumed;
 }
 
-function event(told: EventView): string {
-  const kind: EventKind = told.kind;
-  if (told.kind === 'job') return (told.job satisfies JobEventView | null)?.state ?? kind;
-  return told.kind === 'queue' ? String(told.queue?.weight) : told.subject;
+function event(item: EventView): string {
+  const kind: EventKind = item.kind;
+  if (item.kind === 'job') return (item.job satisfies JobEventView | null)?.state ?? kind;
+  return item.kind === 'queue' ? String(item.queue?.weight) : item.subject;
 }
 
 export async function useOthers({ signal }: { readonly signal: AbortSignal }): Promise<void> {

@@ -122,15 +122,15 @@ describe('the command line', () => {
     const reading = (await quorate(['token', 'create', '--scope', 'jobs:read'])).stdout.trim();
     const group = (await quorate(['group', 'create'])).stdout.trim();
     await quorate(['group', 'close', group]);
-    const refusals: readonly (readonly [args: readonly string[], told: RegExp])[] = [
+    const refusals: readonly (readonly [args: readonly string[], message: RegExp])[] = [
       [['submit', '--token', reading, '--', 'true'], /\(forbidden\)\n {2}next: .*quorate token create --scope/],
       [['jobs', '--token', 'qt_wrong'], /\(unauthenticated\)\n {2}next: .*QUORATE_TOKEN/],
       [['submit', '--group', group, '--', 'true'], /\(groupClosed\)\n {2}next: .*quorate group create/],
       [['wait', '--timeout', '1s', 'nobody'], /\(notFound\)\n {2}next: .*quorate jobs/],
     ];
-    for (const [args, told] of refusals) {
+    for (const [args, message] of refusals) {
       const { code, stderr } = await quorate(args);
-      expect({ code, stderr }).toEqual({ code: 4, stderr: expect.stringMatching(told) as string });
+      expect({ code, stderr }).toEqual({ code: 4, stderr: expect.stringMatching(message) as string });
     }
   });
 

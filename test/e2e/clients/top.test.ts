@@ -31,13 +31,13 @@ describe('quorate top on three nodes', () => {
     expect(seen.cluster?.members.map(({ health, role }) => [health, role])).toEqual(Array(3).fill(['alive', 'voter']));
     expect(seen.runners).toHaveLength(3);
     expect(seen.stats.totals).toMatchObject({ submitted: 3, started: 3, ended: { succeeded: 3 } });
-    const told = await waitUntil('every node to have applied the same', async () => {
+    const allStats = await waitUntil('every node to have applied the same', async () => {
       const stats = await Promise.all(
         [0, 1, 2].map(async (i) => (await cluster().node(i).api.http.get('/v1/stats')).json<Snapshot['stats']>()),
       );
       return new Set(stats.map(({ totals }) => JSON.stringify(totals))).size === 1 ? stats : null;
     });
-    expect(told[0]?.totals).toEqual(seen.stats.totals);
+    expect(allStats[0]?.totals).toEqual(seen.stats.totals);
   });
 
   it('switches to another node when one fails, and shows which, even without a leader', async () => {

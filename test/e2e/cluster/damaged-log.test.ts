@@ -59,12 +59,12 @@ describe('a node of three whose data is damaged', () => {
 
     await victim.launch('up', []);
     expect((await victim.ended()).code, victim.logTail()).toBe(4);
-    const told =
+    const expectedLog =
       /the state in .* differs from that of the majority.* in the table job at log index \d+.*quorate rejoin/;
-    expect(victim.logTail()).toMatch(told);
+    expect(victim.logTail()).toMatch(expectedLog);
     await victim.launch('up', []);
     expect((await victim.ended()).code).toBe(4);
-    expect(victim.logTail()).toMatch(told);
+    expect(victim.logTail()).toMatch(expectedLog);
     const other = await witness.api.submit({ command: ['true'], constraints: ['host == node-1'] });
     expect((await witness.api.waitFinal(other.id)).state).toBe('succeeded');
 

@@ -52,7 +52,7 @@ async function fileThatStopsTheService(node: NodeProcess): Promise<string> {
   return join(node.dataDir, relative(dataDir, path));
 }
 
-/** Submits a short job at one running node after another until it is told to stop. */
+/** Submits a short job at one running node after another until it is stopped. */
 class Submitting {
   readonly acknowledged: string[] = [];
   readonly #cluster: TestCluster;

@@ -49,11 +49,11 @@ describe('a cluster of three that lost two nodes permanently', () => {
     expect(await left.api.job(there.id)).toMatchObject({ state: 'queued', attempts: [{ state: 'lost' }] });
 
     await old.launch('up', []);
-    const told = await waitUntil('the old member to know that it was left behind', async () => {
+    const reasons = await waitUntil('the old member to know that it was left behind', async () => {
       const { status, body } = await (await old.withToken(null)).readiness();
       return status === 503 && body.missing.some((text) => text.includes('rejoin')) ? body.missing : null;
     });
-    expect(told.join(' ')).toContain(`${leftId} now belongs to another cluster`);
+    expect(reasons.join(' ')).toContain(`${leftId} now belongs to another cluster`);
     expect(old.logTail()).toContain('a member belongs to another cluster now');
     expect((await left.api.cluster()).members).toHaveLength(1);
     old.destroy();

@@ -70,7 +70,7 @@ describeFaults('three nodes whose processes are killed or suspended', () => {
       for (const node of cluster.nodes) {
         const since = performance.now();
         await node.stop();
-        await run.servesAgain(since, `${node.name} was told to stop`);
+        await run.servesAgain(since, `${node.name} was asked to stop`);
         await cluster.restart(node);
       }
     });

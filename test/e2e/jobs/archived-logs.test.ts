@@ -32,7 +32,7 @@ describe('the logs of a machine that is lost permanently', () => {
     for (const { api } of [asked, witness]) {
       for (const [n, id] of short.entries()) expect(await api.logs(id)).toBe(`job ${n}\n`);
       expect(await api.logs(silent)).toBe('');
-      // A quarter of a second is what the runner tells apart.
+      // A quarter of a second is the resolution of the runner.
       expect(await api.logs(talking)).toBe('out 1\nerr 1\nout 2\nerr 2\nout 3\nerr 3\n');
       expect(await api.logs(talking, 'stream=stderr')).toBe('err 1\nerr 2\nerr 3\n');
       expect(await api.logs(talking, 'stream=stdout&tail=2')).toBe('out 2\nout 3\n');

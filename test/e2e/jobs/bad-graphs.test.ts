@@ -123,10 +123,10 @@ describe('an invalid job', () => {
     async (_what, spec, expected, detail) => {
       const alone = await api().http.post('/v1/jobs', spec());
       expect(alone.headers['content-type']).toMatch(/^application\/problem\+json/);
-      const told = { ...expected, detail: expect.stringMatching(detail) };
-      expect({ ...alone.json<Problem>(), status: alone.status }).toMatchObject(told);
+      const reported = { ...expected, detail: expect.stringMatching(detail) };
+      expect({ ...alone.json<Problem>(), status: alone.status }).toMatchObject(reported);
       const lines = await api().submitBatch([IDLE, spec(), IDLE]);
-      expect(lines).toMatchObject([{ id: expect.any(String) }, { error: told }, { id: expect.any(String) }]);
+      expect(lines).toMatchObject([{ id: expect.any(String) }, { error: reported }, { id: expect.any(String) }]);
       const file = join(cluster().folder, 'bad.json');
       await writeFile(file, JSON.stringify(spec()));
       const { code, stdout, stderr } = await quorate(['submit', '--file', file]);
@@ -175,11 +175,11 @@ describe('refs of batch lines', () => {
     expect(result.stdout.split('\n').filter((id) => id !== '')).toHaveLength(
       codes.filter((code) => code === null).length,
     );
-    const told = [...result.stderr.matchAll(/^quorate: job (\d+): .*\((\w+)\)$/gm)].map((match) => [
+    const reported = [...result.stderr.matchAll(/^quorate: job (\d+): .*\((\w+)\)$/gm)].map((match) => [
       match[1],
       match[2],
     ]);
-    expect(told).toEqual(codes.flatMap((code, n) => (code === null ? [] : [[String(n + 1), code]])));
+    expect(reported).toEqual(codes.flatMap((code, n) => (code === null ? [] : [[String(n + 1), code]])));
   });
 });
 

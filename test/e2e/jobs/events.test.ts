@@ -8,7 +8,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const cluster = useCluster({ size: 3 });
 
 interface Following {
-  readonly told: readonly EventView[];
+  readonly received: readonly EventView[];
   /** The ids behind which something is missing. */
   readonly gaps: readonly string[];
 }
@@ -18,22 +18,22 @@ async function follow(nodes: readonly NodeProcess[], options: EventOptions): Pro
   const client = await cluster().client(...nodes);
   const stopped = new AbortController();
   onTestFinished(() => stopped.abort());
-  const told: EventView[] = [];
+  const received: EventView[] = [];
   const gaps: string[] = [];
   const reading = async (): Promise<void> => {
     for await (const item of client.events.follow({ ...options, signal: stopped.signal })) {
-      if (item.kind === 'event') told.push(item.event);
+      if (item.kind === 'event') received.push(item.event);
       else gaps.push(item.gap.after);
     }
   };
   void reading().catch((error: unknown) => {
     if (!stopped.signal.aborted) throw error;
   });
-  return { told, gaps };
+  return { received, gaps };
 }
 
-function statesOf({ told }: Following, job: string): readonly (string | undefined)[] {
-  return told.flatMap((event) => (event.kind === 'job' && event.subject === job ? [event.job?.state] : []));
+function statesOf({ received }: Following, job: string): readonly (string | undefined)[] {
+  return received.flatMap((event) => (event.kind === 'job' && event.subject === job ? [event.job?.state] : []));
 }
 
 function untilSucceeded(following: Following, job: string): Promise<true> {
@@ -52,9 +52,9 @@ describe('the events of a cluster', () => {
     await first.killNode();
     const after = await node.api.submit({ ...spec, labels: { run: 'kill' } });
     await Promise.all([untilSucceeded(moving, after.id), untilSucceeded(staying, after.id)]);
-    expect(moving.told).toEqual(staying.told);
+    expect(moving.received).toEqual(staying.received);
     expect([...moving.gaps, ...staying.gaps]).toEqual([]);
-    expect(new Set(moving.told.map(({ subject }) => subject))).toEqual(new Set([before.id, after.id]));
+    expect(new Set(moving.received.map(({ subject }) => subject))).toEqual(new Set([before.id, after.id]));
     expect(statesOf(moving, after.id).at(0)).toMatch(/queued|assigned/);
   });
 

@@ -109,7 +109,7 @@ describe('a job that is a shell script', () => {
         resources: { cpu: 0 },
       });
       onTestFailed(() => console.log(`the parent was ${parent.id}`));
-      const group = await waitUntil('the parent to tell its group', async () => {
+      const group = await waitUntil('the parent to print its group', async () => {
         const [line = ''] = (await home.api.logs(parent.id, 'stream=stdout')).split('\n');
         return line === '' ? null : line;
       });
@@ -182,18 +182,18 @@ function wrongAttempts({ id, state, spec, attempts }: JobView, victim: string): 
 /** What is wrong with what the children left: each attempt wrote one line, unless it was lost before. */
 function wrongEffects(jobs: readonly JobView[], text: string): string[] {
   const lines = text.trimEnd().split('\n');
-  const told = new Map<string, number>();
-  for (const line of lines) told.set(line, (told.get(line) ?? 0) + 1);
+  const counts = new Map<string, number>();
+  for (const line of lines) counts.set(line, (counts.get(line) ?? 0) + 1);
   const wrong: string[] = [];
   for (const { id, spec, attempts } of jobs) {
     for (const { attempt, state } of attempts) {
       const line = `${spec.name} ${id} ${attempt}`;
-      const count = told.get(line) ?? 0;
-      told.delete(line);
+      const count = counts.get(line) ?? 0;
+      counts.delete(line);
       if (count > 1 || (count === 0 && state !== 'lost')) wrong.push(`${line} (${state}) ran ${count} times`);
     }
   }
-  return [...wrong, ...[...told.keys()].map((line) => `nobody knows of ${line}`)];
+  return [...wrong, ...[...counts.keys()].map((line) => `nobody knows of ${line}`)];
 }
 
 async function treeBelow(api: NodeApi, root: string): Promise<readonly JobView[]> {

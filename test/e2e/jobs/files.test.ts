@@ -50,7 +50,7 @@ describe('the files of a job', () => {
   it('are stored unchanged, and readable at any node', async () => {
     const script =
       'mkdir -p dist/empty reports && echo one > dist/a && printf %s two > dist/run && chmod 755 dist/run && ' +
-      'ln -s a dist/link && echo x > reports/r.xml && echo y > reports/r.txt && echo z > "$QUORATE_OUTPUTS/told"';
+      'ln -s a dist/link && echo x > reports/r.xml && echo y > reports/r.txt && echo z > "$QUORATE_OUTPUTS/written"';
     const job = await at(0).submit({
       command: ['sh', '-c', script],
       outputs: ['dist', 'reports/*.xml', 'missing'],
@@ -60,7 +60,7 @@ describe('the files of a job', () => {
     for (const node of [0, 1, 2]) {
       const items = await leftBy(node, job);
       expect(items.map(({ path, kind }) => (kind === 'directory' ? `${path}/` : path))).toEqual([
-        'told',
+        'written',
         'dist/',
         'reports/',
         'dist/a',

@@ -122,8 +122,8 @@ describe('jobs of one resource group', () => {
       .map(({ id }) => id)
       .toSorted()
       .at(-1);
-    const told = expectStatus(await anyNode().http.get(`/v1/jobs/${last}/explain`), 200).json<ExplanationView>();
-    expect(['waiting', 'queued', 'assigned', 'running', 'succeeded']).toContain(told.state);
+    const explanation = expectStatus(await anyNode().http.get(`/v1/jobs/${last}/explain`), 200).json<ExplanationView>();
+    expect(['waiting', 'queued', 'assigned', 'running', 'succeeded']).toContain(explanation.state);
     const ends = await Promise.all(jobs.map(({ id }) => anyNode().waitFinal(id)));
     const runs = ends.map(runOf).toSorted((a, b) => a.from - b.from);
     for (const [n, run] of runs.slice(1).entries()) expect(run.from).toBeGreaterThanOrEqual(runs[n]?.to ?? 0);

@@ -82,8 +82,11 @@ describe('a job that finds no room', () => {
       { state: 'preempted', reason: expect.stringContaining(high.id) as string },
     ]);
     expect(now.filter(({ state }) => state === 'running')).toHaveLength(SIZE - 1);
-    const told = expectStatus(await api().http.get(`/v1/jobs/${victim?.id}/explain`), 200).json<ExplanationView>();
-    expect(told).toMatchObject({ state: 'queued', preempted: { times: 1 } });
+    const explanation = expectStatus(
+      await api().http.get(`/v1/jobs/${victim?.id}/explain`),
+      200,
+    ).json<ExplanationView>();
+    expect(explanation).toMatchObject({ state: 'queued', preempted: { times: 1 } });
 
     await writeFile(goHigh, '');
     expect((await api().waitFinal(high.id)).state).toBe('succeeded');

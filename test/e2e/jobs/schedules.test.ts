@@ -143,11 +143,11 @@ describe('the owner of a schedule', () => {
     await waitUntil('it to fire', async () => ((await read('owned')).fired > 0 ? true : null));
     expect((await jobsOf('owned'))[0]?.submittedBy).toBe('token:owner');
     expectStatus(await anyNode().http.send('DELETE', `/v1/tokens/${token.id}`, {}), 204);
-    const told = await waitUntil('a refusal', async () => {
+    const refused = await waitUntil('a refusal', async () => {
       const schedule = await read('owned');
       return schedule.refused > 0 ? schedule : null;
     });
-    expect(told).toMatchObject({ state: 'active', lastError: { code: 'unauthenticated' } });
+    expect(refused).toMatchObject({ state: 'active', lastError: { code: 'unauthenticated' } });
     const { fired } = await set('owned', {});
     await waitUntil('it to fire again', async () => ((await read('owned')).fired > fired ? true : null));
     expectStatus(await anyNode().http.send('DELETE', '/v1/schedules/owned', {}), 204);

@@ -76,7 +76,7 @@ describe('a secret', () => {
     return runQuorate(args, { env, stdin });
   }
 
-  /** The key stays with the old cluster: the new one tells what has to be set again. */
+  /** The key stays with the old cluster: the new one reports what has to be set again. */
   async function expectLostIn(backup: string): Promise<void> {
     const node = new NodeProcess({ name: 'restored', folder: join(cluster().folder, 'restored') });
     onTestFinished(() => node.destroy());

@@ -78,8 +78,9 @@ async function runNode(
   cleanUp(() => void child.kill('SIGKILL'));
   const lines: { kind: string; job?: string; incarnation?: string; pid?: number }[] = [];
   createInterface({ input: child.stdout! }).on('line', (line) => lines.push(JSON.parse(line)));
-  const isTold = () => awaited.every(([kind, { job }]) => lines.some((line) => line.kind === kind && line.job === job));
-  await until(() => isTold() || child.exitCode !== null);
+  const isReported = () =>
+    awaited.every(([kind, { job }]) => lines.some((line) => line.kind === kind && line.job === job));
+  await until(() => isReported() || child.exitCode !== null);
   return {
     connected: lines[0],
     async kill() {

@@ -58,8 +58,8 @@ interface Codec {
   /** Bytes as the encoder makes them. */
   readonly sample: Uint8Array;
   decode(bytes: Uint8Array): unknown;
-  /** Puts the checksum right, so that what lies behind it is reached. */
-  mend?(bytes: Buffer): Uint8Array;
+  /** Repairs the checksum, so that the code after its check is reached. */
+  repair?(bytes: Buffer): Uint8Array;
 }
 
 const NODE = 'node-a' as NodeId;
@@ -121,21 +121,21 @@ const CODECS: readonly Codec[] = [
     name: 'a block of the log',
     sample: encodeBlock(entries, { sequence: 3, previous: 2 }),
     decode: decodeBlock,
-    mend: crcOverRest,
+    repair: crcOverRest,
   },
-  { name: "the log's head", sample: encodeHead(EMPTY_HEAD), decode: decodeHead, mend: crcOverRest },
-  { name: "the log's snapshot record", sample: encodeSnapshot(meta(3)), decode: decodeSnapshot, mend: crcOverRest },
+  { name: "the log's head", sample: encodeHead(EMPTY_HEAD), decode: decodeHead, repair: crcOverRest },
+  { name: "the log's snapshot record", sample: encodeSnapshot(meta(3)), decode: decodeSnapshot, repair: crcOverRest },
   {
     name: 'a sealed record',
     sample: seal({ term: 3, vote: 'x' }),
     decode: (bytes) => unseal(bytes, z.strictObject({ term: z.int(), vote: z.string() }), 'it'),
-    mend: crcOverRest,
+    repair: crcOverRest,
   },
   {
     name: 'a snapshot',
     sample: dump,
     decode: async (bytes) => drain((await readDump(inPieces(bytes))).frames),
-    mend: (bytes) => {
+    repair: (bytes) => {
       if (bytes.length >= 4) bytes.writeUInt32LE(crc32(bytes.subarray(0, -4)), bytes.length - 4);
       return bytes;
     },
@@ -144,7 +144,7 @@ const CODECS: readonly Codec[] = [
     name: 'a backup',
     sample: await bytesOf(encodeBackup(head, inPieces(dump))),
     decode: async (bytes) => drain((await readDump((await readBackup(inPieces(bytes))).dump)).frames),
-    mend: (bytes) => Buffer.concat([bytes, createHash('sha256').update(bytes).digest()]),
+    repair: (bytes) => Buffer.concat([bytes, createHash('sha256').update(bytes).digest()]),
   },
   {
     name: 'a Raft message',
@@ -170,7 +170,7 @@ const CODECS: readonly Codec[] = [
     name: 'a join token',
     sample: Buffer.from(joinToken.slice(JOIN_TOKEN_PREFIX.length), 'base64url'),
     decode: (bytes) => decodeJoinToken(JOIN_TOKEN_PREFIX + Buffer.from(bytes).toString('base64url')),
-    mend: (bytes) => {
+    repair: (bytes) => {
       createHash('sha256').update(bytes.subarray(6)).digest().copy(bytes, 0, 0, 6);
       return bytes;
     },
@@ -257,7 +257,7 @@ async function expectTamed({ decode }: Codec, bytes: Uint8Array): Promise<void> 
 }
 
 describe.each(CODECS)('$name', (codec) => {
-  const { sample, mend } = codec;
+  const { sample, repair } = codec;
 
   test('is read back as it was written', async () => {
     await codec.decode(sample);
@@ -275,7 +275,7 @@ describe.each(CODECS)('$name', (codec) => {
     await fc.assert(
       fc.asyncProperty(changes, fc.constantFrom('mended', 'as it is'), async (list, checksum) => {
         const changed = list.reduce(mutate, Buffer.from(sample));
-        await expectTamed(codec, checksum === 'mended' && mend !== undefined ? mend(changed) : changed);
+        await expectTamed(codec, checksum === 'mended' && repair !== undefined ? repair(changed) : changed);
       }),
       { numRuns: RUNS },
     );

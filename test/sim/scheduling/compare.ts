@@ -7,7 +7,7 @@ import type { Comparison } from './table.ts';
 import { drawWorkload, type Sizing } from './workload.ts';
 
 /** Plays one scenario against Quorate, once for each strategy, and against first-in-first-out first-fit. @throws Violation */
-export function compare(scenario: Scenario, sizing: Sizing, tell: (text: string) => void = () => {}): Comparison {
+export function compare(scenario: Scenario, sizing: Sizing, progress: (text: string) => void = () => {}): Comparison {
   const workload = drawWorkload(scenario, sizing);
   const policies = [
     ...scenario.strategies.map((strategy) => () => new QuoratePolicy(workload, { strategy })),
@@ -16,7 +16,7 @@ export function compare(scenario: Scenario, sizing: Sizing, tell: (text: string)
   ];
   const outcomes = policies.map((make) => {
     const policy = make();
-    tell(`${scenario.name}: ${policy.name}`);
+    progress(`${scenario.name}: ${policy.name}`);
     return run(workload, policy);
   });
   return { workload, bounds: boundsOf(workload), outcomes };

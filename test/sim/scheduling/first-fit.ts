@@ -1,7 +1,7 @@
 import TinyQueue from 'tinyqueue';
 import { matches, parseConstraint } from '../../../src/resources/constraint.ts';
 import type { Amounts } from './amounts.ts';
-import { type Decided, emptyAccount, type Policy, type Start, type Told } from './policy.ts';
+import { type Decided, emptyAccount, type Policy, type Start, type Changes } from './policy.ts';
 import { RoomTree } from './room-tree.ts';
 import { BACKOFF_MS } from './scenario.ts';
 import type { Workload } from './workload.ts';
@@ -52,7 +52,7 @@ export class FirstFit implements Policy {
     this.#jobsAt = machines.map(() => new Set());
   }
 
-  tick(nowMs: number, { submitted, ended, lost, back }: Told): Decided {
+  tick(nowMs: number, { submitted, ended, lost, back }: Changes): Decided {
     for (const job of submitted) {
       this.#orderOf[job] = this.#submitted += 1;
       this.#enqueue(job);

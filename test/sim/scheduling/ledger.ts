@@ -84,7 +84,7 @@ export class Ledger {
     this.#waits(job, -1);
   }
 
-  /** The attempt is over, and the job waits anew. */
+  /** The attempt is over, and the job is queued again. */
   release(job: number): void {
     const runner = this.#runnerOf[job] as number;
     this.#runnerOf[job] = NOWHERE;

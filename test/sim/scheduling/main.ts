@@ -5,7 +5,7 @@ import { comparisonLines, costLine } from './table.ts';
 
 const NAMES = SCENARIOS.map(({ name }) => name);
 const USAGE = `scripts/sim scheduling [SCENARIO …] [--runners N] [--jobs N] [--seed N]
-  plays the scenarios, or all, and prints the table; the scenarios: ${NAMES.join(', ')}`;
+  runs the given scenarios, or all, and prints the table; the scenarios: ${NAMES.join(', ')}`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -3,15 +3,15 @@ import type { Attempted } from './workload.ts';
 /** Who decides which job runs where. Jobs and runners go by their numbers; times are milliseconds of the run. */
 export interface Policy {
   readonly name: string;
-  /** Is told what happened since the last time, and decides. */
-  tick(nowMs: number, told: Told): Decided;
+  /** Receives what happened since the last time, and decides. */
+  tick(nowMs: number, changes: Changes): Decided;
   /** When it wants to be asked though nothing happens; null: not. */
   dueMs(): number | null;
   /** What it has to say of its own work. */
   readonly account: PolicyAccount;
 }
 
-export interface Told {
+export interface Changes {
   readonly submitted: readonly number[];
   readonly ended: readonly { readonly job: number; readonly attempt: number; readonly outcome: Attempted }[];
   /** Runners that are lost now; what ran there is, too. */

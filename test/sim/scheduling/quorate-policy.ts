@@ -14,7 +14,7 @@ import { ClusterState } from '../../../src/state/tables/state.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { Chance } from '../support/chance.ts';
 import { Violation } from '../support/violation.ts';
-import { type Decided, emptyAccount, type Policy, type Start, type Told } from './policy.ts';
+import { type Decided, emptyAccount, type Policy, type Start, type Changes } from './policy.ts';
 import { BACKOFF_MS, MOST_FAILURES } from './scenario.ts';
 import type { Workload } from './workload.ts';
 
@@ -53,7 +53,7 @@ export class QuoratePolicy implements Policy {
   readonly #onEntry: QuorateOptions['onEntry'];
   #index = 1;
   #sequence = 0;
-  #busy: Told['busy'] = new Float64Array();
+  #busy: Changes['busy'] = new Float64Array();
   #starts: Start[] = [];
   #givenUp: number[] = [];
 
@@ -68,21 +68,21 @@ export class QuoratePolicy implements Policy {
     this.#view = workload.scenario.view.lagEntries === 0 ? this.state : stateOf(workload, strategy);
   }
 
-  tick(nowMs: number, told: Told): Decided {
+  tick(nowMs: number, changes: Changes): Decided {
     this.#starts = [];
     this.#givenUp = [];
-    this.#busy = told.busy;
+    this.#busy = changes.busy;
     // Children before ends: their parent may end in the same entry.
     this.#propose(nowMs, [
-      { principal: SYSTEM, commands: this.#runnerCommands(told) },
-      { principal: LOCAL, commands: this.#submissions(told) },
-      { principal: SYSTEM, commands: this.#endCommands(nowMs, told) },
+      { principal: SYSTEM, commands: this.#runnerCommands(changes) },
+      { principal: LOCAL, commands: this.#submissions(changes) },
+      { principal: SYSTEM, commands: this.#endCommands(nowMs, changes) },
     ]);
     for (let more = true; more;) {
       const { commands, rest } = this.#schedule();
       const { refused } = this.account;
       if (commands.length > 0) this.#propose(nowMs, [{ principal: SYSTEM, commands }]);
-      if (this.account.refused > refused) fail('what the leader decides is taken', `at ${nowMs}`);
+      if (this.account.refused > refused) fail('decisions of the leader are accepted', `at ${nowMs}`);
       more = commands.length > 0 && rest === 'now';
     }
     return { starts: this.#starts, givenUp: this.#givenUp };
@@ -93,7 +93,7 @@ export class QuoratePolicy implements Policy {
     return due === null ? null : Math.max(due.at - EPOCH_MS, 0);
   }
 
-  #runnerCommands({ lost, back }: Told): Command[] {
+  #runnerCommands({ lost, back }: Changes): Command[] {
     const lose = lost.map((runner): Command => ({ kind: 'loseRunner', ...this.#placementAt(runner) }));
     return [
       ...lose,
@@ -106,7 +106,7 @@ export class QuoratePolicy implements Policy {
   }
 
   /** As each node proposes its own: ends, and what it sees that may come next there. */
-  #endCommands(nowMs: number, { ended }: Told): Command[] {
+  #endCommands(nowMs: number, { ended }: Changes): Command[] {
     const at = EPOCH_MS + nowMs;
     const commands: Command[] = [];
     const byRunner = Map.groupBy(ended, ({ job }) => this.#runnerOf(job));
@@ -125,7 +125,7 @@ export class QuoratePolicy implements Policy {
     return commands;
   }
 
-  #submissions({ submitted }: Told): Command[] {
+  #submissions({ submitted }: Changes): Command[] {
     return submitted.map((job) => {
       const { ownerOf, sizeOf, parentOf } = this.#workload;
       const plain = this.#specs[ownerOf[job] as number]?.[sizeOf[job] as number] as JobSpec;
@@ -137,7 +137,7 @@ export class QuoratePolicy implements Policy {
     });
   }
 
-  /** As a node sees it that has this state: what machines told, less what it knows of itself. */
+  /** As a node sees it that has this state: what machines reported, minus what it knows of itself. */
   #loadIn({ allocations }: ClusterState): LoadOf {
     return (runner) => {
       const allocation = allocations.get(runner);
@@ -189,7 +189,7 @@ export class QuoratePolicy implements Policy {
           if (command.kind !== 'submit' || command.placement === null) continue;
           if (this.state.jobs.get(command.id)?.state !== 'assigned') this.account.refused += 1;
         } else if (command.kind === 'assign') this.account.refused += 1;
-        else fail('what happened is taken', `${command.kind}: ${result?.message ?? 'no answer'}`);
+        else fail('reports are accepted', `${command.kind}: ${result?.message ?? 'no answer'}`);
       }
     }
   }
@@ -204,7 +204,9 @@ export class QuoratePolicy implements Policy {
 
   #runnerOf(job: number): number {
     const held = this.state.jobs.get(jobIdOf(job));
-    return held?.state === 'assigned' ? numberOfRunner(held.current.runner) : fail('what ends runs', `job ${job}`);
+    return held?.state === 'assigned'
+      ? numberOfRunner(held.current.runner)
+      : fail('only running attempts end', `job ${job}`);
   }
 
   #placementAt(runner: number): { readonly runner: NodeId; readonly incarnation: Incarnation } {

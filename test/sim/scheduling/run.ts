@@ -3,10 +3,10 @@ import { ensure } from '../support/violation.ts';
 import { WIDTH } from './amounts.ts';
 import { Fairness, type FairnessFigures } from './fairness.ts';
 import { Ledger } from './ledger.ts';
-import type { Policy, PolicyAccount, Start, Told } from './policy.ts';
+import type { Policy, PolicyAccount, Start, Changes } from './policy.ts';
 import { type Attempted, attemptMs, diesAtOnce, uptimeMs, type Workload } from './workload.ts';
 
-/** An entry of the log comes about this often: what happens in between is told together, and decided at once. */
+/** An entry of the log comes about this often: what happens in between is reported together, and decided at once. */
 export const TICK_MS = 100;
 /** Nothing runs and nothing starts for so long: whoever waits then waits for ever. */
 const STANDS_STILL_MS = 3 * 60 * 60 * 1000;
@@ -31,7 +31,7 @@ export interface Outcome {
   readonly failedAttempts: number;
   readonly givenUp: number;
   readonly account: PolicyAccount;
-  /** Tells two runs apart that did not do the same. */
+  /** Distinguishes runs that behaved differently. */
   readonly fingerprint: number;
 }
 
@@ -61,7 +61,7 @@ class Run {
   readonly #busy: Float64Array;
   readonly #heldMs = new Float64Array(WIDTH);
   #heldAtLastStart = new Float64Array(WIDTH);
-  #busyToldMs = Number.NEGATIVE_INFINITY;
+  #busyReportedMs = Number.NEGATIVE_INFINITY;
   #nextArrival = 0;
   #arrivals: number;
   #nowMs = 0;
@@ -133,8 +133,8 @@ class Run {
   }
 
   #tick(): void {
-    const told = this.#whatHappened();
-    const { starts, givenUp } = this.#policy.tick(this.#nowMs, told);
+    const changes = this.#whatHappened();
+    const { starts, givenUp } = this.#policy.tick(this.#nowMs, changes);
     for (const job of givenUp) {
       this.#counts.givenUp += 1;
       this.#ledger.finish(job);
@@ -143,9 +143,9 @@ class Run {
     this.#afterTick?.(this.#ledger, this.#nowMs, starts);
   }
 
-  #whatHappened(): Told {
+  #whatHappened(): Changes {
     const submitted: number[] = [];
-    const ended: Told['ended'][number][] = [];
+    const ended: Changes['ended'][number][] = [];
     const lost: number[] = [];
     const back: number[] = [];
     const { arrivalMs } = this.#workload;
@@ -176,7 +176,7 @@ class Run {
           break;
       }
     }
-    return { submitted, ended, lost, back, busy: this.#toldBusy() };
+    return { submitted, ended, lost, back, busy: this.#reportedBusy() };
   }
 
   #submit(job: number, submitted: number[]): void {
@@ -185,7 +185,7 @@ class Run {
     submitted.push(job);
   }
 
-  /** A runner that is dead tells nothing, and what ran there is as good as lost. */
+  /** A runner that is dead reports nothing, and what ran there is as good as lost. */
   #isCurrent({ job, attempt }: { readonly job: number; readonly attempt: number }): boolean {
     const runner = this.#ledger.runnerOf(job);
     return runner !== null && this.#ledger.attemptsOf(job) === attempt && (this.#lives[runner] as number) > 0;
@@ -256,9 +256,9 @@ class Run {
     return (this.#failed[job] as number) < (this.#workload.failures[job] as number) ? 'failed' : 'succeeded';
   }
 
-  #toldBusy(): Float64Array {
-    if (this.#nowMs - this.#busyToldMs < this.#workload.scenario.view.gossipMs) return this.#busy;
-    this.#busyToldMs = this.#nowMs;
+  #reportedBusy(): Float64Array {
+    if (this.#nowMs - this.#busyReportedMs < this.#workload.scenario.view.gossipMs) return this.#busy;
+    this.#busyReportedMs = this.#nowMs;
     for (let runner = 0; runner < this.#busy.length; runner += 1)
       this.#busy[runner] = (this.#ledger.usedAt(runner)[0] as number) / 1000;
     return this.#busy;

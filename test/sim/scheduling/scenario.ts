@@ -83,7 +83,7 @@ export interface View {
   readonly submissions: 'one by one' | 'in batches';
   /** By how many entries the replica is behind that takes submissions. */
   readonly lagEntries: number;
-  /** How often machines tell their load. */
+  /** How often machines report their load. */
   readonly gossipMs: number;
   /** Whether nodes propose what comes next together with an end. */
   readonly followOn: 'proposed' | 'left to the leader';

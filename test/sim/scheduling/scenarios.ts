@@ -105,7 +105,7 @@ const ARRIVALS = { atOnce: 0.2, span: 0.8, burst: { probability: 0.02, jobs: 200
 export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'uniform',
-    about: 'small jobs, all alike, exponential times',
+    about: 'small identical jobs, exponential times',
     runners: [MACHINE],
     sizes: [SMALL],
     owners: [ONE],
@@ -186,7 +186,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'stale-views',
-    about: 'placed by the node that takes the job, whose state is three entries old',
+    about: 'placed by the node that accepts the job, whose state is three entries old',
     runners: [MACHINE],
     sizes: [SMALL, { ...SMALL, name: 'medium', part: 0.3, resources: { cpu: 4 } }],
     owners: [ONE],

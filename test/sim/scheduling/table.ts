@@ -50,7 +50,7 @@ export function comparisonLines({ workload, bounds, outcomes }: Comparison): str
   return [
     `### ${scenario.name}: ${scenario.about}`,
     '',
-    `${count(runners)} runners, ${count(jobs)} jobs, seed ${seed}. No policy is done before ${seconds(bounds.makespanMs)} ` +
+    `${count(runners)} runners, ${count(jobs)} jobs, seed ${seed}. No policy can finish before ${seconds(bounds.makespanMs)} ` +
       `(area ${seconds(bounds.areaMs)}, longest job ${seconds(bounds.longestJobMs)}).`,
     '',
     ...markdown(head, rows),
@@ -64,7 +64,7 @@ export function costLine({ outcomes }: Comparison, spentMs: number): string {
   const { decisions, decidingMs, longestCallMs } = first?.account ?? { decisions: 0, decidingMs: 0, longestCallMs: 0 };
   const rate = decidingMs === 0 ? 0 : (decisions / decidingMs) * 1000;
   return (
-    `${first?.policy}: ${count(decisions)} decisions of the leader, ${count(Math.round(rate))} a second, ` +
+    `${first?.policy}: ${count(decisions)} decisions of the leader, ${count(Math.round(rate))} per second, ` +
     `longest call ${longestCallMs.toFixed(0)} ms; the comparison took ${seconds(spentMs)} of processor time`
   );
 }

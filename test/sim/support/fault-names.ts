@@ -22,6 +22,6 @@ export const FAULTS = [
   'replaceVoters',
   'depose',
   'readLate',
-  'writeAnew',
+  'overwrite',
 ] as const;
 export type FaultName = (typeof FAULTS)[number];

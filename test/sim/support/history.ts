@@ -6,7 +6,7 @@ export type Question =
   | { readonly kind: 'cancel'; readonly key: string; readonly job: JobId }
   | { readonly kind: 'read'; readonly key: string };
 
-/** What it was told. `refused`: it certainly had no effect. */
+/** The response. `refused`: it certainly had no effect. */
 export type Answer =
   | { readonly kind: 'submitted'; readonly job: JobId }
   | { readonly kind: 'cancelled' }

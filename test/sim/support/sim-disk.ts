@@ -74,7 +74,7 @@ export class SimDisk {
     } catch {
       seen = true;
     }
-    ensure(seen, 'damage is seen', () => `a ${how} batch was read as if it were whole`);
+    ensure(seen, 'damage is detected', () => `a ${how} batch was read as if it were whole`);
     return how;
   }
 

@@ -65,7 +65,7 @@ export class SimLogStore implements LogStore {
     await this.#writing;
   }
 
-  /** The power goes: the batch under way is there as a whole, or not at all, whatever the disk holds of its bytes. */
+  /** The power goes: the batch in flight is there as a whole, or not at all, whatever the disk holds of its bytes. */
   crash(): 'nothing' | 'lost' | 'kept' | 'torn' | 'flipped' {
     this.#ended ??= new Fault('stopping', 'the machine is off');
     const group = this.#group;

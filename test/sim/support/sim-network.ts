@@ -188,7 +188,7 @@ export class NetworkEnd implements PeerNetwork {
     return new Promise((resolve, reject) => {
       let state: 'open' | 'settled' = 'open';
       const fail = (code: 'peerUnreachable' | 'timedOut'): void => {
-        if (state === 'open') reject(new Fault(code, `no answer of ${to}`));
+        if (state === 'open') reject(new Fault(code, `no answer from ${to}`));
         state = 'settled';
       };
       const breaks = (): void =>
@@ -318,7 +318,7 @@ export class NetworkEnd implements PeerNetwork {
   onCapacity(): void {}
   onJoin(): void {}
   join(): Promise<Uint8Array> {
-    return Promise.reject(new Fault('peerUnreachable', 'nobody joins here'));
+    return Promise.reject(new Fault('peerUnreachable', 'the simulated network does not support joins'));
   }
   stats(): NetworkStats {
     return { members: 0, connected: 0, bytesSent: 0, bytesReceived: 0, framesDropped: 0 };

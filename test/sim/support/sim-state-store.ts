@@ -6,7 +6,7 @@ import type {
   SnapshotInbox,
   StateStore,
 } from '../../../node/server/storage/ports.ts';
-import { FINAL_JOB_LETTER, TABLE_LETTERS, tableOf } from '../../../node/server/storage/state-keys.ts';
+import { databaseKey, FINAL_JOB_PREFIX, recordOf, TABLE_PREFIXES } from '../../../node/server/storage/state-keys.ts';
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
@@ -59,13 +59,13 @@ export class SimStateStore implements StateStore {
 
   async *load(): AsyncIterable<readonly StateRecord[]> {
     await this.#settled();
-    const keys = [...this.#image.rows.keys()].filter((key) => !key.startsWith(FINAL_JOB_LETTER)).toSorted();
-    for (const key of keys) yield [recordOf(key, this.#image.rows.get(key))];
+    const keys = [...this.#image.rows.keys()].filter((key) => !key.startsWith(FINAL_JOB_PREFIX)).toSorted();
+    for (const key of keys) yield [recordOf([key, this.#image.rows.get(key)!])];
   }
 
   write(records: readonly StateRecord[], applied: number): Promise<void> {
     if (this.#ended !== null) return Promise.reject(this.#ended);
-    for (const record of records) this.#unwritten.set(nameOf(record.table, record.key), record);
+    for (const record of records) this.#unwritten.set(databaseKey(record.table, record.key), record);
     this.#lastWrite = new Promise((resolve, reject) => {
       this.#waiting.push({ records, applied, resolve, reject });
       this.#writing ??= this.#writeAll();
@@ -75,10 +75,10 @@ export class SimStateStore implements StateStore {
 
   async get<Table extends StateTable>(table: Table, key: string): Promise<StateRecord<Table>['value']> {
     if (this.#ended !== null) throw this.#ended;
-    const newest = this.#unwritten.get(nameOf(table, key));
+    const newest = this.#unwritten.get(databaseKey(table, key));
     if (newest !== undefined) return newest.value as never;
     const { rows } = this.#image;
-    const keys = [TABLE_LETTERS[table] + key, ...(table === 'job' ? [FINAL_JOB_LETTER + key] : [])];
+    const keys = [databaseKey(table, key), ...(table === 'job' ? [FINAL_JOB_PREFIX + key] : [])];
     const found = keys.map((at) => rows.get(at)).find((value) => value !== undefined);
     return found === undefined ? null : (decodeRecord(table, found) as never);
   }
@@ -89,7 +89,7 @@ export class SimStateStore implements StateStore {
 
   async *jobs(before: string | null): AsyncIterable<Job> {
     await this.#settled();
-    const letters = [TABLE_LETTERS.job, FINAL_JOB_LETTER];
+    const letters = [TABLE_PREFIXES.job, FINAL_JOB_PREFIX];
     const keys = [...this.#image.rows.keys()].filter((key) => letters.includes(key.charAt(0)));
     const newestFirst = keys.toSorted((left, right) => (left.slice(1) < right.slice(1) ? 1 : -1));
     for (const key of newestFirst) {
@@ -118,7 +118,7 @@ export class SimStateStore implements StateStore {
   }
 
   #finalJobs(): FinalJob[] {
-    const rows = [...this.#image.rows].filter(([key]) => key.startsWith(FINAL_JOB_LETTER));
+    const rows = [...this.#image.rows].filter(([key]) => key.startsWith(FINAL_JOB_PREFIX));
     return rows.map(([, value]) => decodeRecord('job', value)).filter(isFinal);
   }
 
@@ -174,7 +174,7 @@ export class SimStateStore implements StateStore {
     }
     const changed = new Map<string, StateRecord>();
     for (const { records } of group)
-      for (const record of records) changed.set(nameOf(record.table, record.key), record);
+      for (const record of records) changed.set(databaseKey(record.table, record.key), record);
     this.#image.write([...changed.values()], group.at(-1)?.applied ?? this.#image.applied);
     watch.written(this.#image);
     for (const [name, record] of changed) if (this.#unwritten.get(name) === record) this.#unwritten.delete(name);
@@ -243,14 +243,4 @@ export class SimSnapshotInbox implements SnapshotInbox {
     const { disk, loop, owner } = this.#parts;
     return new Promise((resolve) => loop.in(disk.delay(loop.now, 'sync'), owner, resolve));
   }
-}
-
-function nameOf(table: StateTable, key: string): string {
-  return TABLE_LETTERS[table] + key;
-}
-
-function recordOf(key: string, value: Uint8Array | undefined): StateRecord {
-  const table = tableOf(key);
-  if (table === null || value === undefined) throw new Fault('corrupt', `a key of no table: ${key}`);
-  return { table, key: key.slice(1), value: decodeRecord(table, value) } as unknown as StateRecord;
 }

@@ -1,4 +1,4 @@
-/** What happened, as a number that tells two runs apart, and as text when somebody reads it. */
+/** What happened, as a number that distinguishes runs, and as text if a trace was requested. */
 export class Trace {
   readonly #now: () => number;
   readonly #print: ((line: string) => void) | null;
@@ -14,7 +14,7 @@ export class Trace {
     return this.#print !== null;
   }
 
-  /** Counts for the hash only: for what happens too often to be told in words. */
+  /** Counts for the hash only: for what happens too often to be logged. */
   mix(value: number): void {
     this.#low = Math.imul(this.#low ^ value, 0x01000193);
     this.#high = Math.imul((this.#high ^ value) + (this.#low >>> 15), 0x85ebca6b);
@@ -25,11 +25,11 @@ export class Trace {
     const now = this.#now();
     this.mix(Math.round(now * 1000));
     for (let i = 0; i < text.length; i += 1) this.mix(text.charCodeAt(i));
-    this.tell(text);
+    this.write(text);
   }
 
   /** For readers only. */
-  tell(text: string): void {
+  write(text: string): void {
     this.#print?.(`${this.#now().toFixed(2).padStart(10)}  ${text}`);
   }
 

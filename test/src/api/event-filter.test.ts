@@ -9,7 +9,7 @@ const JOB = 'j' as JobId;
 const GROUP = 'g' as GroupId;
 const PARENT = 'p' as JobId;
 
-const told: JobEventView = {
+const view: JobEventView = {
   id: JOB,
   state: 'running',
   before: 'assigned',
@@ -26,7 +26,7 @@ const told: JobEventView = {
   reason: null,
 };
 const spec = { name: null, project: 'web', labels: { team: 'core' }, maxRunning: null, onFailure: 'continue' } as const;
-const job: KeptChange = { kind: 'job', id: JOB, job: told };
+const job: KeptChange = { kind: 'job', id: JOB, job: view };
 const goneJob: KeptChange = { kind: 'job', id: JOB, job: null, project: 'web' };
 const group: KeptChange = { kind: 'group', id: GROUP, group: createGroup(GROUP, spec, 'me', { at: 0, index: 1 }) };
 const goneGroup: KeptChange = { kind: 'group', id: GROUP, group: null };
@@ -71,7 +71,7 @@ describe('the filter of events', () => {
   });
 
   it('matches a state only when the job enters it, not on other changes', () => {
-    const marked: KeptChange = { ...job, job: { ...told, before: 'running' } };
+    const marked: KeptChange = { ...job, job: { ...view, before: 'running' } };
     expect(matchesEvent(marked, { kinds, states: new Set(['running']) })).toBe(false);
     expect(matchesEvent(marked, { kinds })).toBe(true);
   });

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { checkLinearizable } from '../linearizability/check.ts';
-import { expectLinearizable } from '../linearizability/tell.ts';
+import { expectLinearizable } from '../linearizability/format-verdict.ts';
 import type { NodeProcess } from '../nodes/node-process.ts';
 import { waitUntil } from '../wait-until.ts';
 import type { TestCluster } from '../nodes/cluster.ts';
@@ -21,7 +21,7 @@ export interface FaultRunDependencies {
 
 let runs = 0;
 
-/** One fault on a cluster under load, from the first acknowledged job to the verdict about all that clients were told. */
+/** One fault on a cluster under load, from the first acknowledged job to the verdict about all responses to clients. */
 export class FaultRun {
   readonly cluster: TestCluster;
   readonly lab: Lab;
@@ -91,7 +91,7 @@ export class FaultRun {
     return acks.reduce((last, ack) => (ack.at > last.at ? ack : last));
   }
 
-  /** Everything is as before, and every node serves; then the clients stop and what they were told is judged. */
+  /** Everything is as before, and every node serves; then the clients stop and their history is checked. */
   async end(): Promise<void> {
     const healedAt = performance.now();
     heal(this.lab.hosts);
@@ -100,8 +100,8 @@ export class FaultRun {
     for (const server of this.#servers) await this.load.readAll(server);
     const [server] = this.#servers;
     const runs = server === undefined ? [] : await this.load.waitForRuns(server);
-    this.#tell();
-    expect(runs.filter((job) => job.state !== 'succeeded').map(tellRun)).toEqual([]);
+    this.#printSummary();
+    expect(runs.filter((job) => job.state !== 'succeeded').map(formatRun)).toEqual([]);
     expect(this.load.wrong, 'answers that no fault excuses').toEqual([]);
     expectLinearizable(JOBS, checkLinearizable(JOBS, this.load.history));
   }
@@ -117,26 +117,26 @@ export class FaultRun {
     this.#figures.push(`${Math.round(ack.at - since)} ms ${what} (${ack.server})`);
   }
 
-  #tell(): void {
+  #printSummary(): void {
     const { history, ids, failures, runs } = this.load;
     const unknown = history.filter((operation) => operation.return === null).length;
     const lines = [
       `${this.#name}: ${history.length} operations on ${ids.size} jobs, ${unknown} of unknown outcome, and ${runs.length} jobs that ran`,
       `  acknowledged again: ${this.#figures.join('; ')}`,
-      `  longest time without: ${tellLongestGap(this.load.acks, this.#faultAt)}`,
+      `  longest time without: ${formatLongestGap(this.load.acks, this.#faultAt)}`,
       `  instead of answers: ${failures.size === 0 ? 'nothing' : [...failures].map(([code, count]) => `${code} ${count}`).join(', ')}`,
     ];
     console.log(lines.join('\n'));
   }
 }
 
-function tellRun({ id, state, reason, attempts }: JobView): string {
-  const told = attempts.map((attempt) => `${attempt.runner} ${attempt.state} ${attempt.reason ?? ''}`);
-  return `${id} ${state} ${reason ?? ''}: ${told.join('; ')}`;
+function formatRun({ id, state, reason, attempts }: JobView): string {
+  const lines = attempts.map((attempt) => `${attempt.runner} ${attempt.state} ${attempt.reason ?? ''}`);
+  return `${id} ${state} ${reason ?? ''}: ${lines.join('; ')}`;
 }
 
 /** Between acknowledgements, by any node. */
-function tellLongestGap(acks: readonly Ack[], faultAt: number): string {
+function formatLongestGap(acks: readonly Ack[], faultAt: number): string {
   const times = acks.map((ack) => ack.at).sort((a, b) => a - b);
   const gaps = times.slice(1).map((at, index) => ({ at: times[index] ?? at, ms: at - (times[index] ?? at) }));
   const longest = gaps.reduce((found, gap) => (gap.ms > found.ms ? gap : found), { at: faultAt, ms: 0 });

@@ -29,7 +29,7 @@ interface Story {
 }
 
 type Result =
-  | { readonly kind: 'told'; readonly output: JobOutput }
+  | { readonly kind: 'answered'; readonly output: JobOutput }
   /** It was never sent, or it changes nothing. */
   | { readonly kind: 'void' }
   | { readonly kind: 'unknown' };
@@ -49,11 +49,11 @@ const RUN_SHARE = 0.03;
 const WAITING = { command: ['true'], notBefore: '2099-01-01T00:00:00Z' };
 const RUNNING = { command: ['true'], resources: { cpu: 0.1 } };
 
-/** Clients at every node that submit, read and cancel the same jobs, and note what they were told. */
+/** Clients at every node that submit, read and cancel the same jobs, and record the responses. */
 export class JobLoad {
   readonly history: JobOperation[] = [];
   readonly acks: Ack[] = [];
-  /** How often each code was told in place of an answer. */
+  /** How often each code was returned instead of a result. */
   readonly failures = new Map<string, number>();
   /** Answers that no fault excuses. */
   readonly wrong: string[] = [];
@@ -64,7 +64,7 @@ export class JobLoad {
   readonly #random: () => number;
   readonly #stories: Story[] = [];
   readonly #running: Promise<void>[] = [];
-  #told = 0;
+  #storyCount = 0;
   #stopped = false;
 
   constructor(name: string, seed: number) {
@@ -118,8 +118,8 @@ export class JobLoad {
   }
 
   #newStory(): Story {
-    this.#told += 1;
-    return { key: `${this.#name}-${this.#told}`, id: null, left: OPERATIONS_PER_STORY };
+    this.#storyCount += 1;
+    return { key: `${this.#name}-${this.#storyCount}`, id: null, left: OPERATIONS_PER_STORY };
   }
 
   #nextInput(): JobInput {
@@ -140,7 +140,7 @@ export class JobLoad {
     const result = await this.#try(server, input);
     const at = performance.now();
     switch (result.kind) {
-      case 'told':
+      case 'answered':
         this.history.push({ client, call, return: at, input, output: result.output });
         if (input.kind !== 'get') this.acks.push({ server: server.name, begunAt: call, at });
         if ('id' in result.output) this.ids.set(input.key, result.output.id);
@@ -171,7 +171,7 @@ export class JobLoad {
       return input.kind === 'get' ? { kind: 'void' } : { kind: 'unknown' };
     }
     const output = outputOf(input, answer);
-    if (output !== null) return { kind: 'told', output };
+    if (output !== null) return { kind: 'answered', output };
     if (answer.status === NOT_SENT) {
       this.#count('not sent');
       return { kind: 'void' };

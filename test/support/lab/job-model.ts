@@ -19,7 +19,7 @@ export type JobOutput =
 
 export type JobState =
   | { readonly kind: 'absent' }
-  /** The id is null until somebody was told it. */
+  /** The id is null until a client has received it. */
   | { readonly kind: 'waiting'; readonly id: string | null }
   | { readonly kind: 'cancelled'; readonly id: string | null };
 
@@ -39,7 +39,8 @@ export const JOBS: Model<JobState, JobInput, JobOutput> = {
   },
   key: (state) => (state.kind === 'absent' ? 'absent' : `${state.kind} ${state.id ?? '?'}`),
   partition: (input) => input.key,
-  describe: (input, output) => `${input.kind}(${input.kind === 'submit' ? input.key : input.id}) → ${tell(output)}`,
+  describe: (input, output) =>
+    `${input.kind}(${input.kind === 'submit' ? input.key : input.id}) → ${formatOutput(output)}`,
 };
 
 function submit(state: JobState, output: JobOutput | undefined): Step<JobState> {
@@ -61,8 +62,8 @@ function get(state: JobState, id: string, output: JobOutput | undefined): Step<J
 function cancel(state: JobState, id: string, output: JobOutput | undefined): Step<JobState> {
   const known = knownAs(state, id);
   if (!known.ok) return output === undefined || output.kind === 'notFound' ? { ok: true, state } : IMPOSSIBLE;
-  const told = state.kind === 'waiting' ? 'cancelled' : 'alreadyFinal';
-  return output === undefined || output.kind === told ? { ok: true, state: { kind: 'cancelled', id } } : IMPOSSIBLE;
+  const expected = state.kind === 'waiting' ? 'cancelled' : 'alreadyFinal';
+  return output === undefined || output.kind === expected ? { ok: true, state: { kind: 'cancelled', id } } : IMPOSSIBLE;
 }
 
 function knownAs(state: JobState, id: string): Step<JobState> {
@@ -70,7 +71,7 @@ function knownAs(state: JobState, id: string): Step<JobState> {
   return { ok: true, state: { ...state, id } };
 }
 
-function tell(output: JobOutput | undefined): string {
+function formatOutput(output: JobOutput | undefined): string {
   if (output === undefined) return '?';
   if (output.kind === 'found') return output.state;
   return 'id' in output ? `${output.kind} ${output.id}` : output.kind;

@@ -7,7 +7,7 @@ import type { NodeProcess } from '../nodes/node-process.ts';
 
 export interface FaultClusterOptions extends LabOptions {
   readonly size: number;
-  /** Told the folder of each node before it exists. */
+  /** Called with the folder of each node before it exists. */
   readonly prepare?: (name: string, folder: string) => void;
   /** Undoes that, when the nodes have ended. */
   readonly cleanUp?: () => void;
@@ -17,7 +17,7 @@ export interface FaultCluster {
   readonly cluster: TestCluster;
   readonly lab: Lab;
   hostOf(node: NodeProcess): Host;
-  /** Puts the cluster under load, does `fault`, and judges what clients were told. */
+  /** Puts the cluster under load, does `fault`, and checks the history of the clients. */
   run(name: string, fault: (run: FaultRun) => Promise<void>): Promise<void>;
 }
 

@@ -16,9 +16,14 @@ export function read(client: number, found: number, [call, end]: Span, key = KEY
   return { client, call, return: end, input: { kind: 'read', key }, output: found };
 }
 
-export function cas(client: number, [from, to]: readonly [number, number], told: RegisterOutput, span: Span): Returned {
+export function cas(
+  client: number,
+  [from, to]: readonly [number, number],
+  succeeded: RegisterOutput,
+  span: Span,
+): Returned {
   const [call, end] = span;
-  return { client, call, return: end, input: { kind: 'cas', key: KEY, from, to }, output: told };
+  return { client, call, return: end, input: { kind: 'cas', key: KEY, from, to }, output: succeeded };
 }
 
 export function openWrite(client: number, value: number, call: number): Open {

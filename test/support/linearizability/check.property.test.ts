@@ -70,7 +70,7 @@ describe('histories of an atomic register', () => {
           kind: fc.constantFrom('read', 'write', 'cas'),
           from: fc.nat(2),
           to: fc.nat(2),
-          told: fc.boolean(),
+          succeeded: fc.boolean(),
           isOpen: fc.constantFrom(true, false, false, false),
         }),
         { minLength: 1, maxLength: 6 },
@@ -148,7 +148,7 @@ function makeUp(
     readonly kind: string;
     readonly from: number;
     readonly to: number;
-    readonly told: boolean;
+    readonly succeeded: boolean;
     readonly isOpen: boolean;
   },
 ): RegisterOperation {
@@ -159,5 +159,5 @@ function makeUp(
     made.isOpen ? { client, call, return: null, input } : { client, call, return: end, input, output };
   if (made.kind === 'read') return of({ kind: 'read', key }, from);
   if (made.kind === 'write') return of({ kind: 'write', key, value: to }, 'written');
-  return of({ kind: 'cas', key, from, to }, made.told);
+  return of({ kind: 'cas', key, from, to }, made.succeeded);
 }

@@ -3,7 +3,7 @@ import { cas, openCas, openWrite, read, write } from './builders.ts';
 import { checkLinearizable } from './check.ts';
 import type { History } from './history.ts';
 import { REGISTERS, type RegisterInput, type RegisterOutput } from './models/register.ts';
-import { expectLinearizable, tellVerdict } from './tell.ts';
+import { expectLinearizable, formatVerdict } from './format-verdict.ts';
 
 type RegisterHistory = History<RegisterInput, RegisterOutput>;
 
@@ -107,7 +107,7 @@ describe('a violation', () => {
       read(1, 4, [6, 7]),
     ];
     const verdict = checkLinearizable(REGISTERS, history);
-    expect(tellVerdict(REGISTERS, verdict)).toBe(
+    expect(formatVerdict(REGISTERS, verdict)).toBe(
       [
         'not linearizable in "x": no order explains the answer',
         '  client 2  read() → 3  [4, 5]',
@@ -123,7 +123,7 @@ describe('a violation', () => {
 
   it('reports the pending operations that fit nowhere', () => {
     const verdict = checkLinearizable(REGISTERS, [read(1, 7, [0, 5]), cas(2, [1, 2], true, [1, 9])]);
-    expect(tellVerdict(REGISTERS, verdict)).toContain(
+    expect(formatVerdict(REGISTERS, verdict)).toContain(
       'Not in that order, and called before it returned:\n  client 2  cas(1, 2) → true  [1, 9]',
     );
   });

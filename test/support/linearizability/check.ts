@@ -19,7 +19,7 @@ const MAX_STEPS = 20_000_000;
 const MAX_MS = 60_000;
 const STEPS_BETWEEN_LOOKS = 1_024;
 
-/** Whether some order of the operations, each between its call and its return, explains all that clients were told. */
+/** Whether some order of the operations, each between its call and its return, explains all responses. */
 export function checkLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: History<Input, Output>,

@@ -1,5 +1,5 @@
 /**
- * What one client asked for and was told. Times are of one clock, in any unit. An operation that returned at the same
+ * A request of one client and its response. Times are of one clock, in any unit. An operation that returned at the same
  * time as another was called counts as concurrent with it.
  */
 export type Operation<Input, Output> = ReturnedOperation<Input, Output> | OpenOperation<Input>;

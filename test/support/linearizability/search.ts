@@ -76,7 +76,7 @@ export function search<State, Input, Output>(
       farthest = { at: entry, order: [...stack] };
     }
     const frame = stack.pop();
-    if (frame === undefined) return { kind: 'none', stuck: tellStuck(farthest.at, farthest.order, history) };
+    if (frame === undefined) return { kind: 'none', stuck: describeStuck(farthest.at, farthest.order, history) };
     putBack(frame.call);
     linearized.remove(frame.call.index);
     if (frame.operation.return !== null) left += 1;
@@ -109,7 +109,7 @@ function isFarther<Input, Output>(
  * The search is exhaustive and comes to a return only when all that returned before are lifted. So what returned before
  * the farthest return that it ever came to has an order, and with that return there is none.
  */
-function tellStuck<State, Input, Output>(
+function describeStuck<State, Input, Output>(
   at: Entry<Input, Output>,
   order: readonly Frame<State, Input, Output>[],
   history: History<Input, Output>,

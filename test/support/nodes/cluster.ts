@@ -11,7 +11,7 @@ export interface ClusterOptions {
   readonly size: number;
   /** For every node, at the first start only. */
   readonly flags?: readonly string[];
-  /** Where each runs and listens; this machine's loopback unless told. */
+  /** Where each runs and listens; this machine's loopback by default. */
   readonly site?: NodeSite;
   /** All serve gRPC at this port, each at a loopback address of its own: one name can stand for all. */
   readonly grpcPort?: number;
@@ -95,7 +95,7 @@ export class TestCluster {
     return node;
   }
 
-  /** How many the leader lets vote; three unless told. */
+  /** How many the leader lets vote; three by default. */
   async wantVoters(count: number): Promise<void> {
     const settings = JSON.stringify({ voters: count });
     expectStatus(await this.node(0).api.http.send('PUT', '/v1/cluster/settings', { body: settings }), 200);

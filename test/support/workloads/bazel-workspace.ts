@@ -116,9 +116,9 @@ export function remoteFlagsAt(address: string, token: string): readonly string[]
   return [`--remote_executor=grpc://${address}`, header, '--jobs=16', ...REMOTE];
 }
 
-/** How many actions of a build ended in which way, as its last lines tell: `remote`, `remote cache hit`, `internal` … */
+/** How many actions of a build ended in which way, according to its last lines: `remote`, `remote cache hit`, `internal` … */
 export function processesOf({ stderr }: CommandResult): Readonly<Record<string, number>> {
-  const [, told = ''] = /INFO: \d+ process(?:es)?: (.*)\.$/m.exec(stderr) ?? [];
-  const parts = told.split(', ').map((part) => /^(\d+) (.+)$/.exec(part));
+  const [, summary = ''] = /INFO: \d+ process(?:es)?: (.*)\.$/m.exec(stderr) ?? [];
+  const parts = summary.split(', ').map((part) => /^(\d+) (.+)$/.exec(part));
   return Object.fromEntries(parts.flatMap((part) => (part === null ? [] : [[part[2], Number(part[1])]])));
 }

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { responseTo, told, type Told } from '../../server/http/serving.ts';
+import { responseTo, readReply, type Reply } from '../../server/http/serving.ts';
 import { codesOf, digestOf, IMAGE, imageOf, INDEX, LAYER, serveRegistry } from './serve-registry.ts';
 
 const DOCKER = 'application/vnd.docker.distribution.manifest.v2+json';
 const DOCKER_LIST = 'application/vnd.docker.distribution.manifest.list.v2+json';
 
 const childOf = (digest: string) => ({ mediaType: IMAGE, digest, size: 1 });
-const digestIn = ({ headers }: Told): string => String(headers['docker-content-digest']);
+const digestIn = ({ headers }: Reply): string => String(headers['docker-content-digest']);
 
 describe('manifests in the registry', () => {
   it('are read as they were pushed, by tag and by digest', async () => {
@@ -110,7 +110,7 @@ describe('manifests in the registry', () => {
     const large = open('PUT', '/v2/app/manifests/1', { 'content-length': String(4 * 1024 * 1024 + 1) });
     const answer = responseTo(large);
     large.flushHeaders();
-    const refused = await told(await answer);
+    const refused = await readReply(await answer);
     expect([refused.status, codesOf(refused)]).toEqual([413, ['SIZE_INVALID']]);
     large.destroy();
   });

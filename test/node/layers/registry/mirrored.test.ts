@@ -12,7 +12,7 @@ import { MirroredImages } from '../../../../node/server/blobs/mirrored-images.ts
 import { type ImageRegistry, startImageRegistry } from '../../../support/images/image-registry.ts';
 import { HostedBlobs } from '../../blobs/hosted-blobs.ts';
 import { FakeCore } from '../../server/http/fake-core.ts';
-import { serve, type Told } from '../../server/http/serving.ts';
+import { serve, type Reply } from '../../server/http/serving.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { codesOf, digestOf, IMAGE } from './serve-registry.ts';
 
@@ -64,7 +64,7 @@ async function folderWith(text: string): Promise<string> {
   return folder;
 }
 
-function layerOf(manifest: Told): string {
+function layerOf(manifest: Reply): string {
   return manifest.json<{ layers: { digest: string }[] }>().layers[0]!.digest;
 }
 

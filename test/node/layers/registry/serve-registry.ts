@@ -6,7 +6,7 @@ import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { FakeBlobs } from '../../server/http/fake-blobs.ts';
 import { FakeCore } from '../../server/http/fake-core.ts';
-import { serve, type Served, type Told } from '../../server/http/serving.ts';
+import { serve, type Served, type Reply } from '../../server/http/serving.ts';
 
 export const IMAGE = 'application/vnd.oci.image.manifest.v1+json';
 export const INDEX = 'application/vnd.oci.image.index.v1+json';
@@ -56,7 +56,12 @@ export interface ServedRegistry extends Served {
   readonly blobs: RegistryBlobs;
   /** Uploads a blob with one request. @returns its digest */
   pushBlob(repository: string, bytes: string): Promise<string>;
-  putManifest(repository: string, reference: string, manifest: object, headers?: Record<string, string>): Promise<Told>;
+  putManifest(
+    repository: string,
+    reference: string,
+    manifest: object,
+    headers?: Record<string, string>,
+  ): Promise<Reply>;
   /** Pushes an image with a config and a layer. @returns its digest */
   pushImage(repository: string, reference: string, layer?: string): Promise<string>;
 }
@@ -102,6 +107,6 @@ export function imageOf(layer: string, more: object = {}): object {
 }
 
 /** The codes of an error answer. */
-export function codesOf(answer: Told): readonly string[] {
+export function codesOf(answer: Reply): readonly string[] {
   return answer.json<{ errors: { code: string }[] }>().errors.map(({ code }) => code);
 }

@@ -43,7 +43,7 @@ class FollowedFeed {
     });
   }
 
-  /** As apply does: the state first, then the news. */
+  /** Like apply, it changes the state first and then emits the events. */
   async put(changed: Job, before: JobState | null): Promise<void> {
     if (changed.state === 'succeeded') {
       this.jobs.delete(changed.id);

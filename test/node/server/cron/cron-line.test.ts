@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 const lines = new CronLines();
 const at = (text: string) => Date.parse(text);
 
-/** The next times of a line behind a moment. */
+/** The next times of a line after a moment. */
 function times(cron: string, timeZone: string, after: string, count: number): string[] {
   const line = lines.read(cron, timeZone);
   const found: string[] = [];
@@ -55,7 +55,7 @@ describe('a cron line', () => {
       '2026-10-25T00:30:00Z',
       '2026-10-26T01:30:00Z',
     ]);
-    // What fires all through the day goes on through the hour that is there twice, and leaves out what is not there.
+    // A line that fires all day also fires in the repeated hour, and skips the missing one.
     expect(times('*/30 * * * *', 'Europe/Stockholm', '2026-10-24T23:45:00Z', 5)).toEqual([
       '2026-10-25T00:00:00Z',
       '2026-10-25T00:30:00Z',

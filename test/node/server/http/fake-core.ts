@@ -97,7 +97,7 @@ export class FakeCore implements Core {
   };
 
   readonly jobTokenAccess: Mutable<Core['jobTokenAccess']> = {
-    /** The fake knows of no job's children: such a token is good for its own job alone. */
+    /** The fake knows of no job's children: such a token is valid only for its own job. */
     check: async ({ principal }: Identity, named: Named | null): Promise<void> => {
       this.calls.push({ method: 'jobTokenAccess.check', arguments: [principal, named] });
       if (principal.job === undefined || named?.kind === 'new') return;

@@ -14,7 +14,7 @@ import { makeCertificate } from '../../../support/certificate.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { FakeCore } from './fake-core.ts';
-import { responseTo, serve, told, type Told } from './serving.ts';
+import { responseTo, serve, readReply, type Reply } from './serving.ts';
 
 const folder = await makeTempFolder('https');
 const allowedOrigins = new Set<string>();
@@ -23,14 +23,14 @@ afterAll(() => folder.remove());
 
 const serveSecure = (options: Partial<HttpOptions> = {}) => serve(new FakeCore(), { tls, ...options });
 
-async function ask(url: string, headers: Readonly<Record<string, string>> = {}, body = ''): Promise<Told> {
+async function ask(url: string, headers: Readonly<Record<string, string>> = {}, body = ''): Promise<Reply> {
   // The name of the host is checked by the certificate, not by the Host header.
   const trust = { ca: tls.certificate, servername: 'localhost' };
   const options = { method: body === '' ? 'GET' : 'POST', headers, agent: false, ...trust } as const;
   const call = url.startsWith('https:') ? requestHttps(url, options) : requestHttp(url, options);
   const answer = responseTo(call);
   call.end(body);
-  return await told(await answer);
+  return await readReply(await answer);
 }
 
 describe('a node with a certificate', () => {
@@ -48,7 +48,7 @@ describe('a node with a certificate', () => {
       const call = requestHttps(`https://127.0.0.1:${port}/healthz`, { agent });
       const answer = responseTo(call);
       call.end();
-      expect((await told(await answer)).status).toBe(200);
+      expect((await readReply(await answer)).status).toBe(200);
       ports.add(call.socket?.localPort);
     }
     expect(ports.size).toBe(1);

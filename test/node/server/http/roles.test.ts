@@ -7,7 +7,7 @@ import { IMAGE, imageOf, NO_MIRROR } from '../../layers/registry/serve-registry.
 import { FakeBlobs } from './fake-blobs.ts';
 import { groupIn, jobIn, RoleCore } from './role-core.ts';
 import { routesOfApp } from './routes-of-app.ts';
-import { type Given, serve, type Served, type Told } from './serving.ts';
+import { type Given, serve, type Served, type Reply } from './serving.ts';
 
 const core = new RoleCore();
 const blobs = new FakeBlobs();
@@ -84,7 +84,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
 /** Those that take a project, and have nothing for callers who may not see it. */
 const LISTS = ['GET /v1/jobs', 'GET /v1/events', 'GET /v1/names'];
 
-async function ask(served: Served, route: Route, project: Project, role: string): Promise<Told> {
+async function ask(served: Served, route: Route, project: Project, role: string): Promise<Reply> {
   if (core.replica.index > core.filledAt) core.reset();
   const { query, ...given } = INPUTS[nameOf(route)]?.(project) ?? {};
   const path = pathOf(route, project);
@@ -124,7 +124,7 @@ function isAllowed(route: Route, role: string, project: Project): boolean {
 }
 
 /** The same answer as to an administrator, or why not. */
-function outcomeOf({ status, text }: Told, reference: Told): string {
+function outcomeOf({ status, text }: Reply, reference: Reply): string {
   // A batch is answered before its lines are read.
   const code = status === 200 && reference.text !== text ? Number(/"status":(403|404)/.exec(text)?.[1] ?? 200) : status;
   // What the caller may not see is answered like what does not exist.

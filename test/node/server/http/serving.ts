@@ -19,7 +19,7 @@ export interface Served {
   readonly registry: Registry;
   /** Everything that was logged, as text. */
   readonly logged: () => string;
-  ask(method: string, path: string, given?: Given): Promise<Told>;
+  ask(method: string, path: string, given?: Given): Promise<Reply>;
   /** The request with its body not ended yet. */
   open(method: string, path: string, headers?: Readonly<Record<string, string>>): ClientRequest;
 }
@@ -31,7 +31,7 @@ export interface Given {
   readonly json?: unknown;
 }
 
-export interface Told {
+export interface Reply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
@@ -72,7 +72,7 @@ export async function serve(
       const call = open(method, path, { ...typed, ...length, ...given.headers });
       const answer = responseTo(call);
       call.end(body);
-      return await told(await answer);
+      return await readReply(await answer);
     },
   };
 }
@@ -82,7 +82,7 @@ export async function responseTo(call: ClientRequest): Promise<IncomingMessage> 
   return response;
 }
 
-export async function told(response: IncomingMessage): Promise<Told> {
+export async function readReply(response: IncomingMessage): Promise<Reply> {
   const chunks: Buffer[] = [];
   for await (const chunk of response) chunks.push(chunk as Buffer);
   const bytes = Buffer.concat(chunks);

@@ -35,11 +35,11 @@ function setUp(options: Partial<typeof LEADER_LIMITS> = {}) {
   let isFull = false;
   const propose = async (principal: Principal, commands: readonly Command[]): Promise<readonly CommandResult[]> => {
     rounds.push([...commands]);
-    const told = fate;
-    if (told === 'lost') throw new Fault('noLeader', 'nobody took it');
+    const current = fate;
+    if (current === 'lost') throw new Fault('noLeader', 'nobody took it');
     replica.at = Math.max(replica.at, Date.now());
     const results = replica.propose(principal, commands);
-    if (told === 'unheard') throw new Fault('timedOut', 'nobody answered');
+    if (current === 'unheard') throw new Fault('timedOut', 'nobody answered');
     return results;
   };
   const parts = {
@@ -111,11 +111,11 @@ describe('the schedule timer', () => {
   it('fires each time once when two nodes consider themselves the leader', async () => {
     const { leader, make, fired, replica } = setUp();
     make('s', { cron: '* * * * * *' });
-    const firers = [leader(), leader()];
-    for (const timer of firers) timer.start();
+    const timers = [leader(), leader()];
+    for (const timer of timers) timer.start();
     for (let n = 0; n < 20; n += 1) {
       await vi.advanceTimersByTimeAsync(SECOND);
-      for (const timer of firers) timer.review();
+      for (const timer of timers) timer.review();
     }
     expect(fired('s')).toEqual(every(SECOND, 20));
     expect(replica.schedule('s').counts).toMatchObject({ fired: 20, missed: 0 });

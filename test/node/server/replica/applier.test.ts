@@ -54,18 +54,18 @@ async function ask(store: StateStore): Promise<number> {
 
 function setUp(limits: Partial<ReplicaLimits> = {}) {
   const first = new FakeStore(1);
-  const told: number[] = [];
+  const reported: number[] = [];
   const nextTurn: (() => void)[] = [];
   const applier = new Applier(
     new ClusterState(),
     first as unknown as StateStore,
-    { applied: (index: number) => void told.push(index), changed: () => undefined } as unknown as ApplierListener,
+    { applied: (index: number) => void reported.push(index), changed: () => undefined } as unknown as ApplierListener,
     { soon: (action) => void nextTurn.push(action) },
     { ...REPLICA_LIMITS, ...limits },
   );
   const replace = (store: FakeStore): Promise<void> =>
     applier.replace(metaAt(store.applied), async () => store as unknown as StateStore);
-  return { applier, first, replace, told, nextTurn };
+  return { applier, first, replace, reported, nextTurn };
 }
 
 function turn(): Promise<void> {
@@ -113,23 +113,23 @@ describe('Applier', () => {
   });
 
   it('asks for more committed entries only after the event loop has run', async () => {
-    const { applier, first, told, nextTurn } = setUp();
+    const { applier, first, reported, nextTurn } = setUp();
     first.writing.resolve();
     applier.apply([{ kind: 'noop', index: 2, term: 1 }]);
     await turn();
-    expect([applier.applied, told]).toEqual([2, []]);
+    expect([applier.applied, reported]).toEqual([2, []]);
     nextTurn.shift()?.();
-    expect(told).toEqual([2]);
+    expect(reported).toEqual([2]);
   });
 
   it('asks for no more entries while too many bytes are unwritten, however few the entries', async () => {
-    const { applier, first, told, nextTurn } = setUp({ unwrittenBytes: 10 });
+    const { applier, first, reported, nextTurn } = setUp({ unwrittenBytes: 10 });
     applier.apply([{ kind: 'data', index: 2, term: 1, data: encodeEntry({ at: 1, proposals: [] }) }]);
     await turn();
-    expect([told, nextTurn]).toEqual([[], []]);
+    expect([reported, nextTurn]).toEqual([[], []]);
     first.writing.resolve();
     await turn();
-    expect(told).toEqual([2]);
+    expect(reported).toEqual([2]);
     applier.apply([{ kind: 'noop', index: 3, term: 1 }]);
     expect(nextTurn.length).toBe(1);
   });

@@ -8,7 +8,7 @@ import type { StateStore } from '../../../../node/server/storage/ports.ts';
 const FAILURE = new Fault('diskFull', 'the disk is full');
 
 function setUp() {
-  const told: unknown[] = [];
+  const reported: unknown[] = [];
   const peers: Partial<PeerProgress>[] = [];
   const snapshots = { underWay: null as number | null };
   const driver = {
@@ -19,7 +19,7 @@ function setUp() {
       progress: () => peers as readonly Partial<PeerProgress>[],
     },
     restoring: null as number | null,
-    step: (input: unknown) => void told.push(input),
+    step: (input: unknown) => void reported.push(input),
   };
   const applier = {
     applied: REPLICA_LIMITS.compactEntries + 2,
@@ -27,20 +27,20 @@ function setUp() {
     flush: async (): Promise<number> => applier.applied,
   };
   const log = { compact: async () => undefined };
-  const fatal = (error: unknown): void => void told.push(error);
+  const fatal = (error: unknown): void => void reported.push(error);
   const compactor = new Compactor(
     { driver, applier, log, snapshots, fatal } as unknown as CompactorParts,
     REPLICA_LIMITS,
   );
-  return { compactor, driver, applier, peers, snapshots, told };
+  return { compactor, driver, applier, peers, snapshots, reported };
 }
 
 describe('Compactor', () => {
   it('deletes the durable part of the log except for a tail', async () => {
-    const { compactor, applier, told } = setUp();
+    const { compactor, applier, reported } = setUp();
     compactor.consider();
     await compactor.settled();
-    expect(told).toEqual([{ kind: 'compact', index: applier.applied - REPLICA_LIMITS.keptEntries }]);
+    expect(reported).toEqual([{ kind: 'compact', index: applier.applied - REPLICA_LIMITS.keptEntries }]);
   });
 
   const usual = REPLICA_LIMITS.compactEntries + 2 - REPLICA_LIMITS.keptEntries;
@@ -57,16 +57,16 @@ describe('Compactor', () => {
     ],
     ['that is away lacks, no longer', { matchIndex: 700, state: 'probe', recentActive: false }, null, usual],
   ])('keeps what a follower %s', async (_what, peer, underWay, index) => {
-    const { compactor, peers, snapshots, told } = setUp();
+    const { compactor, peers, snapshots, reported } = setUp();
     peers.push({ matchIndex: 20_000, state: 'replicate', recentActive: true }, peer);
     snapshots.underWay = underWay;
     compactor.consider();
     await compactor.settled();
-    expect(told).toEqual(index === null ? [] : [{ kind: 'compact', index }]);
+    expect(reported).toEqual(index === null ? [] : [{ kind: 'compact', index }]);
   });
 
   it('keeps nothing for followers once the log is too long, by count or by bytes', async () => {
-    const { compactor, driver, applier, peers, told } = setUp();
+    const { compactor, driver, applier, peers, reported } = setUp();
     peers.push({ matchIndex: 0, state: 'probe', recentActive: true });
     applier.applied = REPLICA_LIMITS.heldEntries + 2;
     compactor.consider();
@@ -76,22 +76,22 @@ describe('Compactor', () => {
     compactor.consider();
     await compactor.settled();
     const shorter = REPLICA_LIMITS.compactEntries - REPLICA_LIMITS.keptEntries / 10;
-    expect(told).toEqual([
+    expect(reported).toEqual([
       { kind: 'compact', index: REPLICA_LIMITS.heldEntries + 2 - REPLICA_LIMITS.keptEntries },
       { kind: 'compact', index: shorter },
     ]);
   });
 
   it('reports a failure instead of leaving a promise rejected', async () => {
-    const { compactor, applier, told } = setUp();
+    const { compactor, applier, reported } = setUp();
     applier.flush = () => Promise.reject(FAILURE);
     compactor.consider();
     await compactor.settled();
-    expect(told).toEqual([FAILURE]);
+    expect(reported).toEqual([FAILURE]);
   });
 
   it.each(['being replaced', 'replaced'])('gives up when the state is %s by a snapshot', async (when) => {
-    const { compactor, driver, applier, told } = setUp();
+    const { compactor, driver, applier, reported } = setUp();
     applier.flush = () => {
       if (when === 'replaced') applier.store = {} as StateStore;
       else driver.restoring = 9;
@@ -99,6 +99,6 @@ describe('Compactor', () => {
     };
     compactor.consider();
     await compactor.settled();
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
   });
 });

@@ -77,8 +77,8 @@ describe('encoded entries', () => {
   test('have the predicted size', () => {
     fc.assert(
       fc.property(entries, (list) => {
-        const foretold = list.reduce((sum, entry) => sum + entryBytes(entry), 0);
-        expect(encodeEntries(list).length - encodeEntries([]).length).toBe(foretold);
+        const predicted = list.reduce((sum, entry) => sum + entryBytes(entry), 0);
+        expect(encodeEntries(list).length - encodeEntries([]).length).toBe(predicted);
       }),
     );
   });

@@ -28,12 +28,15 @@ test('only the owner can read a new folder and its secrets', async () => {
   await folder.close();
 });
 
-test.runIf(process.platform === 'linux')('a folder that the system lets nobody make is told', async () => {
-  await expect(openDataFolder('/proc/quorate/data')).rejects.toMatchObject({
-    code: 'diskFailed',
-    message: expect.stringMatching(/the data folder \/proc\/quorate\/data: ENOENT/) as string,
-  });
-});
+test.runIf(process.platform === 'linux')(
+  'a folder that the system does not allow to be created is reported',
+  async () => {
+    await expect(openDataFolder('/proc/quorate/data')).rejects.toMatchObject({
+      code: 'diskFailed',
+      message: expect.stringMatching(/the data folder \/proc\/quorate\/data: ENOENT/) as string,
+    });
+  },
+);
 
 test('a path below a file is reported', async () => {
   const file = join(await tempFolder(), 'file');
@@ -137,11 +140,14 @@ describe('the format', () => {
     await (await openDataFolder(path)).close();
   });
 
-  test.each(['', '{', '[]', '{"version":"1"}', '{"version":1}'])('that reads %j is told as damaged', async (text) => {
-    const path = await tempFolder();
-    await writeFile(join(path, 'format.json'), text);
-    await expect(openDataFolder(path)).rejects.toMatchObject({ code: 'corrupt' });
-  });
+  test.each(['', '{', '[]', '{"version":"1"}', '{"version":1}'])(
+    'that reads %j is reported as damaged',
+    async (text) => {
+      const path = await tempFolder();
+      await writeFile(join(path, 'format.json'), text);
+      await expect(openDataFolder(path)).rejects.toMatchObject({ code: 'corrupt' });
+    },
+  );
 });
 
 test('a path that cannot be a folder causes an error with a code', async () => {

@@ -126,7 +126,7 @@ describe.skipIf(disk === null)('on a full disk', () => {
     await expect(store.put(name, chunks(MEGABYTES + 1), unknown)).rejects.toMatchObject({ code: 'diskFull' });
     expect(await readdir(join(folder, 'blobs', 'incoming'))).toEqual([]);
     expect((await store.put(name, chunks(1), unknown)).size).toBe(bytes.length);
-    // To the last byte, as others fill it: what is announced is refused, and what the index cannot write is told too.
+    // To the last byte, as others fill it: what is announced is refused, and what the index cannot write is reported too.
     await fill();
     const other = sha256Of(Buffer.alloc(1000, 8));
     async function* few() {

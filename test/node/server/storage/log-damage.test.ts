@@ -240,12 +240,12 @@ test(
   async () => {
     const folder = await tempFolder();
     for (let life = 0; life < 4; life++) {
-      const told = await killedWriter(folder, 120);
+      const acknowledged = await killedWriter(folder, 120);
       const store = await openLogStore(folder);
       await store.close();
-      expect(store.loaded.entries.length).toBeGreaterThanOrEqual(told.index);
-      expect(store.loaded.hardState.term).toBeGreaterThanOrEqual(told.term);
-      expect(store.loaded.entries[told.index - 1]?.term).toBe(told.term);
+      expect(store.loaded.entries.length).toBeGreaterThanOrEqual(acknowledged.index);
+      expect(store.loaded.hardState.term).toBeGreaterThanOrEqual(acknowledged.term);
+      expect(store.loaded.entries[acknowledged.index - 1]?.term).toBe(acknowledged.term);
     }
   },
   SLOW_MS,

@@ -22,7 +22,7 @@ afterEach(() => {
 });
 
 function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among others'; answer: Renewal | Fault }) {
-  const told: (number | null | 'unknown')[] = [];
+  const reported: (number | null | 'unknown')[] = [];
   const asked: unknown[] = [];
   const network = {
     request: async (to: NodeId, channel: string, body: Uint8Array) => {
@@ -52,27 +52,27 @@ function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among other
     { lease },
     {
       leaseMs: 100,
-      renewed: (forMs) => void told.push(forMs),
-      unknown: () => void told.push('unknown'),
+      renewed: (forMs) => void reported.push(forMs),
+      unknown: () => void reported.push('unknown'),
     },
   );
   open.push(renewal);
-  return { renewal, told, asked, situation };
+  return { renewal, reported, asked, situation };
 }
 
 describe('LeaseRenewal', () => {
   it('renews periodically, and counts the lease from the sending of the request', async () => {
-    const { renewal, told, asked } = setUp({ leader: LEADER, alone: 'among others', answer: 'renewed' });
+    const { renewal, reported, asked } = setUp({ leader: LEADER, alone: 'among others', answer: 'renewed' });
     renewal.start(INCARNATION);
-    await expect.poll(() => told.length).toBeGreaterThan(2);
+    await expect.poll(() => reported.length).toBeGreaterThan(2);
     expect(asked[0]).toEqual([LEADER, 'dispatch', { kind: 'renewLease', runner: SELF, incarnation: INCARNATION }]);
-    for (const granted of told) expect(granted).toBeLessThanOrEqual(100);
+    for (const granted of reported) expect(granted).toBeLessThanOrEqual(100);
   });
 
   it('grants without limit while this node is the whole cluster', async () => {
-    const { renewal, told } = setUp({ leader: SELF, alone: 'alone', answer: 'renewed' });
+    const { renewal, reported } = setUp({ leader: SELF, alone: 'alone', answer: 'renewed' });
     renewal.start(INCARNATION);
-    await expect.poll(() => told[0]).toBe(null);
+    await expect.poll(() => reported[0]).toBe(null);
   });
 
   it.each([
@@ -80,24 +80,24 @@ describe('LeaseRenewal', () => {
     ['the leader leads no more', { leader: LEADER, answer: 'notLeader' as const }],
     ['the leader cannot be reached', { leader: LEADER, answer: new Fault('peerUnreachable', 'cut off') }],
   ])('grants nothing when %s', async (_name, part) => {
-    const { renewal, told } = setUp({ alone: 'among others', ...part });
+    const { renewal, reported } = setUp({ alone: 'among others', ...part });
     renewal.start(INCARNATION);
     await new Promise((resolve) => setTimeout(resolve, 80));
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
   });
 
   it('reports that the leader does not know the runner', async () => {
-    const { renewal, told } = setUp({ leader: LEADER, alone: 'among others', answer: 'unknown' });
+    const { renewal, reported } = setUp({ leader: LEADER, alone: 'among others', answer: 'unknown' });
     renewal.start(INCARNATION);
-    await expect.poll(() => told[0]).toBe('unknown');
+    await expect.poll(() => reported[0]).toBe('unknown');
   });
 
   it('ignores a response for an earlier incarnation', async () => {
-    const { renewal, told, asked } = setUp({ leader: LEADER, alone: 'among others', answer: 'renewed' });
+    const { renewal, reported, asked } = setUp({ leader: LEADER, alone: 'among others', answer: 'renewed' });
     renewal.start(INCARNATION);
     renewal.stop();
     await expect.poll(() => asked.length).toBe(1);
     await new Promise((resolve) => setTimeout(resolve, 20));
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
   });
 });

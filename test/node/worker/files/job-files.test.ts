@@ -249,11 +249,11 @@ describe('the outputs of an attempt', () => {
     ['a full disk', DISK_FULL, { ...FAILED, reason: 'why' }, { outcome: 'failed', ...blamed }],
     ['a full disk', DISK_FULL, ending({ outcome: 'cancelled' }), { outcome: 'cancelled', ...blamed }],
     ['the limit for blobs', new Fault('diskFull', 'the limit'), ending(), { outcome: 'failed' }],
-  ])('that cannot be kept because of %s are reported with the reason: %j', async (_what, error, end, told) => {
+  ])('that cannot be kept because of %s are reported with the reason: %j', async (_what, error, end, expected) => {
     const files = await open({ trees: { keep: () => Promise.reject(error), checkDisk: isFull } });
     const result = await endOf(files, end);
     const before = end.reason === null ? '' : `${end.reason}; `;
-    expect(result).toEqual({ ...end, ...told, reason: `${before}its outputs could not be kept: ${error.message}` });
+    expect(result).toEqual({ ...end, ...expected, reason: `${before}its outputs could not be kept: ${error.message}` });
   });
 
   it('that do not fit on the disk fail the attempt below level 2, where the runner would get the job again', async () => {

@@ -22,7 +22,7 @@ export function runScript(text: string): string {
   return lines.join('\n');
 }
 
-/** Printed by the runner, and so written anew. */
+/** Printed by the runner, and therefore regenerated. */
 function isOutput(line: string): boolean {
   return line.startsWith('  ');
 }

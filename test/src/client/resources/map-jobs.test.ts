@@ -24,7 +24,7 @@ class FakeGroup {
   /** Answers a batch in place of this, when it returns true. */
   trouble: (request: FakeRequest, response: ServerResponse) => boolean = () => false;
   readonly #streams = new Set<ServerResponse>();
-  readonly #told: string[] = [];
+  readonly #sent: string[] = [];
 
   readonly handler: FakeHandler = (request, response) => {
     const { method, path } = request;
@@ -39,12 +39,12 @@ class FakeGroup {
     const id = this.ids.get(name);
     if (id === undefined) throw new Error(`${name} was not submitted`);
     const job = { id, state, exitCode: 0, signal: null, reason: null, attempt: 1, runner: 'runner-1' };
-    this.tell('event', { id: `${this.#told.length + 6}.0`, kind: 'job', subject: id, job });
+    this.emit('event', { id: `${this.#sent.length + 6}.0`, kind: 'job', subject: id, job });
   }
 
-  tell(event: 'event' | 'gap', data: object): void {
-    const text = `id: ${this.#told.length + 6}.0\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`;
-    this.#told.push(text);
+  emit(event: 'event' | 'gap', data: object): void {
+    const text = `id: ${this.#sent.length + 6}.0\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`;
+    this.#sent.push(text);
     for (const stream of this.#streams) stream.write(text);
   }
 
@@ -54,7 +54,7 @@ class FakeGroup {
 
   #follow(response: ServerResponse): void {
     response.writeHead(200, { 'content-type': 'text/event-stream' });
-    response.write(`: hello\n\n${this.#told.join('')}`);
+    response.write(`: hello\n\n${this.#sent.join('')}`);
     this.#streams.add(response);
   }
 
@@ -183,7 +183,7 @@ describe('a map over items', () => {
     const results = await mapOver(group, LETTERS);
     const first = results.next();
     await until(() => group.ids.size === LETTERS.length);
-    group.tell('gap', { after: '5.0', resumed: '9.0' });
+    group.emit('gap', { after: '5.0', resumed: '9.0' });
     const given = [(await first).value?.item];
     for await (const { item } of results) given.push(item);
     expect(given).toHaveLength(LETTERS.length);

@@ -26,12 +26,12 @@ const gap = (after: string, resumed: string): string =>
 /** Ids of events and `gap A-B`, until there are so many. */
 async function take(apis: readonly FakeApi[], count: number, options: EventOptions = {}): Promise<string[]> {
   const client = new QuorateClient({ urls: apis.map(({ url }) => url), unreachableMs: 0, reconnectMs: 5_000 });
-  const told: string[] = [];
+  const received: string[] = [];
   for await (const item of client.events.follow(options)) {
-    told.push(item.kind === 'event' ? item.event.id : `gap ${item.gap.after}-${item.gap.resumed}`);
-    if (told.length === count) break;
+    received.push(item.kind === 'event' ? item.event.id : `gap ${item.gap.after}-${item.gap.resumed}`);
+    if (received.length === count) break;
   }
-  return told;
+  return received;
 }
 
 describe('the events of a cluster', () => {

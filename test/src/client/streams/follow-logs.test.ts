@@ -115,7 +115,7 @@ describe('the log of a job', () => {
 
   it('reconnects after a temporary error event, and throws a permanent one', async () => {
     const problem = (status: number, code: string) =>
-      `event: error\ndata: ${JSON.stringify({ type: 'x', title: 'x', status, code, detail: 'told' })}\n\n`;
+      `event: error\ndata: ${JSON.stringify({ type: 'x', title: 'x', status, code, detail: 'a detail' })}\n\n`;
     let connection = 0;
     const api = await nodeWith((_request, response) => {
       connection += 1;

@@ -189,7 +189,7 @@ describe('a client', () => {
     expect(replica.propose(bearer('admin'), [submit(1)])).toEqual([refused('unauthenticated')]);
   });
 
-  it('is told that its token has expired, by the time of the entry', () => {
+  it('is refused when its token has expired, by the time of the entry', () => {
     const replica = withTokens({ admin: ['admin'] });
     replica.propose(bearer('admin'), [createToken('t', ['jobs:write'], START + 1000)]);
     expect(replica.propose(bearer('t'), [submit(1)])).toMatchObject([{ ok: true }]);

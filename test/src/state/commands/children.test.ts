@@ -217,11 +217,11 @@ describe('a job with its own token', () => {
     ]);
     // Whoever has a token of his own sees all jobs, and may submit for a parent.
     expect(replica.local(after(7, 2))[0]).toMatchObject({ ok: true });
-    // The follow-up of an end tells as little, unless the job's node has read that it may.
-    const told = { ...after(9, 3), outcomes: [{ job: jobId(3), state: 'cancelled' }] } as never;
+    // The follow-up of an end reveals as little, unless the job's node has read that it may.
+    const withOutcome = { ...after(9, 3), outcomes: [{ job: jobId(3), state: 'cancelled' }] } as never;
     const both = [
       { principal: LOCAL, origin: 'local', sequence: 1, commands: [cancel(3)] },
-      { principal: asJob(1), origin: 'job', sequence: 1, commands: [after(10, 3), told] },
+      { principal: asJob(1), origin: 'job', sequence: 1, commands: [after(10, 3), withOutcome] },
     ];
     expect(replica.apply(both)).toMatchObject([[{ ok: true }], [unknown, { ok: true }]]);
   });

@@ -39,12 +39,12 @@ describe('a job that is there whenever its runner is lost', () => {
     expect(replica.job(1).past).toHaveLength(LIMITS.runnersLost);
   });
 
-  it('is not lost where it had ended before, and its runner is only to tell how', () => {
+  it('is not lost where it had ended before, and its runner has yet to report how', () => {
     const replica = TestReplica.withRunner();
     replica.local(submit(1), submit(2));
     replica.system(assign(1, 1), assign(2, 1), started(1, 1), started(2, 1));
-    const anew = { ...register(R1, I2), ended: [jobId(1), jobId(99)] } as Command;
-    replica.system(anew);
+    const restarted = { ...register(R1, I2), ended: [jobId(1), jobId(99)] } as Command;
+    replica.system(restarted);
     replica.reload();
     expect([replica.job(1).state, replica.job(2).past[0]?.outcome]).toEqual(['running', 'lost']);
     replica.system(register(R1, I2));
@@ -60,7 +60,7 @@ describe('a job that is there whenever its runner is lost', () => {
     expect(replica.job(1).past[0]?.outcome).toBe('lost');
   });
 
-  it('is told of by a runner that was started anew as by one whose lease is over', () => {
+  it('is reported in the same way for a restarted runner as for one whose lease is over', () => {
     const replica = TestReplica.founded();
     replica.local(submit(1, { spec: PATIENT }));
     for (let n = 1; n <= LIMITS.runnersLost; n += 1) {

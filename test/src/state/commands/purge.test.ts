@@ -24,7 +24,7 @@ function withFailed(spec = {}): TestReplica {
 const stored = (replica: TestReplica, n: number) => replica.disk.get(`job ${jobId(n)}`)?.value;
 
 describe('purge', () => {
-  it('removes final jobs from the database and tells of each', () => {
+  it('removes final jobs from the database and emits an event for each', () => {
     const replica = withFailed();
     expect(replica.system(purge(replica, 1))).toEqual([{ ok: true }]);
     expect(stored(replica, 1)).toBeNull();

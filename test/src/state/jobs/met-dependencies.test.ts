@@ -28,7 +28,7 @@ function isWritten(replica: TestReplica, n = LAST): boolean {
   return replica.last.changes.some(({ table, key }) => table === 'job' && key === jobId(n));
 }
 
-/** A replica that starts anew knows what the others know. */
+/** A replica that restarts knows what the others know. */
 function expectSameAfterReload(replica: TestReplica): void {
   const before = picture(replica.state);
   replica.reload();
@@ -49,7 +49,7 @@ describe('a job that waits for many', () => {
     expect(replica.job(LAST).state).toBe('queued');
   });
 
-  it('may be told of an end by the entry that submits it', () => {
+  it('may learn of an end from the entry that submits it', () => {
     const replica = withOneWaiting();
     replica.local(submit(LAST + 1, { spec: after('finished', 0, 1, 2, 3) }), cancel(0));
     expect(missing(replica, LAST + 1)).toHaveLength(3);
@@ -71,7 +71,7 @@ describe('a job that waits for many', () => {
     expect(missing(replica, many.at(-1))).toHaveLength(4);
   });
 
-  it('does not wait anew for one that is tried again, before and after that has ended once more', () => {
+  it('does not wait again for one that is retried, before and after that has ended once more', () => {
     const replica = withOneWaiting();
     replica.system(assign(1, 1), ended(1, 1, FAILED));
     expect([missing(replica).length, isWritten(replica)]).toEqual([7, false]);
@@ -88,7 +88,7 @@ describe('a job that waits for many', () => {
     expect(missing(replica)).not.toContain(jobId(1));
   });
 
-  it('tells of a bad end at once, however many others are left', () => {
+  it('reports an unsuccessful end at once, however many others are left', () => {
     const replica = withOneWaiting();
     replica.local(submit(LAST + 1, { spec: after('succeeded', 0, 1, 2, 3, 4, 5) }), cancel(0));
     expect(replica.job(LAST + 1)).toMatchObject({

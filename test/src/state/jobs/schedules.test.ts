@@ -66,7 +66,7 @@ describe('a schedule', () => {
     });
   });
 
-  it('is told as changed once an entry, as it is at its end', () => {
+  it('is reported as changed once per entry, with its last state', () => {
     const replica = planned();
     replica.local({ kind: 'setSchedule', name: 's', change: {} }, { kind: 'deleteSchedule', name: 's' });
     expect(replica.last.events).toEqual([{ kind: 'schedule', name: 's', schedule: null }]);
@@ -421,7 +421,7 @@ describe('triggering', () => {
     expect(replica.schedule('s').counts.fired).toBe(1);
   });
 
-  it('tells why its job is refused', () => {
+  it('reports why its job is refused', () => {
     const replica = planned({ spec: { command: ['true'], group: groupId(1) } });
     expect(replica.local({ kind: 'triggerSchedule', name: 's', job: jobId(1) })).toEqual([refused('unknownGroup')]);
     expect(replica.schedule('s').counts.refused).toBe(0);

@@ -10,7 +10,7 @@ const step = fc.oneof(
 );
 
 describe('DueTimes', () => {
-  it('tells the earliest, and among equals always the same one', () => {
+  it('returns the earliest, and among equals always the same one', () => {
     fc.assert(
       fc.property(fc.array(step), (steps) => {
         const due = new DueTimes();

@@ -18,14 +18,14 @@ export const REGISTERS: Model<number, RegisterInput, RegisterOutput> = {
   key: (state) => String(state),
   partition: (input) => input.key,
   describe(input, output) {
-    const told = output === undefined ? '?' : String(output);
+    const result = output === undefined ? '?' : String(output);
     switch (input.kind) {
       case 'read':
-        return `read() → ${told}`;
+        return `read() → ${result}`;
       case 'write':
-        return `write(${input.value}) → ${told}`;
+        return `write(${input.value}) → ${result}`;
       case 'cas':
-        return `cas(${input.from}, ${input.to}) → ${told}`;
+        return `cas(${input.from}, ${input.to}) → ${result}`;
     }
   },
 };

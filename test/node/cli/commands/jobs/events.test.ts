@@ -34,7 +34,7 @@ const recorded: readonly EventView[] = [
   { id: '6.0', at, kind: 'runner', subject: 'r', runner: null },
 ];
 
-function tellThenRefuse(): void {
+function sendThenRefuse(): void {
   let asked = 0;
   cli.api.handler = (_request, response) => {
     asked += 1;
@@ -46,7 +46,7 @@ function tellThenRefuse(): void {
 
 describe('quorate events', () => {
   it('shows one change per line, and gaps on standard error', async () => {
-    tellThenRefuse();
+    sendThenRefuse();
     const { stdout, stderr, code } = await cli.quorate(['events']);
     expect(stdout.split('\n')).toEqual([
       `${at}  job     ${JOB_ID}  running → failed, attempt 2, exit code 7, (unit tests)`,
@@ -59,7 +59,7 @@ describe('quorate events', () => {
   });
 
   it('prints each as the API returns it with --json', async () => {
-    tellThenRefuse();
+    sendThenRefuse();
     const { stdout } = await cli.quorate(['events', '--json']);
     const lines = stdout
       .trim()

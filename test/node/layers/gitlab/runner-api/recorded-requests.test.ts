@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { cancel } from '../../../../src/builders.ts';
-import type { Told } from '../../../server/http/serving.ts';
+import type { Reply } from '../../../server/http/serving.ts';
 import { type GivenJob, RUNNER_TOKEN, serveRunners } from './serve-runners.ts';
 
 interface Exchange {
@@ -28,7 +28,7 @@ function recorded(file: string, scenario: string): readonly Exchange[] {
 type Served = Awaited<ReturnType<typeof serveRunners>>;
 
 /** Sends a recorded request as the runner would that got its token and its job from this cluster. */
-async function resend({ ask }: Served, { request }: Exchange, job: GivenJob | null): Promise<Told> {
+async function resend({ ask }: Served, { request }: Exchange, job: GivenJob | null): Promise<Reply> {
   const renamed = (text: string): string =>
     text
       .replaceAll('RUNNER-TOKEN', RUNNER_TOKEN)

@@ -6,7 +6,7 @@ import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import type { RunnerTerms } from '../../../../../src/matching/hosted-runner.ts';
 import { jobId, submit } from '../../../../src/builders.ts';
 import { FakeCore } from '../../../server/http/fake-core.ts';
-import { serve, type Told } from '../../../server/http/serving.ts';
+import { serve, type Reply } from '../../../server/http/serving.ts';
 
 export const RUNNER_TOKEN = 'glrt-0123456789abcdef_secret';
 const TERMS: RunnerTerms = { protocol: 'gitlab', labels: { linux: 'yes' }, maxJobs: 2, waitMs: 0 };
@@ -57,7 +57,7 @@ export async function serveRunners(limits?: { readonly archiveBytes: number }) {
     },
     logged: (): string => served.logged(),
     open: (...request: Parameters<typeof served.open>) => served.open(...request),
-    ask: (...request: Parameters<typeof served.ask>): Promise<Told> => served.ask(...request),
+    ask: (...request: Parameters<typeof served.ask>): Promise<Reply> => served.ask(...request),
     /** @returns its number in the ids of the tests */
     submit(spec: Partial<JobSpec> = {}): number {
       jobs += 1;
@@ -70,9 +70,9 @@ export async function serveRunners(limits?: { readonly archiveBytes: number }) {
       const answer = await served.ask('POST', '/api/v4/jobs/request', { json });
       return answer.status === 201 ? answer.json<GivenJob>() : null;
     },
-    report: (job: GivenJob, json: object): Promise<Told> =>
+    report: (job: GivenJob, json: object): Promise<Reply> =>
       served.ask('PUT', `/api/v4/jobs/${job.id}`, { json: { token: job.token, ...json } }),
-    send(job: GivenJob, from: number, text: string): Promise<Told> {
+    send(job: GivenJob, from: number, text: string): Promise<Reply> {
       const range = `${from}-${from + Buffer.byteLength(text) - 1}`;
       const headers = { 'job-token': job.token, 'content-range': range, 'content-type': 'text/plain' };
       return served.ask('PATCH', `/api/v4/jobs/${job.id}/trace?debug_trace=false`, { headers, body: text });

@@ -256,7 +256,7 @@ describe('streaming a batch', () => {
     const { call, response } = await startBatch(served);
     const one = `${spec('x'.repeat(200))}\n`;
     const block = one.repeat(LIMITS.batchChunkJobs);
-    // More than the sockets between the two can hold; the client is told to wait.
+    // More than the sockets between the two can hold; the client gets back-pressure.
     let blocked = false;
     for (let sent = 0; sent < 400 && !blocked; sent += 1) {
       blocked = !call.write(block) && (await staysBlocked(call));

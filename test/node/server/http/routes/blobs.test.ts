@@ -8,7 +8,7 @@ import { LIMITS } from '../../../../../src/base/limits.ts';
 import { nameOf } from '../../../blobs/support.ts';
 import { FakeBlobs } from '../fake-blobs.ts';
 import { FakeCore } from '../fake-core.ts';
-import { responseTo, serve, told } from '../serving.ts';
+import { responseTo, serve, readReply } from '../serving.ts';
 
 async function serveBlobs() {
   const blobs = new FakeBlobs();
@@ -28,7 +28,7 @@ describe('PUT of a blob', () => {
     const response = responseTo(call);
     call.write(bytes.subarray(0, 100_000));
     call.end(bytes.subarray(100_000));
-    const answer = await told(await response);
+    const answer = await readReply(await response);
     expect(answer.status).toBe(201);
     expect(answer.json()).toEqual({ hash, size: 300_000, copies: 1 });
     expect(blobs.stored.get(hash)).toEqual(bytes);
@@ -69,7 +69,7 @@ describe('PUT of a blob', () => {
     call.on('error', () => undefined);
     const response = responseTo(call);
     call.flushHeaders();
-    const answer = await told(await response);
+    const answer = await readReply(await response);
     expect(answer.problem()).toMatchObject({ status: 413, limit: { name: 'blobBytes' } });
     call.destroy();
   });

@@ -32,9 +32,9 @@ const FILES = { 'dist/a': 'one', 'dist/run.sh': 'two', top: 'three' };
 describe('the output of a job', () => {
   it('is listed with each folder before its contents', async () => {
     const { ask, path, tree } = await serveOutputs(FILES, { 'dist/link': 'a' });
-    const told = (await ask('GET', path)).json<OutputsView>();
-    expect(told).toMatchObject({ rootDigest: formatName(tree.root), nextCursor: null });
-    expect(told.items).toEqual([
+    const listed = (await ask('GET', path)).json<OutputsView>();
+    expect(listed).toMatchObject({ rootDigest: formatName(tree.root), nextCursor: null });
+    expect(listed.items).toEqual([
       { path: 'top', kind: 'file', size: 5, hash: digestOf(Buffer.from('three')).hash, executable: false },
       { path: 'dist', kind: 'directory' },
       { path: 'dist/a', kind: 'file', size: 3, hash: digestOf(Buffer.from('one')).hash, executable: false },
@@ -107,8 +107,8 @@ describe('the output of a job', () => {
 
   it('is listed for a single file', async () => {
     const { ask, path } = await serveOutputs(FILES);
-    const told = (await ask('GET', `${path}?path=dist/run.sh`)).json<OutputsView>();
-    expect(told.items).toMatchObject([{ path: 'dist/run.sh', size: 3, executable: true }]);
+    const listed = (await ask('GET', `${path}?path=dist/run.sh`)).json<OutputsView>();
+    expect(listed.items).toMatchObject([{ path: 'dist/run.sh', size: 3, executable: true }]);
     expect((await ask('GET', `${path}?path=dist`)).problem()).toMatchObject({ code: 'notFound' });
   });
 

@@ -28,44 +28,44 @@ function setUp() {
   const review = (times: number): void => {
     for (let i = 0; i < times; i += 1) watch.review();
   };
-  const told = () => lines.splice(0).map(({ level, code }) => `${level === 40 ? 'warn' : 'over'} ${code}`);
+  const logged = () => lines.splice(0).map(({ level, code }) => `${level === 40 ? 'warn' : 'over'} ${code}`);
   const become = (some: { readonly alive?: string; readonly role?: 'leads' | 'follows' }): void => {
     alive = some.alive ?? alive;
     role = some.role ?? role;
   };
-  return { review, told, become, registry };
+  return { review, logged, become, registry };
 }
 
 describe('the warnings in the log', () => {
   it('are written once, and again when they are resolved', () => {
-    const { review, told, become } = setUp();
+    const { review, logged, become } = setUp();
     review(5);
-    expect(told()).toEqual([]);
+    expect(logged()).toEqual([]);
     become({ alive: 'ab' });
     review(20);
-    expect(told()).toEqual(['warn quorumAtRisk', 'warn voterUnreachable']);
+    expect(logged()).toEqual(['warn quorumAtRisk', 'warn voterUnreachable']);
     become({ alive: 'abc' });
     review(1);
-    expect(told()).toEqual(['over quorumAtRisk', 'over voterUnreachable']);
+    expect(logged()).toEqual(['over quorumAtRisk', 'over voterUnreachable']);
   });
 
   it('are not written for transient conditions', () => {
-    const { review, told, become } = setUp();
+    const { review, logged, become } = setUp();
     for (const alive of ['ab', 'abc', 'ab', 'abc']) {
       become({ alive });
       review(2);
     }
-    expect(told()).toEqual([]);
+    expect(logged()).toEqual([]);
   });
 
   it('are written by the leader, and again by the next one', () => {
-    const { review, told, become } = setUp();
+    const { review, logged, become } = setUp();
     become({ alive: 'ab', role: 'follows' });
     review(10);
-    expect(told()).toEqual([]);
+    expect(logged()).toEqual([]);
     become({ role: 'leads' });
     review(10);
-    expect(told()).toEqual(['warn quorumAtRisk', 'warn voterUnreachable']);
+    expect(logged()).toEqual(['warn quorumAtRisk', 'warn voterUnreachable']);
   });
 });
 

@@ -181,11 +181,11 @@ describe('the feed of events', () => {
           for (let index = from + 1; index <= sizes.length; index += 1) entry(index);
           change(feed, sizes.length + 1);
           const last = `${sizes.length + 1}.0`;
-          const told: string[] = [];
-          while (told.at(-1) !== last) told.push(...(await reader.take(1)));
+          const received: string[] = [];
+          while (received.at(-1) !== last) received.push(...(await reader.take(1)));
           const expected = [...all, last].filter((id) => Number(id.split('.')[0]) > after);
-          if (told[0]?.startsWith('gap') !== true) expect(told).toEqual(expected);
-          const events = told.filter((id) => !id.startsWith('gap'));
+          if (received[0]?.startsWith('gap') !== true) expect(received).toEqual(expected);
+          const events = received.filter((id) => !id.startsWith('gap'));
           expect(events).toEqual(expected.slice(-events.length));
           expect(events.length).toBeGreaterThanOrEqual(Math.min(expected.length, weight));
         },

@@ -280,13 +280,13 @@ describe('a followed job', () => {
 
   it('is returned once it is final, without its brief intermediate states', async () => {
     const { happen, next } = setUpFollowed();
-    const told = next(null);
+    const followed = next(null);
     await vi.advanceTimersByTimeAsync(900);
     happen(assign(1, 1));
     happen(started(1, 1));
     await vi.advanceTimersByTimeAsync(50);
     happen(ended(1, 1, ending({ silent: true })));
-    expect(await told).toMatchObject({ state: 'succeeded', isSilent: true });
+    expect(await followed).toMatchObject({ state: 'succeeded', isSilent: true });
     expect(await next(null)).toMatchObject({ state: 'succeeded' });
   });
 
@@ -307,9 +307,9 @@ describe('a followed job', () => {
 
   it('is not returned after its follower has left', async () => {
     const { left, next } = setUpFollowed();
-    const told = expect(next('queued')).rejects.toThrow('aborted');
+    const followed = expect(next('queued')).rejects.toThrow('aborted');
     left.abort();
-    await told;
+    await followed;
     await expect(next('queued')).rejects.toThrow('aborted');
   });
 });

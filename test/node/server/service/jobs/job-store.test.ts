@@ -8,7 +8,7 @@ import { LIMITS } from '../../../../../src/base/limits.ts';
 import { copiedLogKey, logKey } from '../../../../../src/state/jobs/log-key.ts';
 import { cancel, groupId, I1, jobId, R1, started, submit, TestReplica } from '../../../../src/builders.ts';
 
-/** Newest first, as the state's database tells them. */
+/** Newest first, as the state's database returns them. */
 function storeOf(newestFirst: readonly Job[]): JobStore {
   const store = {
     async *jobs(before: string | null) {
@@ -88,14 +88,14 @@ describe('JobStore', () => {
     [{ state: 'failed', label: { invocation: 'b' } }, 'invocation b'],
   ] as const)('uses the narrowest index for the filter %o', async (filter, asked) => {
     const seen: string[] = [];
-    const told = async function* (what: string) {
+    const query = async function* (what: string) {
       seen.push(what);
       yield* [];
     };
     const store = {
-      jobs: () => told('jobs'),
-      liveJobIds: () => told('liveJobIds'),
-      jobsAmong: ({ by, value }: JobsAmong) => told(`${by} ${value}`),
+      jobs: () => query('jobs'),
+      liveJobIds: () => query('liveJobIds'),
+      jobsAmong: ({ by, value }: JobsAmong) => query(`${by} ${value}`),
     } as unknown as StateStore;
     expect(await jobStore(store).list({ filter, limit: 10, cursor: null })).toEqual({ jobs: [], nextCursor: null });
     expect(seen).toEqual([asked]);

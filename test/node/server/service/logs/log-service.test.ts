@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { decodeOpen, encodeLogPiece } from '../../../../../node/server/p2p/open-messages.ts';
 import { JobWatch } from '../../../../../node/server/service/jobs/job-watch.ts';
-import { LogService, type LogServiceDependencies } from '../../../../../node/server/service/logs/log-service.ts';
-import type { LogQuery } from '../../../../../node/server/service/logs/log-service.ts';
+import {
+  type LogQuery,
+  LogService,
+  type LogServiceDependencies,
+} from '../../../../../node/server/service/logs/log-service.ts';
 import { Fault } from '../../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../../src/base/ids.ts';
 import type { Job } from '../../../../../src/jobs/job.ts';

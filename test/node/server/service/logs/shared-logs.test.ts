@@ -22,7 +22,7 @@ const never = new AbortController().signal;
 const BEGINNING = { stdout: 0, stderr: 0 };
 const PIECE_BYTES = 1000;
 
-/** A machine with one log, which a test writes; tells how often it was read and by how many at once. */
+/** A machine with one log, which a test writes; counts its reads and their concurrency. */
 class Holder {
   readonly opened: number[] = [];
   open = 0;
@@ -36,22 +36,22 @@ class Holder {
 
   write(text: string): void {
     this.#text += text;
-    this.#tell();
+    this.#notify();
   }
 
-  /** Whoever has read begins anew. */
+  /** Readers restart from the beginning. */
   empty(text: string): void {
     this.#emptied = text.length;
     this.#text = text;
-    this.#tell();
+    this.#notify();
   }
 
   end(): void {
     this.#over = true;
-    this.#tell();
+    this.#notify();
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#wake.resolve();
     this.#wake = Promise.withResolvers();
   }

@@ -6,7 +6,7 @@ import type { Stuck } from './search.ts';
 const LAST_SHOWN = 20;
 
 /** For people: what can have happened in which order, and which answer nothing explains. */
-export function tellVerdict<State, Input, Output>(
+export function formatVerdict<State, Input, Output>(
   model: Model<State, Input, Output>,
   verdict: Verdict<State, Input, Output>,
 ): string {
@@ -16,7 +16,7 @@ export function tellVerdict<State, Input, Output>(
     case 'unknown':
       return `undecided after ${verdict.steps} steps: ${verdict.undecided.length} partitions, the first "${verdict.undecided[0]}"`;
     case 'violation':
-      return tellStuck(model, verdict.partition, verdict.stuck);
+      return formatStuck(model, verdict.partition, verdict.stuck);
   }
 }
 
@@ -25,15 +25,15 @@ export function expectLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,
   verdict: Verdict<State, Input, Output>,
 ): void {
-  if (verdict.kind !== 'linearizable') throw new Error(tellVerdict(model, verdict));
+  if (verdict.kind !== 'linearizable') throw new Error(formatVerdict(model, verdict));
 }
 
-function tellStuck<State, Input, Output>(
+function formatStuck<State, Input, Output>(
   model: Model<State, Input, Output>,
   partition: string,
   { order, unexplained, pending }: Stuck<State, Input, Output>,
 ): string {
-  const line = (operation: Operation<Input, Output>) => `  ${tellOperation(model, operation)}`;
+  const line = (operation: Operation<Input, Output>) => `  ${formatOperation(model, operation)}`;
   const last = order.at(-1);
   const state = model.key(last === undefined ? model.initial() : last.state);
   const shown = order.slice(-LAST_SHOWN);
@@ -49,7 +49,7 @@ function tellStuck<State, Input, Output>(
   ].join('\n');
 }
 
-function tellOperation<State, Input, Output>(
+function formatOperation<State, Input, Output>(
   model: Model<State, Input, Output>,
   operation: Operation<Input, Output>,
 ): string {
@@ -57,9 +57,9 @@ function tellOperation<State, Input, Output>(
   const what =
     model.describe?.(input, output) ??
     `${JSON.stringify(input)} → ${output === undefined ? '?' : JSON.stringify(output)}`;
-  return `client ${client}  ${what}  [${tellTime(call)}, ${operation.return === null ? '…' : tellTime(operation.return)}]`;
+  return `client ${client}  ${what}  [${formatTime(call)}, ${operation.return === null ? '…' : formatTime(operation.return)}]`;
 }
 
-function tellTime(time: number): string {
+function formatTime(time: number): string {
   return Number.isInteger(time) ? String(time) : time.toFixed(2);
 }
