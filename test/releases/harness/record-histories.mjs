@@ -1,10 +1,11 @@
 // A setup file of vitest that write-log.mjs uses: it records the entries that the release's own tests apply.
 import { appendFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect } from 'vitest';
 
-const { TestReplica } = await import(`${process.cwd()}/test/src/builders.ts`);
-const { encodeEntry } = await import(`${process.cwd()}/src/state/codec.ts`);
+const { TestReplica } = await import(process.env.BUILDERS);
+const { encodeEntry } = await import(process.env.CODEC);
 
 // The random histories must be the same in every run.
 fc.configureGlobal({ seed: 1 });
@@ -15,7 +16,8 @@ const { apply } = TestReplica.prototype;
 TestReplica.prototype.apply = function recordAndApply(proposals) {
   const entry = encoded({ at: this.at, proposals });
   const results = apply.call(this, proposals);
-  if (!histories.has(this)) histories.set(this, { name: expect.getState().currentTestName, entries: [] });
+  const { testPath, currentTestName } = expect.getState();
+  if (!histories.has(this)) histories.set(this, { name: `${basename(testPath)}: ${currentTestName}`, entries: [] });
   if (entry !== null) histories.get(this).entries.push({ index: this.index, entry });
   return results;
 };

@@ -4,16 +4,18 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { zstdDecompressSync } from 'node:zlib';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/base/limits.ts';
-import { apply, type ChangeEvent } from '../../../src/state/apply.ts';
-import { decodeEntry, decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
-import { finishLoading, loadRecord } from '../../../src/state/loading.ts';
-import { ClusterState } from '../../../src/state/tables/state.ts';
-import type { StateRecord, StateTable, StateTables } from '../../../src/state/tables/tables.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import { apply, type ChangeEvent } from '../../src/state/apply.ts';
+import { decodeEntry, decodeRecord, encodeRecord } from '../../src/state/codec.ts';
+import { finishLoading, loadRecord } from '../../src/state/loading.ts';
+import type { EntryPayload } from '../../src/state/proposal.ts';
+import { ClusterState } from '../../src/state/tables/state.ts';
+import type { StateRecord, StateTable, StateTables } from '../../src/state/tables/tables.ts';
+import RELEASES from './releases.json' with { type: 'json' };
 
 /**
- * Replicas of different versions must derive the same state from the same log. log.zst contains log entries as release
- * 0c4d90f stored them, and what its `apply` returned for each of them. README.md describes how the file was written.
+ * Replicas of different versions must derive the same state from the same log. The log.zst of a release contains log
+ * entries as it stored them, and what its `apply` returned for each of them.
  */
 
 interface History {
@@ -25,80 +27,51 @@ interface History {
 interface StoredEntry {
   readonly index: number;
   readonly entry: Uint8Array;
-  readonly results: readonly { readonly origin: string; readonly results: readonly { readonly ok: boolean }[] }[];
+  readonly results: readonly StoredResults[];
   readonly changes: readonly { readonly table: StateTable; readonly key: string; readonly record: StoredRecord }[];
   readonly events: readonly StoredEvent[];
+}
+
+interface StoredResults {
+  readonly origin: string;
+  readonly sequence: number;
+  readonly results: readonly { readonly ok: boolean; readonly code?: string; readonly message?: string }[];
 }
 
 /** The bytes in the state's database; null: the record was removed. */
 type StoredRecord = Uint8Array | null;
 type StoredEvent = Readonly<Record<string, unknown>> & { readonly record?: StoredRecord };
 
-/** Every command of the release. */
-const COMMANDS = `
-  submit holdJob assign handBack preempt started ended archiveLogs noteInvocation cancel retry
-  createGroup closeGroup cancelGroup
-  createSchedule setSchedule deleteSchedule triggerSchedule planSchedule fireSchedule
-  setSecret deleteSecret setQueue resetQueue
-  registerRunner loseRunner drainRunner clock purge
-  announceNode wishMember setVoterPolicy forgetNode
-  createToken revokeToken createJoinToken useJoinToken createCluster refoundCluster`;
-
-/**
- * Limits that `apply` enforces. Replicas with different limits accept different commands, and most limits are too high
- * to be reached in log.zst.
- */
-const ENFORCED_LIMITS = {
-  attempts: 1000,
-  batchJobs: 1_000_000,
-  catchUpMaxMs: 365 * 24 * 60 * 60 * 1000,
-  childDepth: 16,
-  cronLength: 256,
-  dependencies: 256,
-  groupRunningMax: 1_000_000,
-  groupTtlMs: 7 * 24 * 60 * 60 * 1000,
-  groups: 100_000,
-  idempotencyKeyLength: 256,
-  idempotencyKeys: 1_000_000,
-  idempotencyTtlMs: 24 * 60 * 60 * 1000,
-  invocationTtlMs: 7 * 24 * 60 * 60 * 1000,
-  invocations: 10_000,
-  jobSecrets: 32,
-  joinTokenUses: 1000,
-  liveChildren: 100_000,
-  liveJobs: 2_000_000,
-  members: 1000,
-  nameLength: 256,
-  priorityMax: 100,
-  queueWeightMax: 1000,
-  queues: 10_000,
-  retentionMs: 7 * 24 * 60 * 60 * 1000,
-  runnersLost: 4,
-  schedules: 10_000,
-  secretBytes: 16 * 1024,
-  secrets: 1000,
-  tokens: 10_000,
-};
+interface StateMachine {
+  /** The stored kinds of all commands. */
+  readonly commands: readonly string[];
+  /**
+   * The limits that `apply` enforces. Replicas with different limits accept different commands, and most limits are too
+   * high to be reached in log.zst.
+   */
+  readonly limits: Readonly<Record<string, unknown>>;
+}
 
 const packr = new Packr({ useRecords: false, int64AsType: 'number' });
-let histories: readonly History[];
 
-beforeAll(() => {
-  const bytes = zstdDecompressSync(readFileSync(join(import.meta.dirname, 'log.zst')));
-  histories = packr.unpack(bytes) as readonly History[];
-});
+describe.each(RELEASES)('the log of release $version', ({ commit }) => {
+  const read = (file: string) => readFileSync(join(import.meta.dirname, commit, file));
+  const { commands, limits } = JSON.parse(read('state-machine.json').toString()) as StateMachine;
+  let histories: readonly History[];
 
-describe('the log of release 0c4d90f', () => {
+  beforeAll(() => {
+    histories = packr.unpack(zstdDecompressSync(read('log.zst'))) as readonly History[];
+    return () => (histories = []);
+  });
+
   it('contains every command of the release, accepted and refused', () => {
     const outcomes = new Set(histories.flatMap(({ entries }) => entries.flatMap(outcomesOf)));
-    const expected = COMMANDS.trim()
-      .split(/\s+/)
-      .flatMap((kind) => [`${kind} accepted`, `${kind} refused`]);
+    const expected = commands.flatMap((kind) => [`${kind} accepted`, `${kind} refused`]);
     expect(expected.filter((outcome) => !outcomes.has(outcome))).toEqual([]);
   });
 
   it('is subject to the same limits', () => {
-    expect(LIMITS).toMatchObject(ENFORCED_LIMITS);
+    expect(LIMITS).toMatchObject(limits);
   });
 
   it('leads to the same results, records and events', () => {
@@ -116,8 +89,9 @@ describe('the log of release 0c4d90f', () => {
 function replay(state: ClusterState, entries: readonly StoredEntry[], name: string): void {
   for (const stored of entries) {
     const at = `${name}, entry ${stored.index}`;
-    const applied = apply(state, decodeEntry(stored.entry), stored.index);
-    expectSame(applied.results, stored.results, `${at}: results`);
+    const entry = decodeEntry(stored.entry);
+    const applied = apply(state, entry, stored.index);
+    expectSame(withoutWording(applied.results, entry), withoutWording(stored.results, entry), `${at}: results`);
     const changes = new Map(applied.changes.map((change) => [keyOf(change), change]));
     expectSame([...changes.keys()].toSorted(), stored.changes.map(keyOf).toSorted(), `${at}: changed records`);
     for (const change of stored.changes) {
@@ -126,6 +100,22 @@ function replay(state: ClusterState, entries: readonly StoredEntry[], name: stri
     }
     expectSameEvents(applied.events.map(storedEvent), stored.events, `${at}: events`);
   }
+}
+
+/**
+ * The message of a refusal only goes to the caller, so it may be reworded. The exception is a submission that could
+ * also be the firing of a schedule, which stores the message in the state.
+ */
+function withoutWording(all: readonly StoredResults[], { proposals }: EntryPayload): unknown {
+  return all.map(({ origin, sequence, results }) => {
+    const { principal, commands } = proposals.find((one) => one.origin === origin && one.sequence === sequence)!;
+    const couldFire = principal.kind === 'token' || principal.kind === 'local';
+    const comparable = results.map(({ message, ...result }, n) => {
+      const isStored = couldFire && commands[n]?.kind === 'submit' && result.code !== 'needsUpgrade';
+      return isStored ? { ...result, message } : result;
+    });
+    return { origin, sequence, results: comparable };
+  });
 }
 
 function expectSameEvents(actual: readonly StoredEvent[], expected: readonly StoredEvent[], at: string): void {
@@ -156,14 +146,14 @@ function encode(table: StateTable, value: unknown): StoredRecord {
   return value === null ? null : encodeRecord(table, value as StateTables[StateTable]);
 }
 
-/** Each event holds a record under the name of its kind, except for that of a purged job. */
+/** Most events hold a record under the name of their kind, which is compared as it is stored. */
 function storedEvent(event: ChangeEvent): StoredEvent {
-  if (event.kind === 'purged') return event;
+  if (event.kind === 'purged' || event.kind === 'contentName') return event;
   const { [event.kind]: value, ...rest } = event as ChangeEvent & Record<string, unknown>;
   return { ...rest, record: encode(event.kind, value) };
 }
 
-/** What a node of today holds when it starts from the records that these entries left behind. */
+/** The state of a current node that starts from the records that these entries wrote. */
 function load(entries: readonly StoredEntry[]): ClusterState {
   const records = new Map(entries.flatMap(({ changes }) => changes.map((change) => [keyOf(change), change])));
   const state = new ClusterState();
@@ -177,7 +167,7 @@ function load(entries: readonly StoredEntry[]): ClusterState {
   return state;
 }
 
-/** Reads the stored bytes itself, since today's decoder may use other names. */
+/** Reads the stored bytes itself, since the current decoder may use other names. */
 function outcomesOf({ entry, results }: StoredEntry): string[] {
   const view = Buffer.from(entry);
   const outcomes: string[] = [];

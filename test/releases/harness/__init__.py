@@ -1,0 +1,1 @@
+"""What the checks of all releases share. It needs only Python's standard library and Linux."""
