@@ -47,7 +47,9 @@ function loadRow<Value>(
 
 /** Derives what needs all records. It blocks the event loop, so only short work belongs here. */
 export function finishLoading(state: ClusterState): void {
-  for (const table of [state.proposers, state.revived, state.removed]) sortByIndex(table);
+  for (const table of state.tables.values()) {
+    if (table.options.newest !== undefined) sortByIndex(table as Map<string, { readonly index: number }>);
+  }
   for (const record of state.runners.values()) allocate(state, record);
   for (const job of state.jobs.values()) if (holdsRunner(job)) enterJob(state, job);
   // Queued jobs were loaded before all settings were known.

@@ -5,7 +5,7 @@ import type { JobsAmong } from './ports.ts';
 import type { Row, StateDatabase } from './state-database.ts';
 import { readRows } from './state-database.ts';
 import { jobIdOf, rowsAmong } from './state-index.ts';
-import { FINAL_JOB_LETTER, TABLE_LETTERS } from './state-keys.ts';
+import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
 
 /** Rows of the first read. It is small because most lists are short pages of the newest jobs. */
 const FIRST_STEP = 32;
@@ -16,8 +16,8 @@ const LAST_KEYS = 1024;
 /** Live and final jobs as they are now, merged, newest id first; only ids below `before`. */
 export async function* mergedJobs(database: StateDatabase, before: string | null): AsyncGenerator<Job> {
   const snapshot = database.snapshot();
-  const live = readRows(database, { ...newestFirst(TABLE_LETTERS.job, before), snapshot });
-  const final = readRows(database, { ...newestFirst(FINAL_JOB_LETTER, before), snapshot });
+  const live = readRows(database, { ...newestFirst(TABLE_PREFIXES.job, before), snapshot });
+  const final = readRows(database, { ...newestFirst(FINAL_JOB_PREFIX, before), snapshot });
   try {
     yield* merge(live, final);
   } finally {
@@ -28,7 +28,7 @@ export async function* mergedJobs(database: StateDatabase, before: string | null
 
 /** The IDs of live jobs as they are now, newest first; in batches; only those below `before`. */
 export async function* liveJobIds(database: StateDatabase, before: string | null): AsyncGenerator<readonly JobId[]> {
-  const { step, ...range } = newestFirst(TABLE_LETTERS.job, before);
+  const { step, ...range } = newestFirst(TABLE_PREFIXES.job, before);
   const keys = database.keys({ ...range, fillCache: false });
   try {
     for (let size: number = step; ; size = Math.min(size * 2, LAST_KEYS)) {
@@ -47,7 +47,7 @@ export async function* jobsAmong(
   among: JobsAmong,
   before: string | null,
 ): AsyncGenerator<Job> {
-  const letters = among.by === 'finalState' ? [FINAL_JOB_LETTER] : [FINAL_JOB_LETTER, TABLE_LETTERS.job];
+  const letters = among.by === 'finalState' ? [FINAL_JOB_PREFIX] : [FINAL_JOB_PREFIX, TABLE_PREFIXES.job];
   const snapshot = database.snapshot();
   const rows = database.keys({ ...rowsAmong(among, before), reverse: true, fillCache: false, snapshot });
   try {

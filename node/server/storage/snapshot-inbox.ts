@@ -90,9 +90,8 @@ async function writeState(folder: string, chunks: AsyncIterable<Uint8Array>): Pr
 }
 
 async function writeRows(database: StateDatabase, rows: readonly Row[]): Promise<void> {
-  for (const [key] of rows) {
-    if (tableOf(key) === null) throw new Fault('corrupt', 'the snapshot contains a key of an unknown table');
-  }
+  // Throws if a table is unknown.
+  for (const [key] of rows) tableOf(key);
   const records = rows.map(([key, value]) => ({ key, value }));
   await database.batch([...records, ...indexRowsOfAll(rows)].map((row) => ({ type: 'put', ...row })));
 }

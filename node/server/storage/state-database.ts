@@ -1,9 +1,8 @@
 import { z } from 'zod';
 import type { Index } from '../../../raft/types.ts';
-import { Fault } from '../../../src/base/errors.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
-import type { StateRecord, StateTable } from '../../../src/state/tables/tables.ts';
+import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { logKeysOf } from './log-records.ts';
 import { seal, unseal } from './sealed.ts';
@@ -12,12 +11,11 @@ import {
   APPLIED_KEY,
   COMPARED_RECORDS,
   EMPTY_RANGE,
-  FINAL_JOB_LETTER,
+  FINAL_JOB_PREFIX,
   FLUSHED_KEY,
   JOB_RECORDS,
   placeOf,
-  TABLE_LETTERS,
-  tableOf,
+  TABLE_PREFIXES,
 } from './state-keys.ts';
 import { trimToPrefix } from './wal-prefix.ts';
 
@@ -151,7 +149,7 @@ export async function readFormer(
   const keys: string[] = [];
   for (const { table, key, value } of records) {
     if (table !== 'job' || (value !== null && (value.revivals ?? 0) === 0)) continue;
-    keys.push(TABLE_LETTERS.job + key, FINAL_JOB_LETTER + key);
+    keys.push(TABLE_PREFIXES.job + key, FINAL_JOB_PREFIX + key);
   }
   const former = new Map<string, Job>();
   if (keys.length === 0) return former;
@@ -169,17 +167,17 @@ export async function readFormer(
  * @param formerJobs the result of `readFormer`
  */
 export function operationsOf(record: StateRecord, formerJobs: ReadonlyMap<string, Job>): Operation[] {
-  const { at, not } = placeOf(record);
+  const place = placeOf(record);
   // Records of other tables, such as `revived`, can have the key of a job.
   const former = record.table === 'job' ? formerJobs.get(record.key) : undefined;
   const operations: Operation[] =
     former === undefined ? [] : indexRowsOf(former).map(({ key }) => ({ type: 'del', key }));
   operations.push(
     record.value === null
-      ? { type: 'del', key: at }
-      : { type: 'put', key: at, value: encodeRecord(record.table, record.value) },
+      ? { type: 'del', key: place.key }
+      : { type: 'put', key: place.key, value: encodeRecord(record.table, record.value) },
   );
-  if (not !== null) operations.push({ type: 'del', key: not });
+  if (place.formerKey !== null) operations.push({ type: 'del', key: place.formerKey });
   if (record.value === null && former !== undefined) {
     for (const key of logKeysOf(former)) operations.push({ type: 'del', key });
   }
@@ -187,15 +185,4 @@ export function operationsOf(record: StateRecord, formerJobs: ReadonlyMap<string
     for (const row of indexRowsOf(record.value)) operations.push({ type: 'put', ...row });
   }
   return operations;
-}
-
-export function recordOf([key, value]: Row): StateRecord {
-  const table = tableOf(key);
-  if (table === null)
-    throw new Fault('corrupt', `the state contains a key of an unknown table: ${JSON.stringify(key)}`);
-  return recordAs(table, key.slice(1), value);
-}
-
-function recordAs<Table extends StateTable>(table: Table, key: string, value: Uint8Array): StateRecord {
-  return { table, key, value: decodeRecord(table, value) } as unknown as StateRecord;
 }

@@ -22,6 +22,7 @@ const UPGRADES = new Map<StateTable, ((stored: never) => unknown) | undefined>(
  * @param rows in the order of their keys
  * @param pause called between two steps; it may throw to end the computation
  * @param limit of characters, for tests
+ * @throws Fault `corrupt` for a row of an unknown table
  */
 export async function digestRows(
   rows: AsyncIterable<Row>,
@@ -38,7 +39,6 @@ export async function digestRows(
       break;
     }
     const table = tableOf(key);
-    if (table === null) continue;
     const hash = hashes.get(table) ?? createHash('sha256');
     hashes.set(table, hash);
     const text = JSON.stringify([key, withSortedKeys(contentOf(table, value))]);

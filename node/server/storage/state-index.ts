@@ -8,7 +8,7 @@ import { Tables } from '../../../src/state/tables/tables.ts';
 import type { Database } from '../../platform/fs/database.ts';
 import type { JobsAmong, KeptJob } from './ports.ts';
 import { seal, unseal } from './sealed.ts';
-import { FINAL_JOB_LETTER, INDEX_ROWS, INDEX_VERSION_KEY, isJobKey, TABLE_LETTERS } from './state-keys.ts';
+import { FINAL_JOB_PREFIX, INDEX_ROWS, INDEX_VERSION_KEY, TABLE_PREFIXES, tableOf } from './state-keys.ts';
 
 /**
  * Index rows, by which jobs with a property are found without reading all jobs. They are derived from the jobs and written
@@ -29,7 +29,7 @@ const INDEX_VERSION = 4;
 /** It has the same rows, but those of jobs that were retried and became final again can be missing. */
 const VERSION_WITH_GAPS = 3;
 const KEPT_UNTIL = '#e';
-const LETTERS: Readonly<Record<JobsAmong['by'], string>> = {
+const INDEX_PREFIXES: Readonly<Record<JobsAmong['by'], string>> = {
   finalState: '#s',
   group: '#g',
   parent: '#p',
@@ -40,7 +40,7 @@ const LETTERS: Readonly<Record<JobsAmong['by'], string>> = {
 };
 const NOTHING = new Uint8Array(0);
 /** Sorts after every ID. */
-const BEHIND_IDS = '~';
+const AFTER_IDS = '~';
 const TIME_DIGITS = 16;
 const JOB_ID_LENGTH = 36;
 /** Rows in one batch when the index is rebuilt. */
@@ -78,11 +78,11 @@ export function rowsAmong(
   before: string | null,
 ): { readonly gte: string; readonly lt: string } {
   const prefix = prefixOf(by, value);
-  return { gte: prefix, lt: prefix + (before === null || before > BEHIND_IDS ? BEHIND_IDS : before) };
+  return { gte: prefix, lt: prefix + (before === null || before > AFTER_IDS ? AFTER_IDS : before) };
 }
 
 function prefixOf(by: JobsAmong['by'], value: string): string {
-  return `${LETTERS[by]}${value}\0`;
+  return `${INDEX_PREFIXES[by]}${value}\0`;
 }
 
 export function jobIdOf(key: string): JobId {
@@ -99,7 +99,7 @@ export function keptJobOf([key, value]: readonly [string, Uint8Array]): KeptJob 
 
 /** Returns the index rows for rows of records. */
 export function indexRowsOfAll(rows: readonly (readonly [string, Uint8Array])[]): IndexRow[] {
-  return rows.flatMap(([key, value]) => (isJobKey(key) ? indexRowsOf(decodeRecord('job', value)) : []));
+  return rows.flatMap(([key, value]) => (tableOf(key) === 'job' ? indexRowsOf(decodeRecord('job', value)) : []));
 }
 
 export function encodeIndexVersion(): Uint8Array {
@@ -128,12 +128,12 @@ export async function ensureIndex(
  * Returns false if there may be more of these jobs than the state has records of.
  */
 async function fillGaps(database: Database<string>, revivedKept: number): Promise<boolean> {
-  const { letter } = REVIVED;
-  const revived = await database.keys({ gte: letter, lt: letter + BEHIND_IDS }).all();
+  const { prefix } = REVIVED;
+  const revived = await database.keys({ gte: prefix, lt: prefix + AFTER_IDS }).all();
   if (revived.length >= revivedKept) return false;
   for (let from = 0; from < revived.length; from += REBUILD_ROWS) {
     const ids = revived.slice(from, from + REBUILD_ROWS).map(jobIdOf);
-    const keys = ids.flatMap((id) => [TABLE_LETTERS.job + id, FINAL_JOB_LETTER + id]);
+    const keys = ids.flatMap((id) => [TABLE_PREFIXES.job + id, FINAL_JOB_PREFIX + id]);
     const values = await database.getMany(keys);
     await writeIndexRows(
       database,

@@ -1,13 +1,22 @@
+import { Fault } from '../../../src/base/errors.ts';
 import { isFinal } from '../../../src/jobs/job.ts';
-import { type StateRecord, type StateTable, TABLE_LETTERS } from '../../../src/state/tables/tables.ts';
+import { decodeRecord } from '../../../src/state/codec.ts';
+import {
+  FINAL_JOB_PREFIX,
+  type StateRecord,
+  type StateTable,
+  TABLE_PREFIXES,
+} from '../../../src/state/tables/tables.ts';
 
 /**
- * The keys of the state database: the table's letter and the record's key. Final jobs have a separate letter, so that
- * they need not be read at the start. Keys of the store itself begin with `!`, those of the index (state-index.ts) with
- * `#`. Both sort before every table.
+ * The keys of the state database, in their order:
+ *
+ *     !NAME          the store's own values
+ *     #…             the index (state-index.ts)
+ *     aKEY … zKEY    records of the tables of levels 1 and 2
+ *     {TABLE}KEY     records of later tables
  */
-export { TABLE_LETTERS };
-export const FINAL_JOB_LETTER = 'f';
+export { FINAL_JOB_PREFIX, TABLE_PREFIXES };
 
 export const APPLIED_KEY = '!applied';
 export const FLUSHED_KEY = '!flushed';
@@ -16,49 +25,65 @@ export const INDEX_VERSION_KEY = '!index';
 export const INDEX_ROWS = { gte: '#', lt: '$' } as const;
 /** All records, of every table. */
 export const ALL_RECORDS = { gte: 'a', lt: '~' } as const;
-/** All records except final jobs, log locations and the audit log. */
+/**
+ * All records except final jobs, log locations and the audit log. The ranges also cover the keys that no table has, so
+ * that a node refuses to start with records that it would otherwise ignore.
+ */
 export const LIVE_RECORDS = [
-  { gte: 'a', lt: TABLE_LETTERS.log },
-  { gte: 'g', lt: TABLE_LETTERS.audit },
+  { gte: INDEX_ROWS.lt, lt: TABLE_PREFIXES.log },
+  { gte: 'g', lt: TABLE_PREFIXES.audit },
+  { gte: '{' },
 ] as const;
 /**
  * Records that are equal on all members at the same log index. Log locations are not: whether one is kept for a job that
- * was purged and then tried again depends on which changes are written together.
+ * was purged and then retried depends on which changes are written together.
  */
 export const COMPARED_RECORDS = [
-  { gte: 'a', lt: TABLE_LETTERS.log },
-  { gte: FINAL_JOB_LETTER, lt: '~' },
+  { gte: 'a', lt: TABLE_PREFIXES.log },
+  { gte: FINAL_JOB_PREFIX, lt: '~' },
+] as const;
+/** Of live and final jobs. */
+export const JOB_RECORDS = [
+  { gte: FINAL_JOB_PREFIX, lt: 'g' },
+  { gte: TABLE_PREFIXES.job, lt: 'k' },
 ] as const;
 /** An empty range after all keys. */
 export const EMPTY_RANGE = { start: '~', end: '~~' } as const;
 
-const TABLES = new Map(Object.entries(TABLE_LETTERS).map(([table, letter]) => [letter, table as StateTable]));
-TABLES.set(FINAL_JOB_LETTER, 'job');
+const TABLES = new Map(Object.entries(TABLE_PREFIXES).map(([table, prefix]) => [prefix, table as StateTable]));
+TABLES.set(FINAL_JOB_PREFIX, 'job');
 
-/** Returns the table of a key, or null if the table is unknown. */
-export function tableOf(key: string): StateTable | null {
-  return TABLES.get(key.charAt(0)) ?? null;
+/** The key of a record in the database. For a job it is the one that it has until it is final. */
+export function databaseKey(table: StateTable, key: string): string {
+  return TABLE_PREFIXES[table] + key;
 }
 
-/** Of live and final jobs. */
-export const JOB_RECORDS = [
-  { gte: FINAL_JOB_LETTER, lt: 'g' },
-  { gte: TABLE_LETTERS.job, lt: 'k' },
-] as const;
+/** @throws Fault `corrupt` if this program does not know the table */
+export function tableOf(key: string): StateTable {
+  const table = TABLES.get(prefixOf(key));
+  if (table !== undefined) return table;
+  throw new Fault('corrupt', `the state contains a key of an unknown table: ${JSON.stringify(key)}`);
+}
 
-export function isJobKey(key: string): boolean {
-  return tableOf(key) === 'job';
+/** @throws as `tableOf` and `decodeRecord` */
+export function recordOf([key, value]: readonly [string, Uint8Array]): StateRecord {
+  const table = tableOf(key);
+  return { table, key: key.slice(prefixOf(key).length), value: decodeRecord(table, value) } as StateRecord;
+}
+
+function prefixOf(key: string): string {
+  return key.startsWith('{') ? key.slice(0, key.indexOf('}') + 1) : key.charAt(0);
 }
 
 export interface Place {
-  readonly at: string;
+  readonly key: string;
   /** The key under which an older version of the record may exist and must be deleted. */
-  readonly not: string | null;
+  readonly formerKey: string | null;
 }
 
 export function placeOf(record: StateRecord): Place {
-  if (record.table !== 'job') return { at: TABLE_LETTERS[record.table] + record.key, not: null };
-  const live = TABLE_LETTERS.job + record.key;
-  const final = FINAL_JOB_LETTER + record.key;
-  return record.value !== null && isFinal(record.value) ? { at: final, not: live } : { at: live, not: final };
+  const key = databaseKey(record.table, record.key);
+  if (record.table !== 'job') return { key, formerKey: null };
+  const final = FINAL_JOB_PREFIX + record.key;
+  return record.value !== null && isFinal(record.value) ? { key: final, formerKey: key } : { key, formerKey: final };
 }

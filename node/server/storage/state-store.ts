@@ -4,7 +4,7 @@ import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { assert, AssertionError, Fault } from '../../../src/base/errors.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
-import type { StateRecord, StateTable } from '../../../src/state/tables/tables.ts';
+import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { encodeDump } from './dump-codec.ts';
 import { jobsAmong, liveJobIds, mergedJobs } from './job-listing.ts';
@@ -23,14 +23,13 @@ import {
   readJobRows,
   readParts,
   readRows,
-  recordOf,
   type Snapshot,
   type StateDatabase,
 } from './state-database.ts';
 import { digestRows } from './state-digest.ts';
 import { findLiveState, finishSwitch, removeOtherStates } from './state-folder.ts';
 import { ensureIndex, KEPT_UNTIL_ROWS, keptJobOf } from './state-index.ts';
-import { ALL_RECORDS, APPLIED_KEY, FINAL_JOB_LETTER, LIVE_RECORDS, TABLE_LETTERS } from './state-keys.ts';
+import { ALL_RECORDS, APPLIED_KEY, databaseKey, FINAL_JOB_PREFIX, LIVE_RECORDS, recordOf } from './state-keys.ts';
 
 /** Records encoded at a time, limited so that the event loop is not blocked for long. */
 const GROUP_RECORDS = 2048;
@@ -108,7 +107,7 @@ function createStateStore(
     if (ended !== null) return Promise.reject(ended);
     assert(index >= asked, 'the applied index never decreases');
     asked = index;
-    for (const record of records) unwritten.set(nameOf(record.table, record.key), record);
+    for (const record of records) unwritten.set(databaseKey(record.table, record.key), record);
     lastWrite = new Promise((resolve, reject) => {
       waiting.push({ records, applied: index, place: 'any', resolve, reject });
     });
@@ -157,7 +156,7 @@ function createStateStore(
   async function writeGroup(group: readonly Waiting[]): Promise<void> {
     const changed = new Map<string, StateRecord>();
     for (const { records } of group)
-      for (const record of records) changed.set(nameOf(record.table, record.key), record);
+      for (const record of records) changed.set(databaseKey(record.table, record.key), record);
     const index = group.at(-1)?.applied ?? applied;
     try {
       const former = await readFormer(database, changed.values());
@@ -209,15 +208,15 @@ function createStateStore(
     },
     write,
     async get(table, key) {
-      const newest = unwritten.get(nameOf(table, key));
+      const newest = unwritten.get(databaseKey(table, key));
       if (newest !== undefined) return newest.value as never;
-      const keys = [TABLE_LETTERS[table] + key, ...(table === 'job' ? [FINAL_JOB_LETTER + key] : [])];
+      const keys = [databaseKey(table, key), ...(table === 'job' ? [FINAL_JOB_PREFIX + key] : [])];
       const found = (await reading(database.getMany(keys))).find((value) => value !== undefined);
       return found === undefined ? null : (decodeRecord(table, found) as never);
     },
     async auditEntries(keys) {
-      const newest = keys.map((key) => unwritten.get(nameOf('audit', key)));
-      const stored = await reading(database.getMany(keys.map((key) => TABLE_LETTERS.audit + key)));
+      const newest = keys.map((key) => unwritten.get(databaseKey('audit', key)));
+      const stored = await reading(database.getMany(keys.map((key) => databaseKey('audit', key))));
       return newest.map((record, i) => {
         if (record !== undefined) return record.value as AuditEntry | null;
         return stored[i] === undefined ? null : decodeRecord('audit', stored[i]);
@@ -280,8 +279,4 @@ function createStateStore(
       await database.close();
     },
   };
-}
-
-function nameOf(table: StateTable, key: string): string {
-  return TABLE_LETTERS[table] + key;
 }

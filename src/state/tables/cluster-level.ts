@@ -14,6 +14,7 @@ import type { ClusterRecord, NodeRecord } from './records.ts';
 const LEVELS: readonly ClusterLevel[] = [
   { level: 1, version: '0.1.0' },
   { level: 2, version: '0.2.0' },
+  { level: 3, version: '0.3.0' },
 ];
 
 interface ClusterLevel {

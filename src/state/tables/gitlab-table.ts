@@ -11,7 +11,7 @@ export class GitlabTable extends Table<'gitlab', string, GitlabRecord> {
   readonly #jobs = new Map<string, GitlabJob>();
 
   constructor() {
-    super('gitlab', 'm');
+    super('gitlab', { letter: 'm' });
     this.connections = this.#connections;
     this.jobs = this.#jobs;
   }

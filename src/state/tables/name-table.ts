@@ -17,7 +17,8 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   readonly #uses = new Map<string, number>();
 
   constructor() {
-    super('contentName', 'a', {
+    super('contentName', {
+      letter: 'a',
       event: (key, name) => ({ kind: 'contentName', key, name }),
       expiresAt: expiryOfName,
     });

@@ -1,5 +1,7 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
+import { assert } from '../../base/errors.ts';
 import type { ChangeEvent } from './change-event.ts';
+import { levelOf } from './cluster-level.ts';
 import { setExpiry } from './derived.ts';
 import type { LogRecord } from './records.ts';
 import type { ClusterState } from './state.ts';
@@ -20,6 +22,7 @@ export class TableChanges {
 
   /** Puts a record into its table, or removes it (null), and applies the options of the table. */
   put<Key extends string, Value>(table: Table<StateTable, Key, Value>, key: Key, value: Value | null): void {
+    assert(table.level <= levelOf(this.state), 'a table is written only from its level on');
     const { event, eventPer, newest } = table.options;
     if (value === null) table.delete(key);
     else table.set(key, value);

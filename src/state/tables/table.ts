@@ -1,5 +1,7 @@
+import { assert } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/time.ts';
 import type { ChangeEvent } from './change-event.ts';
+import { LATEST_LEVEL } from './cluster-level.ts';
 
 /** What follows from a record of a table. All of it is derived when a record is put and when it is loaded. */
 export interface TableOptions<Key, Value> {
@@ -9,24 +11,47 @@ export interface TableOptions<Key, Value> {
   event?(key: Key, value: Value | null): ChangeEvent;
   /** `entry`: only once for each entry of the log, with the record as it is at the end of the entry. */
   readonly eventPer?: 'change' | 'entry';
-  /** How many records are kept: those that were put last. Their order is that in which they were put. */
+  /** How many of the records that were put last are kept. Each needs the log `index` at which it was put. */
   readonly newest?: number;
   /** Completes a record that an earlier version wrote without the fields of this one. */
   upgrade?(stored: Value): Value;
 }
 
+/** How the keys of a table begin in the state database (ADR 60). */
+export type TableStorage =
+  /** With `{NAME}`. `level` is the level of the cluster that introduces the table. */
+  | { readonly level: number }
+  /** With one letter. This is only for the tables of levels 1 and 2, which use all letters. */
+  | { readonly letter: string };
+
+/** The level from which keys can begin with the name of their table. */
+const NAMED_TABLES = 3;
+const TABLE_NAME = /^[a-z][A-Za-z0-9]{0,31}$/;
+
 /** The records of one kind, by key. Only a `ChangeSet` and the loading of a state change them. */
 export class Table<Name extends string, Key extends string, Value> extends Map<Key, Value> {
-  /** In changes and in messages. */
+  /** It is stored in keys and compared between members, so it must never change. */
   readonly name: Name;
-  /** The first character of the keys of its records in the state database. */
-  readonly letter: string;
+  /** What precedes the key of each record in the state database. */
+  readonly prefix: string;
+  /** The lowest level of the cluster at which its records may be written. */
+  readonly level: number;
   readonly options: TableOptions<Key, Value>;
 
-  constructor(name: Name, letter: string, options: TableOptions<Key, Value> = {}) {
+  constructor(name: Name, options: TableStorage & TableOptions<Key, Value>) {
     super();
+    assert(TABLE_NAME.test(name), `the table name ${name} is in camel case and has at most 32 characters`);
     this.name = name;
-    this.letter = letter;
     this.options = options;
+    if ('letter' in options) {
+      assert(/^[a-z]$/.test(options.letter), `the table ${name} has one letter in lower case`);
+      this.prefix = options.letter;
+      this.level = 1;
+    } else {
+      const { level } = options;
+      assert(level >= NAMED_TABLES && level <= LATEST_LEVEL, `the table ${name} has a known level of 3 or higher`);
+      this.prefix = `{${name}}`;
+      this.level = level;
+    }
   }
 }

@@ -1,4 +1,5 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
+import { assert } from '../../base/errors.ts';
 import type { GroupId, NodeId, TokenId } from '../../base/ids.ts';
 import type { Exchange, IdentityProvider } from '../../access/identities/identity-provider.ts';
 import type { SigningKey } from '../../access/identities/signing-key.ts';
@@ -29,83 +30,100 @@ import { GitlabTable } from './gitlab-table.ts';
 import { NameTable } from './name-table.ts';
 import { Table } from './table.ts';
 
-/** How long an expired token is kept, so that its holder hears why it is refused. */
+/** How long an expired token is kept, so that its holder learns why it is refused. */
 const EXPIRED_TOKEN_KEPT_MS = 24 * 60 * 60 * 1000;
-/** Pipelines exchange many identity tokens, and their tokens are of no use to anybody later. */
+/** Pipelines exchange many identity tokens, and their tokens are of no use later. */
 const EXCHANGED_TOKEN_KEPT_MS = 60 * 60 * 1000;
 /** How long a lost hosted runner is listed. Fleets replace their machines, which then come under new names. */
 const LOST_RUNNER_KEPT_MS = 24 * 60 * 60 * 1000;
 
 /**
  * The records of the replicated state that are kept in memory whole, one line for each table. The state database has
- * the same records, each as one key and one value. A letter is never used again for another table.
+ * the same records, each as one key and one value. A new table names its level instead of a letter, and neither a name
+ * nor a letter is ever used again for another table.
  */
 export class Tables {
-  readonly runners = new Table<'runner', NodeId, RunnerRecord>('runner', 'r', {
+  readonly runners = new Table<'runner', NodeId, RunnerRecord>('runner', {
+    letter: 'r',
     event: (id, runner) => ({ kind: 'runner', id, runner }),
     expiresAt: ({ hosted }) => (hosted?.lostAt === undefined ? null : hosted.lostAt + LOST_RUNNER_KEPT_MS),
   });
-  readonly nodes = new Table<'node', NodeId, NodeRecord>('node', 'n', {
+  readonly nodes = new Table<'node', NodeId, NodeRecord>('node', {
+    letter: 'n',
     event: (id, node) => ({ kind: 'node', id, node }),
   });
-  readonly tokens = new Table<'token', TokenId, TokenRecord>('token', 't', {
+  readonly tokens = new Table<'token', TokenId, TokenRecord>('token', {
+    letter: 't',
     event: (id, token) => ({ kind: 'token', id, token }),
     expiresAt: ({ expiresAt, provider }) =>
       expiresAt === null
         ? null
         : expiresAt + (provider === undefined ? EXPIRED_TOKEN_KEPT_MS : EXCHANGED_TOKEN_KEPT_MS),
   });
-  readonly joinTokens = new Table<'joinToken', TokenId, JoinTokenRecord>('joinToken', 'o', {
+  readonly joinTokens = new Table<'joinToken', TokenId, JoinTokenRecord>('joinToken', {
+    letter: 'o',
     expiresAt: ({ expiresAt }) => expiresAt + EXPIRED_TOKEN_KEPT_MS,
   });
   /** Key: see `idempotencyKey`. */
-  readonly idempotency = new Table<'idempotency', string, IdempotencyRecord>('idempotency', 'i', {
+  readonly idempotency = new Table<'idempotency', string, IdempotencyRecord>('idempotency', {
+    letter: 'i',
     expiresAt: ({ expiresAt }) => expiresAt,
   });
   /** Starts of nodes that have proposed something. Key: the origin of the proposals. */
-  readonly proposers = new Table<'proposer', string, ProposerRecord>('proposer', 'p', { newest: 10_000 });
+  readonly proposers = new Table<'proposer', string, ProposerRecord>('proposer', { letter: 'p', newest: 10_000 });
   /** Key: job id. */
-  readonly revived = new Table<'revived', string, RevivedRecord>('revived', 'v', { newest: 100_000 });
+  readonly revived = new Table<'revived', string, RevivedRecord>('revived', { letter: 'v', newest: 100_000 });
   /** Key: node id. */
-  readonly removed = new Table<'removed', string, RemovedRecord>('removed', 'x', { newest: 10_000 });
-  readonly groups = new Table<'group', GroupId, Group>('group', 'g', {
+  readonly removed = new Table<'removed', string, RemovedRecord>('removed', { letter: 'x', newest: 10_000 });
+  readonly groups = new Table<'group', GroupId, Group>('group', {
+    letter: 'g',
     event: (id, group) => ({ kind: 'group', id, group }),
     eventPer: 'entry',
     expiresAt: expiryOf,
   });
   /** Key: its kind, a blank and the id, or the name of the schedule. */
-  readonly followUps = new Table<'followUp', string, FollowUpRecord>('followUp', 'u');
+  readonly followUps = new Table<'followUp', string, FollowUpRecord>('followUp', { letter: 'u' });
   /** Queues with settings of their own. Key: the name. */
-  readonly queues = new Table<'queue', string, QueueRecord>('queue', 'q', {
+  readonly queues = new Table<'queue', string, QueueRecord>('queue', {
+    letter: 'q',
     event: (name, queue) => ({ kind: 'queue', name, queue }),
     upgrade: (stored) => ({ ...DEFAULT_QUEUE, ...stored }),
   });
   /** Projects with settings of their own. Key: the name. */
-  readonly projects = new Table<'project', string, ProjectRecord>('project', 'w', {
+  readonly projects = new Table<'project', string, ProjectRecord>('project', {
+    letter: 'w',
     event: (name, project) => ({ kind: 'project', name, project }),
   });
   /** What the jobs of projects have stored. Key: the name of the project. */
-  readonly storedBytes = new Table<'storedBytes', string, StoredBytes>('storedBytes', 'h');
+  readonly storedBytes = new Table<'storedBytes', string, StoredBytes>('storedBytes', { letter: 'h' });
   /** Key: the name. */
-  readonly schedules = new Table<'schedule', string, Schedule>('schedule', 's', {
+  readonly schedules = new Table<'schedule', string, Schedule>('schedule', {
+    letter: 's',
     event: (name, schedule) => ({ kind: 'schedule', name, schedule }),
     eventPer: 'entry',
   });
   /** Key: the project, a blank and the name. */
-  readonly secrets = new Table<'secret', string, Secret>('secret', 'k');
+  readonly secrets = new Table<'secret', string, Secret>('secret', { letter: 'k' });
   /** Key: the name. */
-  readonly identityProviders = new Table<'identityProvider', string, IdentityProvider>('identityProvider', 'd');
+  readonly identityProviders = new Table<'identityProvider', string, IdentityProvider>('identityProvider', {
+    letter: 'd',
+  });
   /** Identity tokens that were exchanged. Key: the id of the token that each was exchanged for. */
-  readonly exchanges = new Table<'exchange', TokenId, Exchange>('exchange', 'y', { expiresAt: ({ until }) => until });
+  readonly exchanges = new Table<'exchange', TokenId, Exchange>('exchange', {
+    letter: 'y',
+    expiresAt: ({ until }) => until,
+  });
   /** The keys that other systems need to verify identities of jobs. Key: the id. */
-  readonly signingKeys = new Table<'signingKey', string, SigningKey>('signingKey', 'l', {
+  readonly signingKeys = new Table<'signingKey', string, SigningKey>('signingKey', {
+    letter: 'l',
     expiresAt: ({ until }) => until,
   });
   readonly gitlab = new GitlabTable();
   /** Key: see `nameKey`. */
   readonly names = new NameTable();
   /** Key: the id. */
-  readonly invocations = new Table<'invocation', string, Invocation>('invocation', 'b', {
+  readonly invocations = new Table<'invocation', string, Invocation>('invocation', {
+    letter: 'b',
     expiresAt: ({ changedAt }) => changedAt + LIMITS.invocationTtlMs,
   });
 }
@@ -132,11 +150,28 @@ export type StateRecord<Name extends StateTable = StateTable> = {
   readonly [One in Name]: { readonly table: One; readonly key: string; readonly value: StateTables[One] | null };
 }[Name];
 
-/** The first character of the keys of each table in the state database. */
-export const TABLE_LETTERS = {
-  cluster: 'c',
-  job: 'j',
-  log: 'e',
-  audit: 'z',
-  ...Object.fromEntries(Object.values(new Tables()).map(({ name, letter }: AnyTable) => [name, letter])),
-} as Readonly<Record<StateTable, string>>;
+/** Final jobs have a prefix of their own in the state database, so that a node need not read them when it starts. */
+export const FINAL_JOB_PREFIX = 'f';
+
+/** What precedes the keys of each table in the state database. */
+export const TABLE_PREFIXES = prefixesOf([
+  { name: 'cluster', prefix: 'c' },
+  { name: 'job', prefix: 'j' },
+  { name: 'log', prefix: 'e' },
+  { name: 'audit', prefix: 'z' },
+  ...Object.values(new Tables()),
+]) as Readonly<Record<StateTable, string>>;
+
+/** @throws AssertionError if the records of two tables could be confused */
+export function prefixesOf(tables: readonly { name: string; prefix: string }[]): Record<string, string> {
+  // `DueTimes` uses this name beside those of the tables.
+  const names = new Set(['claim']);
+  const prefixes = new Set([FINAL_JOB_PREFIX]);
+  for (const { name, prefix } of tables) {
+    assert(!names.has(name), `the table name ${name} is used only once`);
+    assert(!prefixes.has(prefix), `the key prefix ${prefix} is used only once`);
+    names.add(name);
+    prefixes.add(prefix);
+  }
+  return Object.fromEntries(tables.map(({ name, prefix }) => [name, prefix]));
+}

@@ -1,34 +1,39 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import type { ClusterView, JobView } from '../../../src/api/views/views.ts';
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
+import RELEASES from '../../releases/releases.json' with { type: 'json' };
 import { runQuorate } from '../../support/command-line/command-line.ts';
+import type { TestCluster } from '../../support/nodes/cluster.ts';
 import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
-import { buildNextVersion, unpackRelease } from '../../support/nodes/other-versions.ts';
+import { buildNextVersion, NEXT_LEVEL, unpackRelease } from '../../support/nodes/other-versions.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const programs = await makeTempFolder('versions');
-const release = await unpackRelease('0c4d90f', join(programs.path, 'release'));
-const LEVEL = 3;
-/** What runs outlasts the upgrade, on a slow machine too. All nodes need the same, also after a restart. */
+type Three<Item> = [Item, Item, Item];
+
+/** Running jobs outlast the upgrade, on a slow machine too. All nodes need the same lease, also after a restart. */
 const LEASE = ['--runner-lease', '2m'];
+const COMPARE_OFTEN = ['--compare-state', '1s'];
+const ANY_PORTS = ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0'];
 
-describe('a cluster of release 0c4d90f that is upgraded node by node under load', () => {
-  const cluster = useCluster({ size: 3, program: release, flags: LEASE });
-  let next: string;
+const programs = await makeTempFolder('versions');
+const releases = await Promise.all(
+  RELEASES.map(async (one) => ({ ...one, program: await unpackRelease(one.commit, join(programs.path, one.commit)) })),
+);
+afterAll(() => programs.remove());
 
-  beforeAll(async () => {
-    next = await buildNextVersion(join(programs.path, 'next'));
-    return () => programs.remove();
-  });
+describe.each(releases)('a cluster of version $version', (release) => {
+  const cluster = useCluster({ size: 3, program: release.program, flags: LEASE });
 
-  it('loses no job and runs none twice, can be downgraded, and then uses what is new', async () => {
+  it('is upgraded node by node under load, can be downgraded, and loses no job and runs none twice', async () => {
     const effects = join(cluster().folder, 'effects');
-    const load = submitAllTheTime(effects);
-    const [first, second, third] = cluster().nodes as [NodeProcess, NodeProcess, NodeProcess];
+    const load = submitContinuously(cluster(), effects);
+    const [first, second, third] = cluster().nodes as Three<NodeProcess>;
     const go = join(cluster().folder, 'go');
     const held = await first.api.submit({
       command: ['sh', '-c', `until [ -e '${go}' ]; do sleep 0.05; done; exit 5`],
@@ -36,156 +41,216 @@ describe('a cluster of release 0c4d90f that is upgraded node by node under load'
       resources: { cpu: 0.01 },
     });
 
-    await replaceProgram(first, next);
-    const oldOnes = await Promise.all([second, third].map(idOf));
-    expect(await read(first.api)).toMatchObject({ level: 1, upgrade: { level: LEVEL, tooOld: oldOnes, at: null } });
-    await expectNothingNew(first.api, oldOnes);
-    await replaceProgram(second, next);
-    await replaceProgram(third, next);
+    await replaceProgram(cluster(), first, QUORATE, COMPARE_OFTEN);
+    const ofLevel2 = () => first.api.http.send('PUT', '/v1/cluster/settings', { body: '{"upgradeAfter":"1h"}' });
+    await expectHeldBack(cluster(), release.level, LATEST_LEVEL, release.level < 2 ? [ofLevel2] : []);
+    await replaceProgram(cluster(), second, QUORATE, COMPARE_OFTEN);
+    await replaceProgram(cluster(), third, QUORATE, COMPARE_OFTEN);
 
-    await replaceProgram(second, release);
-    await load.goesOn();
-    await replaceProgram(second, next);
-    await load.goesOn();
+    await replaceProgram(cluster(), second, release.program, []);
+    await load.progress();
+    await replaceProgram(cluster(), second, QUORATE, COMPARE_OFTEN);
+    await load.progress();
 
     await waitUntil('the leader to know that all support the new level', async () => {
       const { upgrade } = await read(first.api);
       return upgrade?.tooOld.length === 0 && upgrade.at !== null ? true : null;
     });
-    const { http } = await third.requireFile();
-    const env = { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: await cluster().adminToken() };
-    const upgrade = () => runQuorate(['cluster', 'upgrade'], { env });
-    expect((await upgrade()).stderr).toContain(
-      `${await idOf(third)} still runs jobs in a process of its former version`,
-    );
+    // The held job runs in the runner process of the release, which therefore cannot be replaced yet.
+    const { stderr } = await runQuorate(['cluster', 'upgrade'], { env: await accessTo(cluster(), third) });
+    expect(stderr).toMatch(new RegExp(`${await idOf(third)} [^;]*quorate drain`));
     await writeFile(go, '');
     expect(await first.api.waitFinal(held.id)).toMatchObject({ state: 'failed', exitCode: 5, attempts: [{}] });
-    await waitUntil('the upgrade', async () => ((await upgrade()).code === 0 ? true : null));
-    for (const { api } of cluster().nodes) {
-      await waitUntil('every node to have the level', async () => ((await read(api)).level === LEVEL ? true : null));
-    }
-    await load.goesOn();
-    await expectNewThings();
+    await raiseLevel(cluster(), LATEST_LEVEL);
+    await load.progress();
 
     const jobs = await load.end();
-    expect(jobs.filter(({ state }) => state !== 'succeeded')).toEqual([]);
-    const ran = (await readFile(effects, 'utf8')).trimEnd().split('\n');
-    expect(new Set(ran).size, 'an attempt ran twice').toBe(ran.length);
-    expect(jobs.flatMap((job) => job.attempts).map(({ reason }) => reason)).not.toContain('its runner was stopped');
-    // On a very slow machine a lease may expire. Such an attempt is lost, and may have had its effect.
-    const attempts = (state: string) =>
-      jobs.flatMap((job) => job.attempts.filter((one) => one.state === state).map((one) => `${job.id} ${one.attempt}`));
-    expect(attempts('succeeded')).toHaveLength(jobs.length);
-    expect(new Set(ran).difference(new Set(attempts('lost')))).toEqual(new Set(attempts('succeeded')));
-    await expectEqualReplicas(jobs.length);
-    await expectEqualStates();
+    expectEachRanOnce(jobs, (await readFile(effects, 'utf8')).trimEnd().split('\n'));
+    await expectEqualReplicas(cluster(), jobs.length);
+    await expectEqualStates(cluster());
 
     await second.stop();
-    second.program = release;
+    second.program = release.program;
     await second.launch('up', []);
     expect(await second.ended()).toMatchObject({ code: 4 });
-    expect(second.logTail()).toContain(`has format ${LEVEL}`);
+    expect(second.logTail()).toContain(`has format ${LATEST_LEVEL}`);
+  }, 300_000);
+});
+
+describe('a cluster that is upgraded to a version with a new field, command and table', () => {
+  const cluster = useCluster({ size: 3, flags: LEASE });
+  const note = { body: '{"text":"a"}' };
+  const greeting = { command: ['sh', '-c', 'echo $GREETING'], greeting: 'hello', resources: { cpu: 0.01 } };
+  let next: string;
+
+  it('refuses them until all members support them', async () => {
+    next = await buildNextVersion(join(programs.path, 'next'));
+    const [first, ...others] = cluster().nodes as Three<NodeProcess>;
+    await replaceProgram(cluster(), first, next, COMPARE_OFTEN);
+    await expectHeldBack(cluster(), LATEST_LEVEL, NEXT_LEVEL, [
+      () => first.api.http.post('/v1/jobs', greeting),
+      () => first.api.http.send('PUT', '/v1/notes/one', note),
+    ]);
+    for (const node of others) await replaceProgram(cluster(), node, next, COMPARE_OFTEN);
+    await raiseLevel(cluster(), NEXT_LEVEL);
+
+    expectStatus(await first.api.http.send('PUT', '/v1/notes/one', note), 200);
+    for (const { name } of cluster().nodes) {
+      const { id } = await first.api.submit({ ...greeting, constraints: [`host == ${name}`] });
+      expect(await first.api.waitFinal(id)).toMatchObject({ state: 'succeeded' });
+      expect(await first.api.logs(id)).toBe('hello\n');
+    }
   }, 300_000);
 
-  async function replaceProgram(node: NodeProcess, program: string): Promise<void> {
-    await node.stop();
-    node.program = program;
-    const compare = program === next ? ['--compare-state', '1s'] : [];
-    await node.start('up', [...LEASE, ...compare, '--label', `host=${node.name}`]);
-    await cluster().settled();
-  }
+  it('keeps the table across restarts, and compares it between the members', async () => {
+    // The restart also resets the metrics, so that only comparisons with the note count.
+    for (const node of cluster().nodes) await node.stop();
+    await Promise.all(cluster().nodes.map((node) => node.start('up', [...LEASE, ...COMPARE_OFTEN])));
+    for (const node of cluster().nodes) await expectNote(node);
+    await expectEqualStates(cluster());
+  });
 
-  /** What older members would not understand is refused, and the message names them. */
-  async function expectNothingNew(api: NodeApi, oldOnes: readonly string[]): Promise<void> {
-    const spec = { command: ['true'], greeting: 'hello' };
-    const refused = [
-      await api.http.post('/v1/cluster/upgrade', {}),
-      await api.http.post('/v1/jobs', spec),
-      await api.http.send('PUT', '/v1/notes/one', { body: '{"text":"a"}' }),
-      await api.http.send('PUT', '/v1/cluster/settings', { body: '{"upgradeAfter":"1h"}' }),
-    ];
-    for (const answer of refused) {
-      expect(answer.json()).toMatchObject({ status: 409, code: 'needsUpgrade' });
-      for (const id of oldOnes) expect(answer.text).toContain(id);
-    }
-  }
+  it('restores the table from a backup, and sends it to a new member in a snapshot', async () => {
+    const backup = join(cluster().folder, 'backup');
+    const env = await accessTo(cluster(), cluster().node(0));
+    expect(await runQuorate(['backup', backup], { env, program: next })).toMatchObject({ code: 0 });
+    cluster().end();
 
-  async function expectNewThings(): Promise<void> {
-    const [first, second, third] = cluster().nodes.map(({ api }) => api) as [NodeApi, NodeApi, NodeApi];
-    expectStatus(await first.http.send('PUT', '/v1/notes/one', { body: '{"text":"a"}' }), 200);
-    expect((await second.http.get('/v1/notes/one')).json()).toEqual({ text: 'a' });
-    const greeting = { command: ['sh', '-c', 'echo $GREETING'], greeting: 'hello', resources: { cpu: 0.01 } };
-    for (const { name } of cluster().nodes) {
-      const { id } = await third.submit({ ...greeting, constraints: [`host == ${name}`] });
-      expect(await third.waitFinal(id)).toMatchObject({ state: 'succeeded' });
-      expect(await third.logs(id)).toBe('hello\n');
-    }
-  }
+    const [restored, member] = [cluster().add(), cluster().add()];
+    for (const node of [restored, member]) Object.assign(node, { program: next, token: env.QUORATE_TOKEN });
+    const restore = ['restore', backup, '--data', restored.dataDir];
+    expect(await runQuorate(restore)).toMatchObject({ code: 4, stderr: expect.stringContaining('wrongVersion') });
+    expect(await runQuorate(restore, { program: next })).toMatchObject({ code: 0 });
+    await restored.start('up', [...ANY_PORTS, '--no-runner']);
+    await expectNote(restored);
 
-  async function expectEqualReplicas(count: number): Promise<void> {
-    const [one, ...others] = await Promise.all(
-      cluster().nodes.map(async ({ api }) => {
-        const jobs: JobView[] = [];
-        for (let cursor: string | null = ''; cursor !== null;) {
-          const page = await api.jobs(`consistency=linearizable&limit=1000${cursor === '' ? '' : `&cursor=${cursor}`}`);
-          jobs.push(...page.items);
-          cursor = page.nextCursor;
-        }
-        return jobs;
-      }),
-    );
-    expect(one?.length).toBeGreaterThanOrEqual(count);
-    for (const other of others) expect(other).toEqual(one);
-  }
-
-  /** What members of different versions wrote is no difference: the members would have stopped. */
-  async function expectEqualStates(): Promise<void> {
-    const results = await waitUntil('the leader to compare the states of all', async () => {
-      const { text } = await (await cluster().leader()).api.http.get('/metrics');
-      const found = [...text.matchAll(/^quorate_state_comparisons_total\{result="(\w+)"\} [1-9]/gm)];
-      const results = found.map(([, result]) => result);
-      return results.includes('equal') ? results : null;
-    });
-    expect(['equal', 'incomplete']).toEqual(expect.arrayContaining(results));
-  }
-
-  /** Submits jobs at one node after another, each under a key, until one of them has acknowledged it. */
-  function submitAllTheTime(effects: string) {
-    const acknowledged: string[] = [];
-    const stopped = new AbortController();
-    const command = ['sh', '-c', `echo "$QUORATE_JOB_ID $QUORATE_ATTEMPT" >> '${effects}'`];
-    const submitOne = async (key: string): Promise<void> => {
-      for (let tries = 0; ; tries += 1) {
-        const spec = { command, resources: { cpu: 0.01 } };
-        // A node that is being replaced has no address, or refuses the connection.
-        const answer = await Promise.resolve(cluster().node(tries % 3))
-          .then(({ api }) => api.http.post('/v1/jobs', spec, { headers: { 'idempotency-key': key } }))
-          .catch(() => null);
-        if (answer !== null && answer.status < 300) return void acknowledged.push(answer.json<JobView>().id);
-        if (answer !== null && answer.status < 500) throw new Error(`a job was refused: ${answer.text}`);
-        await new Promise((resolve) => setTimeout(resolve, 20));
-      }
-    };
-    const done = (async () => {
-      for (let n = 0; !stopped.signal.aborted; n += 1) {
-        await submitOne(`job-${n}`);
-        await new Promise((resolve) => setTimeout(resolve, 20));
-      }
-    })();
-    return {
-      async goesOn(): Promise<void> {
-        const before = acknowledged.length;
-        await waitUntil('more jobs to be acknowledged', () => (acknowledged.length > before + 10 ? true : null));
-      },
-      async end(): Promise<readonly JobView[]> {
-        stopped.abort();
-        await done;
-        const { api } = cluster().node(0);
-        return Promise.all(acknowledged.map((id) => api.waitFinal(id)));
-      },
-    };
-  }
+    // The log of a restored cluster begins after the backup, so the note can only arrive in a snapshot.
+    const { token } = expectStatus(await restored.api.http.post('/v1/tokens/join', {}), 201).json<{ token: string }>();
+    await member.start('up', [...ANY_PORTS, '--no-runner', '--join', token]);
+    await expectNote(member);
+  });
 });
+
+async function replaceProgram(
+  cluster: TestCluster,
+  node: NodeProcess,
+  program: string,
+  flags: readonly string[],
+): Promise<void> {
+  await node.stop();
+  node.program = program;
+  await node.start('up', [...LEASE, ...flags, '--label', `host=${node.name}`]);
+  await cluster.settled();
+}
+
+/** While only the first node has the new version, what needs its level is refused, and the message names the others. */
+async function expectHeldBack(
+  cluster: TestCluster,
+  level: number,
+  newLevel: number,
+  requests: readonly (() => ReturnType<NodeApi['http']['post']>)[],
+): Promise<void> {
+  const { api } = cluster.node(0);
+  const tooOld = await Promise.all(cluster.nodes.slice(1).map(idOf));
+  expect(await read(api)).toMatchObject({ level, upgrade: { level: newLevel, tooOld, at: null } });
+  for (const request of [() => api.http.post('/v1/cluster/upgrade', {}), ...requests]) {
+    const response = await request();
+    expect(response.json()).toMatchObject({ status: 409, code: 'needsUpgrade' });
+    for (const id of tooOld) expect(response.text).toContain(id);
+  }
+}
+
+async function raiseLevel(cluster: TestCluster, level: number): Promise<void> {
+  const env = await accessTo(cluster, cluster.node(2));
+  await waitUntil('the upgrade', async () => (await runQuorate(['cluster', 'upgrade'], { env })).code === 0 || null);
+  for (const { api } of cluster.nodes) {
+    await waitUntil('every node to have the level', async () => (await read(api)).level === level || null);
+  }
+}
+
+async function expectNote({ api }: NodeProcess): Promise<void> {
+  expect((await api.http.get('/v1/notes/one')).json()).toEqual({ text: 'a' });
+}
+
+/** @param effects the job and the attempt of each run */
+function expectEachRanOnce(jobs: readonly JobView[], effects: readonly string[]): void {
+  expect(jobs.filter(({ state }) => state !== 'succeeded')).toEqual([]);
+  expect(new Set(effects).size, 'an attempt ran twice').toBe(effects.length);
+  expect(jobs.flatMap((job) => job.attempts).map(({ reason }) => reason)).not.toContain('its runner was stopped');
+  // On a very slow machine a lease may expire. Such an attempt is lost, and may have had its effect.
+  const attempts = (state: string) =>
+    jobs.flatMap((job) => job.attempts.filter((one) => one.state === state).map((one) => `${job.id} ${one.attempt}`));
+  expect(attempts('succeeded')).toHaveLength(jobs.length);
+  expect(new Set(effects).difference(new Set(attempts('lost')))).toEqual(new Set(attempts('succeeded')));
+}
+
+async function expectEqualReplicas(cluster: TestCluster, count: number): Promise<void> {
+  const [one, ...others] = await Promise.all(
+    cluster.nodes.map(async ({ api }) => {
+      const jobs: JobView[] = [];
+      for (let cursor: string | null = ''; cursor !== null;) {
+        const page = await api.jobs(`consistency=linearizable&limit=1000${cursor === '' ? '' : `&cursor=${cursor}`}`);
+        jobs.push(...page.items);
+        cursor = page.nextCursor;
+      }
+      return jobs;
+    }),
+  );
+  expect(one?.length).toBeGreaterThanOrEqual(count);
+  for (const other of others) expect(other).toEqual(one);
+}
+
+/** Members whose states differ would stop. Records that different versions wrote must not count as different. */
+async function expectEqualStates(cluster: TestCluster): Promise<void> {
+  const results = await waitUntil('the leader to compare the states of all', async () => {
+    const { text } = await (await cluster.leader()).api.http.get('/metrics');
+    const found = [...text.matchAll(/^quorate_state_comparisons_total\{result="(\w+)"\} [1-9]/gm)];
+    const results = found.map(([, result]) => result);
+    return results.includes('equal') ? results : null;
+  });
+  expect(['equal', 'incomplete']).toEqual(expect.arrayContaining(results));
+}
+
+/** Submits jobs at one node after another, each under a key, until one of them has acknowledged it. */
+function submitContinuously(cluster: TestCluster, effects: string) {
+  const acknowledged: string[] = [];
+  const stopped = new AbortController();
+  const command = ['sh', '-c', `echo "$QUORATE_JOB_ID $QUORATE_ATTEMPT" >> '${effects}'`];
+  const submitOne = async (key: string): Promise<void> => {
+    for (let tries = 0; ; tries += 1) {
+      const spec = { command, resources: { cpu: 0.01 } };
+      // A node that is being replaced has no address, or refuses the connection.
+      const answer = await Promise.resolve(cluster.node(tries % 3))
+        .then(({ api }) => api.http.post('/v1/jobs', spec, { headers: { 'idempotency-key': key } }))
+        .catch(() => null);
+      if (answer !== null && answer.status < 300) return void acknowledged.push(answer.json<JobView>().id);
+      if (answer !== null && answer.status < 500) throw new Error(`a job was refused: ${answer.text}`);
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+  };
+  const done = (async () => {
+    for (let n = 0; !stopped.signal.aborted; n += 1) {
+      await submitOne(`job-${n}`);
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+  })();
+  return {
+    async progress(): Promise<void> {
+      const before = acknowledged.length;
+      await waitUntil('more jobs to be acknowledged', () => (acknowledged.length > before + 10 ? true : null));
+    },
+    async end(): Promise<readonly JobView[]> {
+      stopped.abort();
+      await done;
+      const { api } = cluster.node(0);
+      return Promise.all(acknowledged.map((id) => api.waitFinal(id)));
+    },
+  };
+}
+
+async function accessTo(cluster: TestCluster, node: NodeProcess) {
+  return { QUORATE_URL: `http://${(await node.requireFile()).http}`, QUORATE_TOKEN: await cluster.adminToken() };
+}
 
 async function read(api: NodeApi): Promise<ClusterView> {
   return expectStatus(await api.http.get('/v1/cluster'), 200).json<ClusterView>();

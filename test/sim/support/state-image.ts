@@ -29,9 +29,9 @@ export class StateImage {
     const before: [string, Uint8Array | undefined][] = [];
     const undo = { rows: before, applied: this.applied, hash: this.hash };
     for (const record of records) {
-      const { at, not } = placeOf(record);
-      if (not !== null) this.#set(before, not, undefined);
-      this.#set(before, at, record.value === null ? undefined : encodeRecord(record.table, record.value));
+      const { key, formerKey } = placeOf(record);
+      if (formerKey !== null) this.#set(before, formerKey, undefined);
+      this.#set(before, key, record.value === null ? undefined : encodeRecord(record.table, record.value));
     }
     this.applied = applied;
     this.#undo.push(undo);

@@ -2,10 +2,15 @@ import { execFile } from 'node:child_process';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import packageJson from '../../../package.json' with { type: 'json' };
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { makeMutant, type Mutation } from '../mutant.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');
+
+export const NEXT_LEVEL = LATEST_LEVEL + 1;
+const NEXT_VERSION = `${Number.parseInt(packageJson.version, 10) + 1}.0.0`;
 
 /** Unpacks the bundled program of a release. @returns the command that starts it */
 export async function unpackRelease(release: string, folder: string): Promise<string> {
@@ -20,47 +25,43 @@ export async function unpackRelease(release: string, folder: string): Promise<st
  * of records and two endpoints that the current version does not know. @returns the command that starts it
  */
 export async function buildNextVersion(folder: string): Promise<string> {
-  await using next = await makeMutant(NEXT_VERSION, ['raft', 'src', 'node', 'scripts', 'package.json']);
+  await using next = await makeMutant(NEXT_CHANGES, ['raft', 'src', 'node', 'scripts', 'package.json']);
   for (const [path, text] of Object.entries(NEW_FILES)) await writeFile(join(next.folder, path), text);
   await run(process.execPath, [join(next.folder, 'scripts/bundle-program.ts'), folder], { cwd: next.folder });
   return join(folder, 'scripts/quorate');
 }
 
-const NEXT_VERSION: readonly Mutation[] = [
-  { file: 'package.json', find: '"version": "0.2.0"', replace: '"version": "0.3.0"' },
-  {
-    file: 'src/state/tables/cluster-level.ts',
-    find: "  { level: 2, version: '0.2.0' },\n",
-    replace: "  { level: 2, version: '0.2.0' },\n  { level: 3, version: '0.3.0' },\n",
-  },
-  {
-    file: 'src/jobs/spec.ts',
-    find: '  baseEnv: z.enum(',
-    replace: '  greeting: z.string().optional(),\n  baseEnv: z.enum(',
-  },
-  { file: 'src/jobs/spec-level.ts', find: '  network: 2,\n', replace: '  network: 2,\n  greeting: 3,\n' },
-  {
-    file: 'node/runner/launch/job-environment.ts',
-    find: 'QUORATE_JOB_ID: job,',
-    replace: 'QUORATE_JOB_ID: job, GREETING: spec.greeting ?? "none",',
-  },
-  {
-    file: 'src/state/tables/tables.ts',
-    find: '  /** Key: the project, a blank and the name. */\n',
-    replace:
-      "  readonly notes = new Table<'note', string, { readonly text: string }>('note', 'z');\n  /** Secrets. */\n",
-  },
-  {
-    file: 'src/state/commands/table.ts',
-    find: "export { submit } from './submit.ts';\n",
-    replace: "export { submit } from './submit.ts';\nexport { setNote } from './set-note.ts';\n",
-  },
-  {
-    file: 'src/api/endpoints/table.ts',
-    find: "import * as outputs from './outputs.ts';\n",
-    replace: "import * as notes from './notes.ts';\nimport * as outputs from './outputs.ts';\n",
-  },
-  { file: 'src/api/endpoints/table.ts', find: '  outputs,\n  blobs,\n', replace: '  notes,\n  outputs,\n  blobs,\n' },
+/** Adds a line after one that is in the file exactly once. */
+function addAfter(file: string, find: string, line: string): Mutation {
+  return { file, find, replace: `${find}\n${line}` };
+}
+
+const NEXT_CHANGES: readonly Mutation[] = [
+  { file: 'package.json', find: `"version": "${packageJson.version}"`, replace: `"version": "${NEXT_VERSION}"` },
+  addAfter(
+    'src/state/tables/cluster-level.ts',
+    'const LEVELS: readonly ClusterLevel[] = [',
+    `{ level: ${NEXT_LEVEL}, version: '${NEXT_VERSION}' },`,
+  ),
+  { file: 'src/jobs/spec.ts', find: '  baseEnv: z', replace: '  greeting: z.string().optional(),\n  baseEnv: z' },
+  addAfter('src/jobs/spec-level.ts', '  network: 2,', `greeting: ${NEXT_LEVEL},`),
+  addAfter('node/runner/launch/job-environment.ts', 'QUORATE_JOB_ID: job,', "GREETING: spec.greeting ?? 'none',"),
+  addAfter(
+    'src/state/tables/tables.ts',
+    'export class Tables {',
+    `readonly notes = new Table<'note', string, { readonly text: string }>('note', { level: ${NEXT_LEVEL} });`,
+  ),
+  addAfter(
+    'src/state/commands/table.ts',
+    "export { submit } from './submit.ts';",
+    "export { setNote } from './set-note.ts';",
+  ),
+  addAfter(
+    'src/api/endpoints/table.ts',
+    "import * as outputs from './outputs.ts';",
+    "import * as notes from './notes.ts';",
+  ),
+  addAfter('src/api/endpoints/table.ts', '  outputs,', 'notes,'),
 ];
 
 const NEW_FILES: Readonly<Record<string, string>> = {
@@ -70,7 +71,7 @@ import { DONE } from '../checks/command-result.ts';
 import { fieldsOf } from './definition.ts';
 export const setNote = {
   kind: 'setNote',
-  level: 3,
+  level: ${NEXT_LEVEL},
   isValid: fieldsOf({ name: isName, text: isName }),
   scope: 'jobs:write',
   system: 'mayNot',

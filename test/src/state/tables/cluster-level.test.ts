@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import packageJson from '../../../../package.json' with { type: 'json' };
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { loadRecord } from '../../../../src/state/loading.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
+import RELEASES from '../../../releases/releases.json' with { type: 'json' };
 import { assign, ended, ending, LOCAL, submit, TestReplica } from '../../builders.ts';
 
 const old = { kind: 'announceNode', node: 'old' as NodeId, addresses: [], http: null, version: '0.1.0' } as const;
@@ -14,11 +16,21 @@ describe('the level of a version', () => {
     ['0.1.9', 1],
     ['0.2.0', 2],
     ['0.2.0-rc.1', 2],
+    ['0.2.9', 2],
+    ['0.3.0', 3],
     ['0.10.0', LATEST_LEVEL],
     ['12.0', LATEST_LEVEL],
     ['unknown', 1],
     ['', 1],
   ])('%j is %i', (version, level) => {
+    expect(levelOfVersion(version)).toBe(level);
+  });
+
+  it('is the latest for this program', () => {
+    expect(levelOfVersion(packageJson.version)).toBe(LATEST_LEVEL);
+  });
+
+  it.each(RELEASES)('stays $level for release $version', ({ version, level }) => {
     expect(levelOfVersion(version)).toBe(level);
   });
 });

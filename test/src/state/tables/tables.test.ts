@@ -1,34 +1,85 @@
-import { expect, it } from 'vitest';
-import { TABLE_LETTERS } from '../../../../src/state/tables/tables.ts';
+import { describe, expect, it } from 'vitest';
+import { AssertionError } from '../../../../src/base/errors.ts';
+import { ChangeSet } from '../../../../src/state/tables/change-set.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
+import { Table } from '../../../../src/state/tables/table.ts';
+import { prefixesOf, type StateTable, TABLE_PREFIXES } from '../../../../src/state/tables/tables.ts';
+import { TestReplica } from '../../builders.ts';
 
-/** The letter of final jobs (state-keys.ts in node/server/storage). */
-const FINAL_JOBS = 'f';
-
-it('gives each table a letter of its own in the state database', () => {
-  const letters = [...Object.values(TABLE_LETTERS), FINAL_JOBS];
-  const taken = letters.filter((letter, i) => letters.indexOf(letter) !== i);
-  expect(taken, 'letters that two tables have').toEqual([]);
-  for (const letter of letters) expect(letter).toMatch(/^[a-z]$/);
+it('keeps the prefixes that are stored in the databases of clusters', () => {
+  expect(TABLE_PREFIXES).toMatchObject({
+    contentName: 'a',
+    invocation: 'b',
+    cluster: 'c',
+    identityProvider: 'd',
+    log: 'e',
+    group: 'g',
+    storedBytes: 'h',
+    idempotency: 'i',
+    job: 'j',
+    secret: 'k',
+    signingKey: 'l',
+    gitlab: 'm',
+    node: 'n',
+    joinToken: 'o',
+    proposer: 'p',
+    queue: 'q',
+    runner: 'r',
+    schedule: 's',
+    token: 't',
+    followUp: 'u',
+    revived: 'v',
+    project: 'w',
+    removed: 'x',
+    exchange: 'y',
+    audit: 'z',
+  });
 });
 
-it('keeps the letters of the tables, which stand in the databases of clusters', () => {
-  expect(TABLE_LETTERS).toMatchObject({
-    cluster: 'c',
-    job: 'j',
-    runner: 'r',
-    node: 'n',
-    token: 't',
-    joinToken: 'o',
-    idempotency: 'i',
-    proposer: 'p',
-    revived: 'v',
-    removed: 'x',
-    group: 'g',
-    followUp: 'u',
-    queue: 'q',
-    schedule: 's',
-    secret: 'k',
-    log: 'e',
-    invocation: 'b',
+describe('a new table', () => {
+  it('has its name as its prefix', () => {
+    expect(prefixesOf([new Table('note', { level: 3 }), new Table('noteLink2', { level: 3 })])).toEqual({
+      note: '{note}',
+      noteLink2: '{noteLink2}',
+    });
+  });
+
+  it.each(['', 'Note', '2note', 'my-note', 'my note', 'note}', 'größe', 'n'.repeat(33)])(
+    'cannot be named %j',
+    (name) => {
+      expect(() => new Table(name, { level: 3 })).toThrow(/camel case/);
+    },
+  );
+
+  it.each([1, 2, LATEST_LEVEL + 1])('cannot have level %i', (level) => {
+    expect(() => new Table('note', { level })).toThrow(/known level/);
+  });
+
+  it.each(['', 'A', '{', 'ab'])('cannot have the letter %j', (letter) => {
+    expect(() => new Table('note', { letter })).toThrow(/one letter/);
+  });
+
+  it.each([
+    ['the name of another', new Table('secret', { level: 3 }), /name secret/],
+    ['a reserved name', new Table('claim', { level: 3 }), /name claim/],
+    ['the letter of another', new Table('note', { letter: 'k' }), /prefix k/],
+    ['the letter of final jobs', new Table('note', { letter: 'f' }), /prefix f/],
+  ])('cannot have %s', (_, table, message) => {
+    expect(() => prefixesOf([new Table('secret', { letter: 'k' }), table])).toThrow(message);
+  });
+
+  it('is written only from its level on', () => {
+    const notes = new Table<StateTable, string, string>('note' as StateTable, { level: 3 });
+    const replica = TestReplica.founded();
+    const put = (value: string | null) => new ChangeSet(replica.state, { at: 0, index: 9 }).put(notes, 'a', value);
+
+    replica.system({ kind: 'raiseLevel', level: 2 });
+    expect(() => put('text')).toThrow(AssertionError);
+    expect(() => put(null)).toThrow(AssertionError);
+    expect(notes.size).toBe(0);
+
+    replica.system({ kind: 'raiseLevel', level: 3 });
+    put('text');
+    expect(notes.get('a')).toBe('text');
   });
 });
