@@ -5,7 +5,7 @@ import { LIMITS } from '../base/limits.ts';
 import { formatConstraint } from '../resources/constraint.ts';
 import { add, amountOf, fits, PLENTY, type Resources, subtract, ZERO } from '../resources/resources.ts';
 import type { Allocation } from '../state/tables/state.ts';
-import { compareClaims, roomBehindClaims, unclaimed } from '../state/placement/claims.ts';
+import { compareClaims, roomAfterClaims, unclaimed } from '../state/placement/claims.ts';
 import { accepts, hasRoom, takesJobs, type Wanted } from '../matching/feasibility.ts';
 import type { LoadOf } from './measured-load.ts';
 import { COMPARE_ALL_UP_TO, costAt, pickBest, PROBES, type Random, type Offer } from './rank.ts';
@@ -112,7 +112,7 @@ export class Offers {
     for (const [at, claims] of this.#claims) {
       const { record } = this.#allocations[at] as Allocation;
       const { free, attempts } = this.#offer(at);
-      const offer = { free: roomBehindClaims(free, claims, job), attempts };
+      const offer = { free: roomAfterClaims(free, claims, job), attempts };
       if (accepts(record, job.plan) && hasRoom(offer, job.plan)) return this.#place(at, job.plan.demand);
     }
     return null;
@@ -132,7 +132,7 @@ export class Offers {
     const at = this.#claimOf(job);
     if (at === null) return null;
     const { free, attempts } = this.#offer(at);
-    const room = roomBehindClaims(free, this.#claims.get(at) ?? [], job);
+    const room = roomAfterClaims(free, this.#claims.get(at) ?? [], job);
     if (!hasRoom({ free: room, attempts }, job.plan)) return null;
     this.dropClaim(job);
     return this.#place(at, job.plan.demand);
@@ -160,7 +160,7 @@ export class Offers {
   roomFor(allocation: Allocation, job: QueuedJob): Resources | null {
     const at = this.#positionOf(allocation);
     if (at === undefined) return null;
-    return roomBehindClaims(this.#offer(at).free, this.#claims.get(at) ?? [], job);
+    return roomAfterClaims(this.#offer(at).free, this.#claims.get(at) ?? [], job);
   }
 
   /** Records a preemption: `freed` will be freed on the runner, for a job that needs `taken`. */

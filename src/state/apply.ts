@@ -10,8 +10,8 @@ import type { EntryPayload, Proposal } from './proposal.ts';
 import { type Command, definitionOf, neededLevel } from './commands/command.ts';
 import type { CommandDefinition } from './commands/definition.ts';
 import { carryOutFollowUps } from './jobs/follow-ups.ts';
-import { type Asker, identify, NOT_OWN, permit } from './access/permissions.ts';
-import { judgeRepeat, noteApplied, repeatedResults } from './repeats.ts';
+import { type Caller, identify, NOT_OWN, permit } from './access/permissions.ts';
+import { classifyProposal, noteApplied, repeatedResults } from './repeats.ts';
 import { startBuffered } from './commands/schedule-firings.ts';
 import type { ClusterState } from './tables/state.ts';
 import type { StateRecord } from './tables/tables.ts';
@@ -71,20 +71,20 @@ function applyProposal(changes: ChangeSet, proposal: Proposal): readonly Command
   const { state, now } = changes;
   const { origin, sequence, principal, commands } = proposal;
   const record = state.proposers.get(origin);
-  const verdict = judgeRepeat(record, sequence);
-  if (verdict === 'forgotten') return null;
-  const asker = identify(state, principal, now.at);
-  if (verdict === 'repeated') return 'code' in asker ? null : repeatedResults(state, commands, asker);
-  const results = 'code' in asker ? commands.map(() => asker) : applyCommands(changes, proposal, asker);
+  const status = classifyProposal(record, sequence);
+  if (status === 'forgotten') return null;
+  const caller = identify(state, principal, now.at);
+  if (status === 'repeated') return 'code' in caller ? null : repeatedResults(state, commands, caller);
+  const results = 'code' in caller ? commands.map(() => caller) : applyCommands(changes, proposal, caller);
   const outcome = results.every(({ ok }) => ok) ? 'taken' : 'refusing';
   changes.put(state.proposers, origin, noteApplied(record, sequence, outcome, now.index));
   return results;
 }
 
-function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, asker: Asker): CommandResult[] {
+function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, caller: Caller): CommandResult[] {
   const { state } = changes;
   const hadCluster = state.cluster !== null;
-  const by = auditedPrincipal(asker, principal);
+  const by = auditedPrincipal(caller, principal);
   return commands.map((command) => {
     const definition = definitionOf(command);
     if (definition === null) expectNotNewer(state, command);
@@ -93,12 +93,12 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, as
     }
     const founding = !hadCluster && state.cluster !== null ? 'founding' : 'founded';
     const refusal =
-      permit(state, asker, definition, command, founding) ??
-      permitOwn(state, asker, definition, command) ??
+      permit(state, caller, definition, command, founding) ??
+      permitOwn(state, caller, definition, command) ??
       refuseBelow(neededLevel(command), state);
     if (refusal !== null) return refusal;
-    const described = describeCommand(state, definition, command, asker);
-    const result = definition.apply(changes, command, asker);
+    const described = describeCommand(state, definition, command, caller);
+    const result = definition.apply(changes, command, caller);
     if (described !== null) noteCommand(changes, by, described, result);
     return result;
   });
@@ -118,10 +118,10 @@ function expectNotNewer(state: ClusterState, command: Command): void {
 /** A job may do with its own token only what the definition of the command allows it. */
 function permitOwn(
   state: ClusterState,
-  asker: Asker,
+  caller: Caller,
   { permitJob }: CommandDefinition<Command>,
   command: Command,
 ): Refusal | null {
-  if (asker.kind !== 'job') return null;
-  return permitJob === undefined ? NOT_OWN : permitJob(state, asker, command);
+  if (caller.kind !== 'job') return null;
+  return permitJob === undefined ? NOT_OWN : permitJob(state, caller, command);
 }

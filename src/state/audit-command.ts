@@ -7,17 +7,17 @@ import { levelOf } from './tables/cluster-level.ts';
 import type { CommandResult } from './checks/command-result.ts';
 import type { Command } from './commands/command.ts';
 import type { AuditedCommand, CommandDefinition } from './commands/definition.ts';
-import type { Asker } from './access/permissions.ts';
+import type { Caller } from './access/permissions.ts';
 import type { ClusterState } from './tables/state.ts';
 
 /** Longer than any address. */
 const ADDRESS_LENGTH = 128;
 
 /** Whom a proposal is from, as the audit log names them. */
-export function auditedPrincipal(asker: Asker, { address }: Principal): AuditedPrincipal {
+export function auditedPrincipal(caller: Caller, { address }: Principal): AuditedPrincipal {
   return {
-    principal: asker.id,
-    token: 'token' in asker ? asker.token : null,
+    principal: caller.id,
+    token: 'token' in caller ? caller.token : null,
     // Malformed proposals in the log may have anything in its place.
     address: typeof address === 'string' ? address.slice(0, ADDRESS_LENGTH) : null,
   };
@@ -37,10 +37,10 @@ export function describeCommand(
   state: ClusterState,
   { audit, projectsOf, scope }: CommandDefinition<Command>,
   command: Command,
-  asker: Asker,
+  caller: Caller,
 ): DescribedCommand | null {
   const audited = audit?.(command, state) ?? null;
-  if (audited === null || (asker.kind === 'system' && audited.principal === undefined)) return null;
+  if (audited === null || (caller.kind === 'system' && audited.principal === undefined)) return null;
   const { chain = chainOf(scope) } = audited;
   return { audited, chain, project: projectsOf?.(state, command)[0] ?? null };
 }

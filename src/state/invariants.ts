@@ -80,7 +80,7 @@ function checkRelations(state: ClusterState): void {
     assert(semaphore.inside === (inside.get(semaphore) ?? 0), 'a semaphore counts the jobs that hold a permit');
     assert(semaphore.inside <= semaphore.capacity, 'a semaphore never exceeds its capacity');
     const next = semaphore.next();
-    assert(next === null || isCondemned(state, next), 'no job waits for a semaphore with a free permit');
+    assert(next === null || willBeCancelled(state, next), 'no job waits for a semaphore with a free permit');
     assert(!semaphore.isIdle, 'an idle semaphore is not stored');
   }
   for (const group of groups.values()) {
@@ -131,14 +131,14 @@ function cancellationOf({ groups }: ClusterState, job: UnfinishedJob) {
 }
 
 /** Whether the follow-up of its group will cancel the job. */
-function isCondemned(state: ClusterState, job: UnfinishedJob): boolean {
+function willBeCancelled(state: ClusterState, job: UnfinishedJob): boolean {
   return cancellationOf(state, job) !== null && state.followUps.has(followUpKey('members', job.plan.group as GroupId));
 }
 
 function checkJob(state: ClusterState, job: UnfinishedJob): void {
   assert(!('finalAt' in job), 'no final job is in the heap');
   assert(
-    job.state !== 'queued' || cancellationOf(state, job) === null || isCondemned(state, job),
+    job.state !== 'queued' || cancellationOf(state, job) === null || willBeCancelled(state, job),
     'no job of a cancelled group is queued any more',
   );
   assert(

@@ -1,7 +1,7 @@
 import { type CommandResult, DONE } from './checks/command-result.ts';
 import { type Command, definitionOf } from './commands/command.ts';
 import { hasNumber, withNumber } from './jobs/number-ranges.ts';
-import type { Asker } from './access/permissions.ts';
+import type { Caller } from './access/permissions.ts';
 import type { ProposerRecord } from './tables/records.ts';
 import type { ClusterState } from './tables/state.ts';
 
@@ -21,9 +21,9 @@ const MAX_REFUSING = 256;
 const NOTHING: ProposerRecord = { floor: 0, applied: [], refusing: [], refusingFloor: 0, index: 0 };
 
 /** `forgotten`: the proposal has no effect, and its result is no longer known. */
-export type Verdict = 'new' | 'repeated' | 'forgotten';
+export type ProposalStatus = 'new' | 'repeated' | 'forgotten';
 
-export function judgeRepeat(record: ProposerRecord | undefined, sequence: number): Verdict {
+export function classifyProposal(record: ProposerRecord | undefined, sequence: number): ProposalStatus {
   if (record === undefined) return 'new';
   if (sequence <= record.floor) return 'forgotten';
   if (!hasNumber(record.applied, sequence)) return 'new';
@@ -53,7 +53,7 @@ export function noteApplied(
  * The results of the first of two equal proposals, of which no command was refused.
  * @returns null when they are no longer known
  */
-export function repeatedResults(state: ClusterState, commands: readonly Command[], by: Asker): CommandResult[] | null {
+export function repeatedResults(state: ClusterState, commands: readonly Command[], by: Caller): CommandResult[] | null {
   const results: CommandResult[] = [];
   for (const command of commands) {
     const repeat = definitionOf(command)?.repeat;

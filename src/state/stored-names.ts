@@ -23,7 +23,6 @@ const STORED_KINDS: Readonly<Record<string, string>> = {
   forkCluster: 'refoundCluster',
 };
 
-/** The messages of `apply` contain stored names, because replicas of all versions must return the same results. */
 export function storedKind(kind: string): string {
   return STORED_KINDS[kind] ?? kind;
 }

@@ -117,7 +117,7 @@ export class Purger {
       tenure.kept = await replica.applier.read((store) => store.countFinal());
       tenure.countedAt = this.#parts.clock.reached();
     }
-    const first = await replica.applier.read((store) => store.firstToGo(batch + 1));
+    const first = await replica.applier.read((store) => store.firstToExpire(batch + 1));
     if (tenure !== this.#tenure) return Infinity;
     const due = toPurge(first, { now: this.#parts.clock.reached(), surplus: tenure.kept - finalJobs }).slice(0, batch);
     if (due.length > 0) throwIfRefused(await replica.propose(SYSTEM, [await this.#purgeCommand(due)]));

@@ -1,5 +1,5 @@
 import type { Job } from '../../../src/jobs/job.ts';
-import { copiedLogKey, logKey } from '../../../src/state/jobs/log-key.ts';
+import { copiedLogKey, logKey } from '../../../src/state/tables/log-key.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import type { StateDatabase } from './state-database.ts';
 import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';

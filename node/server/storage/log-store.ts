@@ -62,11 +62,11 @@ export async function openLogStore(folder: string, options: Partial<LogStoreOpti
     return createLogStore({ database, voteFile, log: loaded }, { ...DEFAULTS, ...options });
   } catch (error) {
     await database?.close();
-    throw withWayBack(storageError(error, `opening the log in ${folder}`));
+    throw withRejoinAdvice(storageError(error, `opening the log in ${folder}`));
   }
 }
 
-function withWayBack(error: Error): Error {
+function withRejoinAdvice(error: Error): Error {
   if (!(error instanceof Fault) || error.code !== 'corrupt') return error;
   const way =
     'This node must not vote, because it may have lost votes or acknowledged entries. `quorate rejoin` moves its log ' +

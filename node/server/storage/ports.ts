@@ -71,7 +71,7 @@ export interface StateStore {
   /** The IDs of live jobs, in the same order and in batches. The jobs themselves are in memory. */
   liveJobIds(before: string | null): AsyncIterable<readonly JobId[]>;
   /** Returns the final jobs whose retention time ends first, in that order. */
-  firstToGo(limit: number): Promise<readonly KeptJob[]>;
+  firstToExpire(limit: number): Promise<readonly KeptJob[]>;
   /** Counts final jobs by reading all their index rows in steps, at some hundred thousand per second. */
   countFinal(): Promise<number>;
   /** Makes everything written so far durable. */

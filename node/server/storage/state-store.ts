@@ -57,11 +57,11 @@ export async function openStateStore(parent: string, logBegin: Index = 0, ensure
     await removeOtherStates(parent, live);
     return await openStateFolder(join(parent, live), ensureRoom);
   } catch (error) {
-    throw withWayBack(storageError(error, `opening the state in ${parent}`));
+    throw withRejoinAdvice(storageError(error, `opening the state in ${parent}`));
   }
 }
 
-function withWayBack(error: Error): Error {
+function withRejoinAdvice(error: Error): Error {
   if (!(error instanceof Fault) || error.code !== 'corrupt') return error;
   const way =
     '`quorate rejoin` moves it away, so that this node can join again as a new node and fetch the state from the others.';
@@ -234,7 +234,7 @@ function createStateStore(
       await settled();
       yield* liveJobIds(database, before);
     },
-    async firstToGo(limit) {
+    async firstToExpire(limit) {
       await settled();
       const rows: KeptJob[] = [];
       for await (const row of readRows(database, { ...KEPT_UNTIL_ROWS, step: FIRST_STEP })) {

@@ -8,12 +8,11 @@ import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { storedKind } from '../stored-names.ts';
 
 /**
  * Who proposes, as the replicated state knows them. Of what the proposal says about them, only the token's id counts.
  */
-export type Asker =
+export type Caller =
   | {
       readonly kind: 'token' | 'local';
       readonly id: string;
@@ -24,11 +23,11 @@ export type Asker =
       /** Null: it does not expire. */
       readonly until: Timestamp | null;
     }
-  | JobAsker
+  | JobCaller
   | { readonly kind: 'system'; readonly id: 'system' };
 
 /** A job that uses the token in its environment. */
-export interface JobAsker {
+export interface JobCaller {
   readonly kind: 'job';
   readonly id: string;
   readonly scopes: readonly Scope[];
@@ -48,11 +47,11 @@ export interface ProposalRule<Command = never> {
    * of them. What does not exist has none. Absent: the command concerns the whole cluster.
    */
   readonly projectsOf?: (state: ClusterState, command: Command) => readonly string[];
-  /** Whether the asker may do it without the scope. Absent: never. */
-  readonly permitAnyway?: (state: ClusterState, command: Command, asker: Asker) => boolean;
+  /** Whether the caller may do it without the scope. Absent: never. */
+  readonly permitAnyway?: (state: ClusterState, command: Command, caller: Caller) => boolean;
 }
 
-export function identify(state: ClusterState, principal: Principal, at: Timestamp): Asker | Refusal {
+export function identify(state: ClusterState, principal: Principal, at: Timestamp): Caller | Refusal {
   switch (principal.kind) {
     case 'system':
       return { kind: 'system', id: 'system' };
@@ -68,7 +67,7 @@ export function identify(state: ClusterState, principal: Principal, at: Timestam
   }
 }
 
-function identifyToken(state: ClusterState, principal: Principal, at: Timestamp): Asker | Refusal {
+function identifyToken(state: ClusterState, principal: Principal, at: Timestamp): Caller | Refusal {
   const token = principal.token === null ? undefined : state.tokens.get(principal.token);
   if (token === undefined) return refuse('unauthenticated', 'the token is not known to this cluster');
   if (token.expiresAt !== null && token.expiresAt <= at) return refuse('tokenExpired', 'the token has expired');
@@ -77,7 +76,7 @@ function identifyToken(state: ClusterState, principal: Principal, at: Timestamp)
 }
 
 /** Only the current attempt: its token ends with it. */
-function identifyJob({ jobs }: ClusterState, { job: attempt }: Principal): Asker | Refusal {
+function identifyJob({ jobs }: ClusterState, { job: attempt }: Principal): Caller | Refusal {
   const job = attempt === undefined ? undefined : jobs.get(attempt.id);
   const isLive = job?.state === 'assigned' || job?.state === 'running';
   if (!isLive || job.current.attempt !== attempt?.attempt) {
@@ -91,71 +90,71 @@ export const NOT_OWN = refuse('forbidden', 'a job may do this only with its own 
 /** @param founding whether the proposal with the command has created the cluster */
 export function permit<Command>(
   state: ClusterState,
-  asker: Asker,
+  caller: Caller,
   rule: ProposalRule<Command>,
   command: Command,
   founding: 'founding' | 'founded',
 ): Refusal | null {
   const { kind, scope, system } = rule;
-  if (asker.kind === 'system') {
+  if (caller.kind === 'system') {
     const isFirst = system === 'founding' && (founding === 'founding' || state.tokens.size === 0);
-    return system === 'may' || isFirst ? null : refuse('forbidden', `${storedKind(kind)} needs a principal`);
+    return system === 'may' || isFirst ? null : refuse('forbidden', `only a client may propose ${kind}`);
   }
-  if (scope === null) return refuse('forbidden', `${storedKind(kind)} is for the cluster itself`);
-  if (allows(asker.scopes, scope) || rule.permitAnyway?.(state, command, asker) === true) return null;
-  return permitInProjects(state, asker, { ...rule, scope }, command);
+  if (scope === null) return refuse('forbidden', `only the cluster itself may propose ${kind}`);
+  if (allows(caller.scopes, scope) || rule.permitAnyway?.(state, command, caller) === true) return null;
+  return permitInProjects(state, caller, { ...rule, scope }, command);
 }
 
 function permitInProjects<Command>(
   state: ClusterState,
-  asker: Exclude<Asker, { readonly kind: 'system' }>,
+  caller: Exclude<Caller, { readonly kind: 'system' }>,
   { scope, projectsOf }: ProposalRule<Command> & { readonly scope: Scope },
   command: Command,
 ): Refusal | null {
   const needed = refuse('forbidden', `this needs the scope ${scope}`);
-  if (asker.kind !== 'token' || asker.grants === undefined || asker.grants.length === 0) return needed;
+  if (caller.kind !== 'token' || caller.grants === undefined || caller.grants.length === 0) return needed;
   if (projectsOf === undefined) return refuse('forbidden', `this needs the scope ${scope} in the whole cluster`);
-  const missing = projectsOf(state, command).find((project) => !allowsIn(asker, scope, project));
+  const missing = projectsOf(state, command).find((project) => !allowsIn(caller, scope, project));
   if (missing === undefined) return null;
-  return refuse('forbidden', `this needs the scope ${scope} in ${describeProject(asker, missing)}`);
+  return refuse('forbidden', `this needs the scope ${scope} in ${describeProject(caller, missing)}`);
 }
 
 /** Only callers who may see a project get its name. */
-function describeProject(asker: Rights, project: string): string {
-  if (isVisibleTo(asker, project)) return `the project ${project}`;
+function describeProject(caller: Rights, project: string): string {
+  if (isVisibleTo(caller, project)) return `the project ${project}`;
   return project === DEFAULT_NAME ? 'the project default, which is meant when none is named' : 'that project';
 }
 
 /** Whether it is a token with rights only in some projects. */
-export function isLimited(asker: Asker): boolean {
-  return asker.kind === 'token' && (asker.grants ?? []).length > 0 && !allows(asker.scopes, 'jobs:read');
+export function isLimited(caller: Caller): boolean {
+  return caller.kind === 'token' && (caller.grants ?? []).length > 0 && !allows(caller.scopes, 'jobs:read');
 }
 
-/** Whether the asker has the scope in a project. What a job may do is decided elsewhere. */
-export function mayIn(asker: Asker, scope: Scope, project: string): boolean {
-  return asker.kind !== 'token' || allowsIn(asker, scope, project);
+/** Whether the caller has the scope in a project. What a job may do is decided elsewhere. */
+export function mayIn(caller: Caller, scope: Scope, project: string): boolean {
+  return caller.kind !== 'token' || allowsIn(caller, scope, project);
 }
 
-/** Whether the asker may learn that a project is in use. */
-export function mayKnow(asker: Asker, project: string): boolean {
-  return asker.kind !== 'token' || isVisibleTo(asker, project);
+/** Whether the caller may learn that a project is in use. */
+export function mayKnow(caller: Caller, project: string): boolean {
+  return caller.kind !== 'token' || isVisibleTo(caller, project);
 }
 
 /** A token can create only tokens with scopes that it has itself, and none that outlives it. */
 export function permitDelegation(
-  asker: Asker,
+  caller: Caller,
   { scopes, grants = [], expiresAt }: Pick<TokenRecord, 'scopes' | 'grants' | 'expiresAt'>,
 ): Refusal | null {
-  if (asker.kind === 'system') return null;
+  if (caller.kind === 'system') return null;
   for (const grant of grants) {
-    const scope = scopeNotHeld(asker, grant);
+    const scope = scopeNotHeld(caller, grant);
     if (scope === null) continue;
     const where = `in the project ${grant.projects.join(', ')}`;
     return refuse('forbidden', `this needs the scope ${scope} ${where}, with the same limits or wider ones`, 'grants');
   }
-  const missing = scopes.find((scope) => !allows(asker.scopes, scope));
+  const missing = scopes.find((scope) => !allows(caller.scopes, scope));
   if (missing !== undefined) return refuse('forbidden', `the scope ${missing} is not yours to give`, 'scopes');
-  if (asker.until !== null && (expiresAt === null || expiresAt > asker.until)) {
+  if (caller.until !== null && (expiresAt === null || expiresAt > caller.until)) {
     return refuse('forbidden', 'a token must not outlive the one that makes it', 'ttl');
   }
   return null;

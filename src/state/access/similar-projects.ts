@@ -1,7 +1,7 @@
 import type { Grant } from '../../access/grants.ts';
 import { projectAbove } from '../../projects/project-settings.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { type Asker, mayKnow } from './permissions.ts';
+import { type Caller, mayKnow } from './permissions.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { ClusterState } from '../tables/state.ts';
  * already stay possible.
  * @param names names of projects, or patterns such as `team-a/*`
  */
-export function refuseSimilarProjects(state: ClusterState, asker: Asker, names: readonly string[]): Refusal | null {
+export function refuseSimilarProjects(state: ClusterState, caller: Caller, names: readonly string[]): Refusal | null {
   const known = new Set([...namesOfAdministrators(state)].flatMap(withProjectsAbove));
   const byLowerCase = Map.groupBy(known, (name) => name.toLowerCase());
   for (const pattern of names) {
@@ -19,7 +19,7 @@ export function refuseSimilarProjects(state: ClusterState, asker: Asker, names: 
     if (unknown === undefined) continue;
     const similar = byLowerCase.get(unknown.toLowerCase()) ?? [];
     // The order in which names are found depends on when a replica was started.
-    const [first] = similar.filter((one) => mayKnow(asker, one)).toSorted();
+    const [first] = similar.filter((one) => mayKnow(caller, one)).toSorted();
     if (first === undefined) continue;
     return refuse('conflict', `there is a project ${first}: ${unknown} differs from it only in upper and lower case`);
   }

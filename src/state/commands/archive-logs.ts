@@ -11,7 +11,7 @@ import {
   shape,
 } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { copiedLogKey, logKey } from '../jobs/log-key.ts';
+import { copiedLogKey, logKey } from '../tables/log-key.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Logs of attempts that have ended lie in this blob now, one after the other. */

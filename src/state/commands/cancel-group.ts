@@ -17,7 +17,7 @@ export const cancelGroup: CommandDefinition<CancelGroupCommand> = {
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: projectsOfGroup,
-  permitJob: (state, asker, { id }) => permitOwnGroup(state, asker, id),
+  permitJob: (state, caller, { id }) => permitOwnGroup(state, caller, id),
   audit: ({ id }) => ({ action: 'cancelGroup', kind: 'group', objects: [id] }),
   apply(changes, { id }, { id: by }) {
     const group = findGroup(changes.state, id);

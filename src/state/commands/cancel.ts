@@ -6,7 +6,7 @@ import { isId, oneOf } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { findJob, isJob } from '../jobs/job-steps.ts';
-import { type Asker, NOT_OWN } from '../access/permissions.ts';
+import { type Caller, NOT_OWN } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CancelCommand {
@@ -21,13 +21,13 @@ export const cancel: CommandDefinition<CancelCommand> = {
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: projectsOfJob,
-  permitJob: ({ jobs }, asker, { job }) => (jobs.get(job)?.plan.parent === asker.job.id ? null : NOT_OWN),
+  permitJob: ({ jobs }, caller, { job }) => (jobs.get(job)?.plan.parent === caller.job.id ? null : NOT_OWN),
   audit: ({ job }) => ({ action: 'cancelJob', kind: 'job', objects: [job] }),
   apply: cancelJobAndChildren,
 };
 
 /** The children of a job are cancelled with it, also when it is final already. */
-function cancelJobAndChildren(changes: ChangeSet, { job: id, mode }: CancelCommand, { id: by }: Asker): CommandResult {
+function cancelJobAndChildren(changes: ChangeSet, { job: id, mode }: CancelCommand, { id: by }: Caller): CommandResult {
   const { relations } = changes.state;
   const job = findJob(changes, id);
   if (!isJob(job) && (mode === 'queued' || relations.childrenOf(id).size === 0)) return job;

@@ -23,7 +23,7 @@ import {
   textOf,
 } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { refuseFullStorage } from '../placement/storage-limits.ts';
+import { refuseFullStorage } from '../admission/storage-limits.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -80,9 +80,9 @@ export const changeNames: CommandDefinition<ChangeNamesCommand> = {
     const objects = named.map(({ space, name }) => `${space}/${name}`);
     return { action: set.length > 0 ? 'setName' : 'deleteName', kind: 'name', objects };
   },
-  apply(changes, { set, deleted, needed = [], owner }, asker) {
+  apply(changes, { set, deleted, needed = [], owner }, caller) {
     const { now, state } = changes;
-    const forbidden = asker.kind === 'system' ? null : permitNames(asker, [...set, ...deleted]);
+    const forbidden = caller.kind === 'system' ? null : permitNames(caller, [...set, ...deleted]);
     if (forbidden !== null) return forbidden;
     const tooLarge = set.find(({ space, bytes }) => space === CACHE_SPACE && bytes > LIMITS.cacheBytes);
     if (tooLarge !== undefined) {
@@ -102,7 +102,7 @@ export const changeNames: CommandDefinition<ChangeNamesCommand> = {
       const key = nameKey({ space, project, name });
       const known = state.names.get(key);
       existed &&= known !== undefined;
-      const by = asker.kind === 'system' ? (owner ?? asker.id) : asker.id;
+      const by = caller.kind === 'system' ? (owner ?? caller.id) : caller.id;
       const times = { createdAt: known?.createdAt ?? now.at, changedAt: now.at, usedAt: now.at };
       const what = { digest, content, parts, bytes, attributes, ttlMs };
       changes.put(state.names, key, { space, project, name, ...what, owner: by, ...times });

@@ -17,7 +17,7 @@ export const closeGroup: CommandDefinition<CloseGroupCommand> = {
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: projectsOfGroup,
-  permitJob: (state, asker, { id }) => permitOwnGroup(state, asker, id),
+  permitJob: (state, caller, { id }) => permitOwnGroup(state, caller, id),
   audit: ({ id }) => ({ action: 'closeGroup', kind: 'group', objects: [id] }),
   apply(changes, { id }) {
     const group = findGroup(changes.state, id);

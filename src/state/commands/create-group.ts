@@ -7,7 +7,7 @@ import { type ChecksOf, isName, isNewGroupId, oneOf, optional, orNull, positiveU
 import type { CommandResult } from '../checks/command-result.ts';
 import { isLabels } from '../checks/field-checks.ts';
 import { type Idempotency, isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../jobs/idempotency.ts';
-import type { Asker } from '../access/permissions.ts';
+import type { Caller } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CreateGroupCommand {
@@ -45,7 +45,7 @@ export const createGroup: CommandDefinition<CreateGroupCommand> = {
   repeat: (state, { id, idempotency = null }, by) => repeatedRequest(state, idempotency, by, { group: id }),
 };
 
-function create(changes: ChangeSet, command: CreateGroupCommand, by: Asker): CommandResult {
+function create(changes: ChangeSet, command: CreateGroupCommand, by: Caller): CommandResult {
   const { id, spec, idempotency = null } = command;
   const { groups } = changes.state;
   const known = knownRequest(changes.state, idempotency, by, 'group');

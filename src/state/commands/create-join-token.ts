@@ -27,10 +27,10 @@ export const createJoinToken: CommandDefinition<CreateJoinTokenCommand> = {
   scope: 'cluster:write',
   system: 'founding',
   audit: ({ id }) => ({ action: 'createJoinToken', kind: 'joinToken', objects: [id] }),
-  apply(changes, { id, hash, uses, expiresAt }, asker) {
+  apply(changes, { id, hash, uses, expiresAt }, caller) {
     const { joinTokens } = changes.state;
     const isLimited = levelOf(changes.state) >= LIMITED_BY_CREATOR;
-    const refusal = isLimited ? permitDelegation(asker, { scopes: [], expiresAt }) : null;
+    const refusal = isLimited ? permitDelegation(caller, { scopes: [], expiresAt }) : null;
     if (refusal !== null) return refusal;
     const known = joinTokens.get(id);
     if (known !== undefined) return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is taken');
@@ -39,7 +39,7 @@ export const createJoinToken: CommandDefinition<CreateJoinTokenCommand> = {
     if (joinTokens.size >= LIMITS.tokens) {
       return refuse('tooManyRequests', `the cluster has ${LIMITS.tokens} join tokens (tokens)`);
     }
-    const origin = isLimited && asker.kind === 'token' && asker.token !== null ? { createdWith: asker.token } : {};
+    const origin = isLimited && caller.kind === 'token' && caller.token !== null ? { createdWith: caller.token } : {};
     changes.put(joinTokens, id, { id, hash, uses, usedBy: [], ...origin, expiresAt });
     return DONE;
   },

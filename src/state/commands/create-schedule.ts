@@ -1,4 +1,4 @@
-import { limitJob } from '../jobs/limited-jobs.ts';
+import { limitJob } from '../admission/limited-jobs.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { mayIn } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
@@ -26,23 +26,23 @@ export const createSchedule: CommandDefinition<CreateScheduleCommand> = {
   projectsOf: (_, { settings }) => [projectOfSpec(settings.spec)],
   audit: ({ name }) => ({ action: 'createSchedule', kind: 'schedule', objects: [name], effect: 'createOnly' }),
   /** To create the same schedule again changes nothing. */
-  apply(changes, { name, settings }, asker) {
+  apply(changes, { name, settings }, caller) {
     const { state, now } = changes;
-    const limited = limitJob(asker, settings.spec);
+    const limited = limitJob(caller, settings.spec);
     if ('code' in limited) return limited;
     const known = state.schedules.get(name);
     if (known !== undefined) {
       // What the schedule of another project does is nobody else's business.
-      const mayKnow = mayIn(asker, 'jobs:write', projectOfSpec(known.spec));
+      const mayKnow = mayIn(caller, 'jobs:write', projectOfSpec(known.spec));
       const isSame = mayKnow && JSON.stringify(settingsOf(known)) === JSON.stringify(settingsOf(settings));
       return isSame ? { ok: true, existed: true } : refuse('conflict', `there is another schedule ${name}`, 'name');
     }
-    const refusal = refuseLogin(state, asker);
+    const refusal = refuseLogin(state, caller);
     if (refusal !== null) return refusal;
     if (state.schedules.size >= LIMITS.schedules) {
       return refuse('tooManyRequests', `the cluster has ${LIMITS.schedules} schedules (schedules)`);
     }
-    changes.putSchedule(name, newSchedule(name, settingsOf(settings), ownerOf(asker), now));
+    changes.putSchedule(name, newSchedule(name, settingsOf(settings), ownerOf(caller), now));
     return DONE;
   },
 };

@@ -21,7 +21,7 @@ import { DONE } from '../checks/command-result.ts';
 import { isGrant, isLabels } from '../checks/field-checks.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import type { RunnerTerms } from '../../matching/hosted-runner.ts';
-import { type Asker, permitDelegation } from '../access/permissions.ts';
+import { type Caller, permitDelegation } from '../access/permissions.ts';
 import type { TokenRecord } from '../tables/records.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -66,11 +66,11 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
   scope: 'tokens:write',
   system: 'founding',
   audit: ({ id, name }) => ({ action: 'createToken', kind: 'token', objects: [id, name], count: 1 }),
-  apply(changes, { id, name, hash, scopes, grants, expiresAt, runners }, asker) {
+  apply(changes, { id, name, hash, scopes, grants, expiresAt, runners }, caller) {
     const { tokens } = changes.state;
-    const refusal = permitDelegation(asker, { scopes, expiresAt, ...(grants && { grants }) });
+    const refusal = permitDelegation(caller, { scopes, expiresAt, ...(grants && { grants }) });
     if (refusal !== null) return refusal;
-    if (runners !== undefined && !mayAddRunners(asker)) {
+    if (runners !== undefined && !mayAddRunners(caller)) {
       return refuse(
         'forbidden',
         'a token for runners needs the scope cluster:write, because they get jobs of all projects',
@@ -82,11 +82,11 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
     if (provider !== null) {
       return refuse('forbidden', `names with ${provider}: are for logins with this identity provider`, 'name');
     }
-    const similar = grants === undefined ? null : refuseSimilarProjects(changes.state, asker, projectsIn(grants));
+    const similar = grants === undefined ? null : refuseSimilarProjects(changes.state, caller, projectsIn(grants));
     if (similar !== null) return similar;
     if (tokens.size >= LIMITS.tokens && countCreated(tokens) >= LIMITS.tokens)
       return refuse('tooManyRequests', `the cluster has ${LIMITS.tokens} tokens (tokens)`);
-    const createdWith = levelOf(changes.state) >= 2 && asker.kind === 'token' ? asker.token : null;
+    const createdWith = levelOf(changes.state) >= 2 && caller.kind === 'token' ? caller.token : null;
     const origin = {
       ...(runners && { runners }),
       ...(grants && { grants }),
@@ -105,8 +105,8 @@ function providerIn({ identityProviders }: ClusterState, name: string): string |
 }
 
 /** As for a token with which nodes join. */
-function mayAddRunners(asker: Asker): boolean {
-  return asker.kind === 'system' || (asker.kind !== 'job' && allows(asker.scopes, 'cluster:write'));
+function mayAddRunners(caller: Caller): boolean {
+  return caller.kind === 'system' || (caller.kind !== 'job' && allows(caller.scopes, 'cluster:write'));
 }
 
 /** Tokens of pipelines and people who logged in have a limit of their own, so that they cannot displace others. */

@@ -3,7 +3,7 @@ import type { Refusal } from '../../base/refusal.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type Check, type ChecksOf, shape } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
-import type { Asker, JobAsker, ProposalRule } from '../access/permissions.ts';
+import type { Caller, JobCaller, ProposalRule } from '../access/permissions.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 interface AnyCommand {
@@ -39,19 +39,19 @@ export interface CommandDefinition<Command extends AnyCommand> extends ProposalR
   /** Whether a value of this kind from the log has the fields of the command. */
   readonly isValid: Check;
   /** What a running job may do with the token in its environment. Absent: nothing of this kind. */
-  readonly permitJob?: (state: ClusterState, asker: JobAsker, command: Command) => Refusal | null;
+  readonly permitJob?: (state: ClusterState, caller: JobCaller, command: Command) => Refusal | null;
   /**
    * What the audit log says when a client does it. Absent or null: nothing, because it concerns only the work of the
    * cluster. Its project is the first of `projectsOf`.
    */
   readonly audit?: (command: Command, state: ClusterState) => AuditedCommand | null;
   /** Changes the state, or refuses and changes nothing. It must be deterministic and total. */
-  readonly apply: (changes: ChangeSet, command: Command, asker: Asker) => CommandResult;
+  readonly apply: (changes: ChangeSet, command: Command, caller: Caller) => CommandResult;
   /**
    * What the first of two equal proposals was answered, as far as the state still knows; null: it does not. Needed by
    * commands that create something. Absent: the answer had no more than `ok`.
    */
-  readonly repeat?: (state: ClusterState, command: Command, by: Asker) => CommandResult | null;
+  readonly repeat?: (state: ClusterState, command: Command, by: Caller) => CommandResult | null;
 }
 
 /** Checks the fields of a command, all of them but its kind, by which its definition was found. */

@@ -28,8 +28,8 @@ export const deleteManifest: CommandDefinition<DeleteManifestCommand> = {
   system: 'mayNot',
   projectsOf: (_, { project }) => [project],
   audit: ({ path, digest }) => ({ action: 'deleteName', kind: 'name', objects: [`${IMAGE_SPACE}/${path}@${digest}`] }),
-  apply(changes, { project, path, digest }, asker) {
-    const forbidden = asker.kind === 'system' ? null : permitNames(asker, [{ space: IMAGE_SPACE, project }]);
+  apply(changes, { project, path, digest }, caller) {
+    const forbidden = caller.kind === 'system' ? null : permitNames(caller, [{ space: IMAGE_SPACE, project }]);
     if (forbidden !== null) return forbidden;
     const { names } = changes.state;
     const deletion = manifestDeletion(names.in(IMAGE_SPACE, project), names.images.of(project, path), path, digest);

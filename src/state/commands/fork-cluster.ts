@@ -40,7 +40,7 @@ function fork(changes: ChangeSet, { clusterId, keep, secrets }: ForkClusterComma
   for (const node of [...new Set([...state.nodes.keys(), ...state.runners.keys()])].toSorted()) {
     if (node !== keep) removeMember(changes, node);
   }
-  changes.welcome(keep);
+  changes.readmitNode(keep);
   // The text of a join token names the cluster as it was.
   for (const id of state.joinTokens.keys()) changes.put(state.joinTokens, id, null);
   if (secrets === 'forget') {

@@ -22,7 +22,7 @@ import {
   shape,
 } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
-import type { Asker } from '../access/permissions.ts';
+import type { Caller } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */
@@ -69,7 +69,7 @@ export const noteInvocation: CommandDefinition<NoteInvocationCommand> = {
 function note(
   changes: ChangeSet,
   { id, project, after, events, facts }: NoteInvocationCommand,
-  { id: owner }: Asker,
+  { id: owner }: Caller,
 ): CommandResult {
   const { state, now } = changes;
   const known = state.invocations.get(id);

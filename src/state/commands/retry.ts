@@ -1,5 +1,5 @@
-import { limitJob, withoutPools } from '../jobs/limited-jobs.ts';
-import type { Asker } from '../access/permissions.ts';
+import { limitJob, withoutPools } from '../admission/limited-jobs.ts';
+import type { Caller } from '../access/permissions.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobId } from '../../base/ids.ts';
 import { FINAL_STATES, type FinalJob, type FinalState, type Shared, type ScheduleOrigin } from '../../jobs/job.ts';
@@ -31,9 +31,9 @@ import { isJobLimits, isSpec } from '../checks/field-checks.ts';
 import { followUpKey } from '../tables/follow-up-key.ts';
 import { putStep } from '../jobs/job-steps.ts';
 import { NOT_OWN } from '../access/permissions.ts';
-import { isolateForQueue } from '../jobs/queue-isolation.ts';
-import { refuseMoreJobs } from '../placement/storage-limits.ts';
-import { planSoundly } from '../checks/sound-plan.ts';
+import { isolateForQueue } from '../admission/isolation.ts';
+import { refuseMoreJobs } from '../admission/storage-limits.ts';
+import { planOrRefuse } from '../admission/plan-or-refuse.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 import { PROJECT_OF_SUBMITTER } from './submit.ts';
@@ -90,12 +90,12 @@ export const retry: CommandDefinition<RetryCommand> = {
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: (_, { record }) => [record.spec.project ?? DEFAULT_NAME],
-  permitJob: (_, asker, { record }) => (record.spec.parent === asker.job.id ? null : NOT_OWN),
+  permitJob: (_, caller, { record }) => (record.spec.parent === caller.job.id ? null : NOT_OWN),
   audit: ({ job }) => ({ action: 'retryJob', kind: 'job', objects: [job] }),
   apply: revive,
 };
 
-function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCommand, asker: Asker): CommandResult {
+function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCommand, caller: Caller): CommandResult {
   const { state, now } = changes;
   const { cluster } = state;
   if (cluster === null) return refuse('wrongState', 'the cluster is not made yet');
@@ -109,12 +109,12 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
   if (record.index < lastFinal) return refuse('wrongState', 'the job was tried again since it was read');
   const tooMany = refuseMoreJobs(state, record.spec);
   if (tooMany !== null) return tooMany;
-  const limited = limitJob(asker, withoutPools(record));
+  const limited = limitJob(caller, withoutPools(record));
   if ('code' in limited) return limited;
   // Whoever has no limits leaves those of the job as they are.
   const spec = isolateForQueue(state, limited.limits === undefined ? record.spec : limited.spec);
   if ('code' in spec) return spec;
-  const plan = planSoundly(spec);
+  const plan = planOrRefuse(spec);
   if ('code' in plan) return plan;
   const { limits } = limited;
   const final: FinalJob = { ...record, spec, plan, ...(limits && { limits }) };

@@ -27,13 +27,13 @@ export const revokeToken: CommandDefinition<RevokeTokenCommand> = {
   isValid: fieldsOf<RevokeTokenCommand>({ id: isId, created: optional(oneOf('revoke')) }),
   scope: 'tokens:write',
   system: 'mayNot',
-  permitAnyway: (state, { id }, asker) =>
-    levelOf(state) >= REVOKES_ITSELF && asker.kind === 'token' && asker.token === id,
+  permitAnyway: (state, { id }, caller) =>
+    levelOf(state) >= REVOKES_ITSELF && caller.kind === 'token' && caller.token === id,
   audit({ id }, { tokens }) {
     const { name } = tokens.get(id) ?? {};
     return { action: 'revokeToken', kind: 'token', objects: name === undefined ? [id] : [id, name], count: 1 };
   },
-  apply(changes, { id, created }, asker) {
+  apply(changes, { id, created }, caller) {
     const { state } = changes;
     const { tokens, joinTokens } = state;
     const token = tokens.get(id);
@@ -43,7 +43,7 @@ export const revokeToken: CommandDefinition<RevokeTokenCommand> = {
       return DONE;
     }
     // An administrator may replace a token and revoke the old one with the new one, which must stay.
-    const own = 'token' in asker ? asker.token : null;
+    const own = 'token' in caller ? caller.token : null;
     const revoked = created === undefined ? new Set([id]) : withCreated(state, [id], own);
     if (levelOf(state) >= KEEPS_LAST_ADMIN && isLastAdmin(state, revoked)) {
       return refuse('conflict', 'nobody could administer the cluster any more: first create another token with admin');

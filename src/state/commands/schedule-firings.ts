@@ -5,8 +5,8 @@ import { type BufferedFiring, note, type Schedule } from '../../schedules/schedu
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { submit, submitAs } from './submit.ts';
-import { limitJob } from '../jobs/limited-jobs.ts';
-import { type Asker, identify, permit } from '../access/permissions.ts';
+import { limitJob } from '../admission/limited-jobs.ts';
+import { type Caller, identify, permit } from '../access/permissions.ts';
 
 /**
  * Submits the job of a firing, or does what the overlap of the schedule says while an earlier job of it is not final.
@@ -59,8 +59,8 @@ function cancelJobs(changes: ChangeSet, schedule: string): void {
 /** Submits as the principal that owns the schedule or triggered it, if that one still may submit. */
 function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: BufferedFiring): Schedule {
   const { state, now } = changes;
-  const asker = identify(state, by, now.at);
-  const result = 'code' in asker ? asker : submitFor(changes, schedule, asker, { due, job });
+  const caller = identify(state, by, now.at);
+  const result = 'code' in caller ? caller : submitFor(changes, schedule, caller, { due, job });
   const when = { due, at: now.at };
   if (result.ok) return note(schedule, { ...when, outcome: 'fired', job }, now);
   return note(schedule, { ...when, outcome: 'refused', code: result.code, message: result.message }, now);
@@ -69,15 +69,15 @@ function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: Buf
 function submitFor(
   changes: ChangeSet,
   { name, spec }: Schedule,
-  asker: Asker,
+  caller: Caller,
   { due, job }: { readonly due: number | null; readonly job: JobId },
 ): CommandResult {
   const command = { kind: 'submit', id: job, spec, placement: null, idempotency: null } as const;
-  const forbidden = permit(changes.state, asker, submit, command, 'founded');
+  const forbidden = permit(changes.state, caller, submit, command, 'founded');
   if (forbidden !== null) return forbidden;
-  const limited = limitJob(asker, spec);
+  const limited = limitJob(caller, spec);
   if ('code' in limited) return limited;
   if (changes.state.jobs.has(job)) return refuse('conflict', 'the id is taken');
   const { spec: own, ...origin } = limited;
-  return submitAs(changes, { ...command, spec: own }, asker, { ...origin, schedule: { name, due } });
+  return submitAs(changes, { ...command, spec: own }, caller, { ...origin, schedule: { name, due } });
 }

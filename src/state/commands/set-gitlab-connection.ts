@@ -27,10 +27,10 @@ export const setGitlabConnection: CommandDefinition<SetGitlabConnectionCommand> 
   scope: 'admin',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setGitlabConnection', kind: 'gitlabConnection', objects: [name] }),
-  apply(changes, { name, url, ca, sealed, maxJobs, template }, asker) {
+  apply(changes, { name, url, ca, sealed, maxJobs, template }, caller) {
     const { state } = changes;
     const { gitlab } = state;
-    const refusal = refuseLogin(state, asker);
+    const refusal = refuseLogin(state, caller);
     if (refusal !== null) return refusal;
     const known = gitlab.connections.get(name);
     if (known === undefined && gitlab.connections.size >= LIMITS.gitlabConnections) {
@@ -42,7 +42,7 @@ export const setGitlabConnection: CommandDefinition<SetGitlabConnectionCommand> 
       return refuse('wrongState', `jobs of ${known.url} are running: choose another name, or disconnect it first`);
     }
     const settings = { name, url, ...(ca !== undefined && { ca }), sealed, maxJobs, template };
-    changes.put(gitlab, name, { ...settings, owner: ownerOf(asker), problem: null });
+    changes.put(gitlab, name, { ...settings, owner: ownerOf(caller), problem: null });
     return known === undefined ? DONE : { ok: true, existed: true };
   },
 };

@@ -47,7 +47,7 @@ export const setIdentityProvider: CommandDefinition<SetIdentityProviderCommand> 
   scope: 'admin',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setIdentityProvider', kind: 'identityProvider', objects: [name] }),
-  apply(changes, { name, issuer, audience, login, keys, ca, ttlMs, rules }, asker) {
+  apply(changes, { name, issuer, audience, login, keys, ca, ttlMs, rules }, caller) {
     const { identityProviders, tokens } = changes.state;
     const known = identityProviders.get(name);
     const other = [...identityProviders.values()].find((one) => one.issuer === issuer && one.name !== name);
@@ -63,7 +63,7 @@ export const setIdentityProvider: CommandDefinition<SetIdentityProviderCommand> 
       const what = `the token ${namesake.name} could pass for a login with this provider`;
       return refuse('conflict', `${what}: revoke it, or choose another name`, 'name');
     }
-    const similar = refuseSimilarProjects(changes.state, asker, projectsIn(rules.flatMap(({ grants }) => grants)));
+    const similar = refuseSimilarProjects(changes.state, caller, projectsIn(rules.flatMap(({ grants }) => grants)));
     if (similar !== null) return similar;
     const given = { ...(login && { login }), ...(keys !== undefined && { keys }), ...(ca !== undefined && { ca }) };
     const settings = { name, issuer, audience, ...given, ttlMs, rules };

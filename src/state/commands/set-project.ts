@@ -34,13 +34,13 @@ export const setProject: CommandDefinition<SetProjectCommand> = {
   scope: 'cluster:write',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setProject', kind: 'project', objects: [name] }),
-  apply(changes, { name, change }, asker) {
+  apply(changes, { name, change }, caller) {
     const { state, now } = changes;
     if (name.split('/').length > LIMITS.projectLevels) {
       const message = `settings are for projects of at most ${LIMITS.projectLevels} levels (projectLevels)`;
       return refuse('invalidRequest', message, 'name');
     }
-    const similar = refuseSimilarProjects(state, asker, [name]);
+    const similar = refuseSimilarProjects(state, caller, [name]);
     if (similar !== null) return similar;
     if (!state.projects.has(name) && state.projects.size >= LIMITS.projects) {
       return refuse('tooManyRequests', `something is set for ${LIMITS.projects} projects (projects)`);

@@ -1,4 +1,4 @@
-import { limitJob } from '../jobs/limited-jobs.ts';
+import { limitJob } from '../admission/limited-jobs.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
@@ -26,15 +26,15 @@ export const setSchedule: CommandDefinition<SetScheduleCommand> = {
     ...(spec === undefined ? [] : [projectOfSpec(spec)]),
   ],
   audit: ({ name }) => ({ action: 'setSchedule', kind: 'schedule', objects: [name] }),
-  apply(changes, { name, change }, asker) {
+  apply(changes, { name, change }, caller) {
     const schedule = findSchedule(changes.state, name);
     if ('code' in schedule) return schedule;
-    const limited = limitJob(asker, change.spec ?? schedule.spec);
+    const limited = limitJob(caller, change.spec ?? schedule.spec);
     if ('code' in limited) return limited;
-    const refusal = refuseLogin(changes.state, asker);
+    const refusal = refuseLogin(changes.state, caller);
     // Everyone may pause a schedule or change its times. It continues as that of its owner.
     if (refusal !== null && change.spec !== undefined) return refusal;
-    const owner = refusal === null ? ownerOf(asker) : schedule.owner;
+    const owner = refusal === null ? ownerOf(caller) : schedule.owner;
     changes.putSchedule(name, changeSchedule(schedule, change, owner, changes.now));
     return DONE;
   },

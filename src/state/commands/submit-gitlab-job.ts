@@ -10,7 +10,7 @@ import type { ChangeSet } from '../tables/change-set.ts';
 import { isCount, isKeyPart, listOf, shape, textOf } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isSpec } from '../checks/field-checks.ts';
-import { limitJob } from '../jobs/limited-jobs.ts';
+import { limitJob } from '../admission/limited-jobs.ts';
 import { identify, permit } from '../access/permissions.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 import { submit, submitAs } from './submit.ts';
@@ -47,12 +47,12 @@ function submitFor(changes: ChangeSet, command: SubmitGitlabJobCommand): Command
   if (known === undefined || connection === undefined) return refuse('notFound', 'the cluster has no such job');
   const { job } = known;
   if (known.project !== null) return { ok: true, existed: true, job };
-  const asker = identify(state, connection.owner, now.at);
-  if ('code' in asker) return asker;
+  const caller = identify(state, connection.owner, now.at);
+  if ('code' in caller) return caller;
   const submission = { kind: 'submit', id: job, spec: command.spec, placement: null, idempotency: null } as const;
-  const forbidden = permit(state, asker, submit, submission, 'founded');
+  const forbidden = permit(state, caller, submit, submission, 'founded');
   if (forbidden !== null) return forbidden;
-  const limited = limitJob(asker, command.spec);
+  const limited = limitJob(caller, command.spec);
   if ('code' in limited) return limited;
   if (state.jobs.has(job)) return refuse('conflict', 'the id is taken');
   const { spec, limits = limitsOf(connection) } = limited;
@@ -69,7 +69,7 @@ function submitFor(changes: ChangeSet, command: SubmitGitlabJobCommand): Command
     });
   }
   const secrets = command.secrets.map(({ name }) => name);
-  const result = submitAs(changes, { ...submission, spec }, asker, { limits });
+  const result = submitAs(changes, { ...submission, spec }, caller, { limits });
   if (result.ok) changes.put(state.gitlab, key, { ...known, project, secrets, sealed: command.sealed });
   else for (const name of secrets) changes.put(state.secrets, secretKey({ project, name }), null);
   return result;

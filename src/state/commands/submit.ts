@@ -11,7 +11,6 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
 import { type BatchKey, isBatchKey, lineUnderKey, noteLine, repeatedLine } from '../jobs/batch-keys.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { isolateChild } from '../jobs/child-isolation.ts';
 import { isId, isNewJobId, listOf, oneOf, optional, orNull, shape } from '../checks/checks.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import type { CommandResult } from '../checks/command-result.ts';
@@ -26,17 +25,17 @@ import {
   repeatedRequest,
 } from '../jobs/idempotency.ts';
 import { isJob } from '../jobs/job-steps.ts';
-import { type Asker, isLimited, mayIn, type JobAsker } from '../access/permissions.ts';
+import { type Caller, isLimited, mayIn, type JobCaller } from '../access/permissions.ts';
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
-import { demandOverLimit } from '../placement/demand-over-limit.ts';
-import { isolateForQueue } from '../jobs/queue-isolation.ts';
+import { demandOverLimit } from '../admission/demand-over-limit.ts';
+import { isolateForQueue, isolateChild } from '../admission/isolation.ts';
 import { checkSecrets, secretsOf } from '../tables/secrets.ts';
 import { joinShared, repeatedShare } from '../jobs/shared-jobs.ts';
-import { refuseMoreJobs } from '../placement/storage-limits.ts';
-import { planSoundly } from '../checks/sound-plan.ts';
-import { limitJob } from '../jobs/limited-jobs.ts';
+import { refuseMoreJobs } from '../admission/storage-limits.ts';
+import { planOrRefuse } from '../admission/plan-or-refuse.ts';
+import { limitJob } from '../admission/limited-jobs.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { findTies, type KnownOutcome } from '../jobs/ties.ts';
+import { findTies, type KnownOutcome } from '../admission/ties.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface SubmitCommand {
@@ -80,15 +79,15 @@ export const submit: CommandDefinition<SubmitCommand> = {
   projectsOf: (_, { spec }) => [spec.project ?? DEFAULT_NAME],
   permitJob: permitChild,
   audit: ({ id }) => ({ action: 'submitJob', kind: 'job', objects: [id], effect: 'createOnly' }),
-  apply(changes, command, asker) {
-    const limited = permitGroupKey(changes.state, command, asker) ?? limitJob(asker, command.spec);
+  apply(changes, command, caller) {
+    const limited = permitGroupKey(changes.state, command, caller) ?? limitJob(caller, command.spec);
     if ('code' in limited) return limited;
     const { spec: wanted, ...origin } = limited;
-    if (asker.kind !== 'job') return submitAs(changes, { ...command, spec: wanted }, asker, origin);
-    const spec = isolateChild(asker.job.spec, wanted);
+    if (caller.kind !== 'job') return submitAs(changes, { ...command, spec: wanted }, caller, origin);
+    const spec = isolateChild(caller.job.spec, wanted);
     if ('code' in spec) return spec;
-    const isMarked = levelOf(changes.state) >= PROJECT_OF_SUBMITTER && isFromOtherProject(asker.job, spec);
-    return submitAs(changes, { ...command, spec }, asker, { ...origin, ...(isMarked && { fromOtherProject: true }) });
+    const isMarked = levelOf(changes.state) >= PROJECT_OF_SUBMITTER && isFromOtherProject(caller.job, spec);
+    return submitAs(changes, { ...command, spec }, caller, { ...origin, ...(isMarked && { fromOtherProject: true }) });
   },
   repeat(state, command, by) {
     const { id, idempotency, batch, shareKey } = command;
@@ -101,7 +100,7 @@ export const submit: CommandDefinition<SubmitCommand> = {
 export function submitAs(
   changes: ChangeSet,
   command: SubmitCommand,
-  by: Asker,
+  by: Caller,
   origin: Pick<Job, 'schedule' | 'fromOtherProject' | 'limits'> = {},
 ): CommandResult {
   const { state, now } = changes;
@@ -116,7 +115,7 @@ export function submitAs(
   if (tooMany !== null) return tooMany;
   const isolated = isolateForQueue(state, command.spec);
   if ('code' in isolated) return isolated;
-  const plan = planSoundly(isolated);
+  const plan = planOrRefuse(isolated);
   if ('code' in plan) return plan;
   const unknown = checkSecrets(state, plan.project, isolated);
   if (unknown !== null) return unknown;
@@ -176,16 +175,16 @@ function placeAtOnce({ state, now }: ChangeSet, job: Job, placement: Placement |
 }
 
 /** A job submits children of its own, into its own group or one that it made. */
-function permitChild(state: ClusterState, asker: JobAsker, { spec: given }: SubmitCommand): Refusal | null {
-  const { limits, plan } = asker.job;
+function permitChild(state: ClusterState, caller: JobCaller, { spec: given }: SubmitCommand): Refusal | null {
+  const { limits, plan } = caller.job;
   const spec = limits === undefined ? given : { project: plan.project, ...given };
-  if (spec.parent !== asker.job.id) return refuse('forbidden', 'a job submits only children of its own', 'parent');
+  if (spec.parent !== caller.job.id) return refuse('forbidden', 'a job submits only children of its own', 'parent');
   const { group } = spec;
   const mayJoin =
-    group === undefined || group === asker.job.plan.group || state.groups.get(group)?.createdBy === asker.id;
+    group === undefined || group === caller.job.plan.group || state.groups.get(group)?.createdBy === caller.id;
   if (!mayJoin) return refuse('forbidden', 'not a group of this job', 'group');
-  if (!sharesSecrets(asker.job, spec)) return refuse('forbidden', 'not secrets of this job', 'secrets');
-  if (spec.caches === undefined || !isFromOtherProject(asker.job, spec)) return null;
+  if (!sharesSecrets(caller.job, spec)) return refuse('forbidden', 'not secrets of this job', 'secrets');
+  if (spec.caches === undefined || !isFromOtherProject(caller.job, spec)) return null;
   return refuse('forbidden', 'caches: a job cannot use those of another project through its children', 'caches');
 }
 

@@ -12,7 +12,7 @@ import {
   refuseKey,
   repeatedRequest,
 } from '../jobs/idempotency.ts';
-import type { Asker } from '../access/permissions.ts';
+import type { Caller } from '../access/permissions.ts';
 import { startFiring } from './schedule-firings.ts';
 import { findSchedule, ownerOf } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -43,20 +43,20 @@ export const triggerSchedule: CommandDefinition<TriggerScheduleCommand> = {
 };
 
 /** The reason why it cannot fire is returned and not recorded in the schedule. */
-function trigger(changes: ChangeSet, command: TriggerScheduleCommand, asker: Asker): CommandResult {
+function trigger(changes: ChangeSet, command: TriggerScheduleCommand, caller: Caller): CommandResult {
   const { name, job, idempotency = null } = command;
-  const known = knownRequest(changes.state, idempotency, asker, 'job');
+  const known = knownRequest(changes.state, idempotency, caller, 'job');
   const refusal = known ?? refuseKey(changes.state, idempotency);
   if (refusal !== null) return refusal;
   const schedule = findSchedule(changes.state, name);
   if ('code' in schedule) return schedule;
   if (schedule.mode === 'paused') return refuse('schedulePaused', `the schedule ${name} is paused`);
-  const fired = startFiring(changes, schedule, { due: null, job, by: ownerOf(asker) });
+  const fired = startFiring(changes, schedule, { due: null, job, by: ownerOf(caller) });
   const last = fired.firings.at(-1);
   if (last?.outcome === 'refused') return refuse(last.code, last.message);
   if (last?.outcome === 'skipped') {
     return refuse('scheduleBusy', `a job of ${name} is not final yet, and its overlap is ${schedule.overlap}`);
   }
   changes.putSchedule(name, fired);
-  return noteRequest(changes, idempotency, asker, { job }) ?? { ok: true, job };
+  return noteRequest(changes, idempotency, caller, { job }) ?? { ok: true, job };
 }

@@ -72,7 +72,7 @@ function take(
   let cost = 0;
   for (const id of remaining(changes, record)) {
     const job = changes.state.jobs.get(id);
-    if (cost >= costMax || (job !== undefined && !isMeant(changes, record, job))) break;
+    if (cost >= costMax || (job !== undefined && !isAffected(changes, record, job))) break;
     part.push(id);
     cost += costOf(record, job);
   }
@@ -80,7 +80,7 @@ function take(
 }
 
 /** A member that was retried after its group was cancelled is not cancelled, nor are those after it. */
-function isMeant({ state }: ChangeSet, record: FollowUpRecord, { sequence }: UnfinishedJob): boolean {
+function isAffected({ state }: ChangeSet, record: FollowUpRecord, { sequence }: UnfinishedJob): boolean {
   if (record.kind !== 'members') return true;
   return sequence <= (state.groups.get(record.group)?.cancelled?.through ?? Infinity);
 }

@@ -1,7 +1,7 @@
 import type { JobSpec } from '../../jobs/spec.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Idempotency, KeyOwner } from './idempotency.ts';
-import { type Asker, mayIn } from '../access/permissions.ts';
+import { type Caller, mayIn } from '../access/permissions.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** The level from which an idempotency key can belong to a group, and so to all clients that submit to it. */
@@ -22,7 +22,7 @@ export function keyOwnerOf({ spec: { group }, keyScope }: Submission, by: KeyOwn
 export function permitGroupKey(
   state: ClusterState,
   { spec, idempotency, keyScope }: Submission,
-  by: Asker,
+  by: Caller,
 ): Refusal | null {
   if (keyScope === undefined) return null;
   // A job could otherwise occupy the key of a later job of its group.

@@ -40,7 +40,7 @@ export function idempotencyKey(state: ClusterState, { id, token }: KeyOwner, key
 }
 
 /** What a request created. */
-export type Made = { readonly job: JobId } | { readonly group: GroupId };
+export type Created = { readonly job: JobId } | { readonly group: GroupId };
 
 /** The result of a request whose key is known; null: the key is new, or there is none. */
 export function knownRequest(
@@ -70,7 +70,7 @@ export function noteRequest(
   changes: ChangeSet,
   idempotency: Idempotency | null,
   by: KeyOwner,
-  made: Made,
+  made: Created,
 ): Refusal | null {
   if (idempotency === null) return null;
   const { state, now } = changes;
@@ -87,16 +87,16 @@ export function repeatedRequest(
   state: ClusterState,
   idempotency: Idempotency | null,
   by: KeyOwner,
-  made: Made,
+  made: Created,
 ): CommandResult | null {
   if (idempotency === null) return { ok: true, ...made };
   const known = state.idempotency.get(idempotencyKey(state, by, idempotency.key));
   if (known === undefined || 'batch' in known) return null;
-  const first: Made = 'job' in known ? { job: known.job } : { group: known.group };
+  const first: Created = 'job' in known ? { job: known.job } : { group: known.group };
   const isFirst = idOf(first) === idOf(made);
   return { ok: true, ...first, ...(isFirst ? {} : { existed: true }) };
 }
 
-function idOf(made: Made): string {
+function idOf(made: Created): string {
   return 'job' in made ? made.job : made.group;
 }

@@ -1,15 +1,20 @@
 import type { JobId, NodeId } from '../../base/ids.ts';
+import type { Timestamp } from '../../base/time.ts';
 import { isFinal, type LiveJob } from '../../jobs/job.ts';
 import { loseJob } from '../../jobs/lifecycle.ts';
 import { countRunnersLost } from '../../jobs/retry.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { levelOf } from '../tables/cluster-level.ts';
-import { nextAtPace } from './lost-pace.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 
 /** Attempts that one command loses, so that no entry takes long. Later entries lose the rest. */
 export const LOST_PER_COMMAND = 1000;
 
+/** Of jobs whose attempts were lost together, so many are queued again at once. */
+export const LOST_AT_ONCE = 500;
+/** The others follow at this rate, so that their starts do not slow down what runs on the remaining machines. */
+export const LOST_PER_SECOND = 500;
+const INTERVAL_MS = 1000 / LOST_PER_SECOND;
 /** From this level on, attempts say that they were lost with a removed runner. */
 const REMOVED_RUNNERS = 2;
 
@@ -78,4 +83,14 @@ function lose(changes: ChangeSet, job: LiveJob, reason: string, runnersLost: num
 function attemptsAt({ allocations, jobs }: ClusterState, runner: NodeId): LiveJob[] {
   const ids = [...(allocations.get(runner)?.jobs ?? [])].toSorted();
   return ids.map((id) => jobs.get(id)).filter((job) => job !== undefined && isLive(job));
+}
+
+/**
+ * Schedules one more lost attempt (the generic cell rate algorithm).
+ * @param used up to when the pace is used up so far
+ * @returns how long the job is to wait, and up to when the pace is used up with it
+ */
+function nextAtPace(used: Timestamp | undefined, at: Timestamp): { waitMs: number; used: Timestamp } {
+  const next = Math.max(used ?? 0, at - LOST_AT_ONCE * INTERVAL_MS) + INTERVAL_MS;
+  return { waitMs: Math.max(0, next - at), used: next };
 }

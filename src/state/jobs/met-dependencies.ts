@@ -13,7 +13,7 @@ export function dropMetDependencies(state: ClusterState): void {
   const { jobs, relations } = state;
   const met = new Map<JobId, Set<JobId>>();
   for (const on of relations.awaited()) {
-    const isTold = toldBy(state, on);
+    const isTold = notifiedOf(state, on);
     if (isTold === null) continue;
     for (const id of relations.dependentsOf(on).values()) {
       const job = jobs.get(id);
@@ -33,7 +33,7 @@ export function dropMetDependencies(state: ClusterState): void {
 }
 
 /** Which dependents know an end of this job; null: none of them. */
-function toldBy({ jobs, followUps }: ClusterState, on: JobId): ((dependent: UnfinishedJob) => boolean) | null {
+function notifiedOf({ jobs, followUps }: ClusterState, on: JobId): ((dependent: UnfinishedJob) => boolean) | null {
   const live = jobs.get(on);
   if (live !== undefined) return (live.revivals ?? 0) === 0 ? null : ({ sequence }) => sequence < live.sequence;
   const followUp = followUps.get(followUpKey('dependents', on));

@@ -4,7 +4,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { OVERLAPS, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
 import { type ChecksOf, isName, oneOf, positiveUpTo, textOf } from '../checks/checks.ts';
 import { isSpec } from '../checks/field-checks.ts';
-import type { Asker } from '../access/permissions.ts';
+import type { Caller } from '../access/permissions.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** What the commands about schedules share. */
@@ -33,7 +33,7 @@ export function findUnchanged(
 }
 
 /** Who creates or changes a schedule owns it: its jobs are submitted as this principal. */
-export function ownerOf(asker: Asker): Principal {
-  const token = 'token' in asker ? asker.token : null;
-  return { id: asker.id, token, kind: asker.kind };
+export function ownerOf(caller: Caller): Principal {
+  const token = 'token' in caller ? caller.token : null;
+  return { id: caller.id, token, kind: caller.kind };
 }

@@ -24,7 +24,7 @@ export function unclaimed({ free, claims }: Allocation): Resources {
 }
 
 /** The same room, for a job that not all claims there come before. */
-export function roomBehindClaims(room: Resources, claims: readonly QueuedJob[], job: Claimant): Resources {
+export function roomAfterClaims(room: Resources, claims: readonly QueuedJob[], job: Claimant): Resources {
   const own = claims.find(({ id }) => id === job.id)?.claim;
   let more = room;
   for (const other of claims) if (!comesBefore(other, job, own)) more = add(more, other.plan.demand);

@@ -19,7 +19,7 @@ export type Spared = 'queue' | 'retryNever' | 'preemptions' | 'ending';
 
 /** @returns null: it may be stopped */
 export function sparedBecause(state: Pick<ClusterState, 'queues' | 'successors'>, job: LiveJob): Spared | null {
-  if (job.cancel !== null || job.preempt !== undefined || isInLine(state, job)) return 'ending';
+  if (job.cancel !== null || job.preempt !== undefined || isInSuccession(state, job)) return 'ending';
   if (settingsOf(state, job.plan.queue).preemption !== 'requeue') return 'queue';
   if (job.spec.retry === 'never') return 'retryNever';
   return countPreemptions(job.past) >= LIMITS.preemptions ? 'preemptions' : null;
@@ -41,14 +41,14 @@ export function comingFree(state: Pick<ClusterState, 'successors'>, jobs: Iterab
     const stoppedAt = job.cancel?.at ?? job.preempt?.at;
     // A later time is from before the time of the log was set back.
     const isRecent = stoppedAt !== undefined && stoppedAt <= at && at - stoppedAt <= ENDS_WITHIN_MS;
-    if (!isRecent || isInLine(state, job)) continue;
+    if (!isRecent || isInSuccession(state, job)) continue;
     coming = add(coming, job.plan.demand);
   }
   return coming;
 }
 
 /** It takes over the room of another, or another takes over its own. */
-function isInLine({ successors }: Pick<ClusterState, 'successors'>, { id, current }: LiveJob): boolean {
+function isInSuccession({ successors }: Pick<ClusterState, 'successors'>, { id, current }: LiveJob): boolean {
   return current.takesOverFrom !== undefined || successors.has(id);
 }
 
@@ -65,7 +65,7 @@ export function chooseVictims(candidates: readonly LiveJob[], demand: Resources,
     if (chosen.length >= MAX_VICTIMS) return null;
     chosen.push(job);
     made = add(made, job.plan.demand);
-    if (fits(demand, made)) return withoutNeedless(chosen, demand, made);
+    if (fits(demand, made)) return withoutUnneeded(chosen, demand, made);
   }
   return null;
 }
@@ -76,7 +76,7 @@ export function compareVictims(a: readonly LiveJob[], b: readonly LiveJob[]): nu
 }
 
 /** What matters most is dropped first: room that others make with what they have beyond need. */
-function withoutNeedless(chosen: readonly LiveJob[], demand: Resources, made: Resources): LiveJob[] {
+function withoutUnneeded(chosen: readonly LiveJob[], demand: Resources, made: Resources): LiveJob[] {
   let left = made;
   return chosen
     .toReversed()

@@ -187,7 +187,7 @@ export class ChangeSet extends TableChanges {
   }
 
   /** Makes a node a member again, also when it was removed, and drops what a user wanted of it. */
-  welcome(id: NodeId): void {
+  readmitNode(id: NodeId): void {
     const { nodes, removed } = this.state;
     if (removed.has(id)) this.put(removed, id, null);
     const node = nodes.get(id);

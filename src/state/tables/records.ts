@@ -197,7 +197,7 @@ export interface ClusterRecord {
   readonly upgradePolicy?: UpgradePolicy;
   /** How other systems name this cluster when they check the identity of its jobs. Absent: jobs have none. */
   readonly issuerUrl?: string;
-  /** The state of the limit on how fast lost attempts are queued again (lost-pace.ts). Absent: none were lost. */
+  /** The state of the limit on how fast lost attempts are queued again (lost-attempts.ts). Absent: none were lost. */
   readonly lostPace?: Timestamp;
   /** The log index of the last entry that purged jobs which had stored something. Absent: none has. */
   readonly purgedAt?: number;

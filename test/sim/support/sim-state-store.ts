@@ -106,7 +106,7 @@ export class SimStateStore implements StateStore {
     for await (const job of this.jobs(before)) if (!isFinal(job)) yield [job.id];
   }
 
-  async firstToGo(limit: number): Promise<readonly KeptJob[]> {
+  async firstToExpire(limit: number): Promise<readonly KeptJob[]> {
     await this.#settled();
     const kept = this.#finalJobs().map((job) => ({ id: job.id, index: job.index, until: keptUntil(job) }));
     return kept.toSorted((a, b) => a.until - b.until || (a.id < b.id ? -1 : 1)).slice(0, limit);

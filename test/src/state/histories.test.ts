@@ -27,12 +27,12 @@ function describeEvent(event: ChangeEvent): string[] {
   if (event.kind !== 'job') return [event.kind];
   const { before, job } = event;
   const change = `${before} → ${job.state}`;
-  const isBehind = 'current' in job && job.current.takesOverFrom !== undefined;
+  const isSuccessor = 'current' in job && job.current.takesOverFrom !== undefined;
   return [
     change,
     `becomes ${job.state}`,
     ...(isUnmet(job) ? [`${change} for others`] : []),
-    ...(isBehind ? [`${change} behind another`] : []),
+    ...(isSuccessor ? [`${change} behind another`] : []),
     ...(before === job.state ? [] : [`ended as ${job.past.at(-1)?.outcome}`]),
   ];
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Proposal } from '../../../src/state/proposal.ts';
-import { judgeRepeat, noteApplied } from '../../../src/state/repeats.ts';
+import { classifyProposal, noteApplied } from '../../../src/state/repeats.ts';
 import type { ProposerRecord } from '../../../src/state/tables/records.ts';
 import { ended, I1, jobId, LOCAL, picture, R1, submit, TestReplica } from '../builders.ts';
 
@@ -78,12 +78,12 @@ describe('what is remembered of a proposer', () => {
       fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 60 })), fc.func(fc.boolean()), (sequences, refuses) => {
         let record: ProposerRecord | undefined;
         for (const sequence of sequences) {
-          expect(judgeRepeat(record, sequence)).toBe('new');
+          expect(classifyProposal(record, sequence)).toBe('new');
           record = noteApplied(record, sequence, refuses(sequence) ? 'refusing' : 'taken', 1);
         }
         for (let sequence = 1; sequence <= 60; sequence += 1) {
           const applied = refuses(sequence) ? 'forgotten' : 'repeated';
-          expect(judgeRepeat(record, sequence)).toBe(sequences.includes(sequence) ? applied : 'new');
+          expect(classifyProposal(record, sequence)).toBe(sequences.includes(sequence) ? applied : 'new');
         }
       }),
     );
@@ -102,15 +102,15 @@ describe('what is remembered of a proposer', () => {
       expect(record.applied.length).toBeLessThanOrEqual(512);
       expect(record.refusing.length).toBeLessThanOrEqual(256);
     }
-    for (let sequence = 1; sequence <= 5_000; sequence += 2) expect(judgeRepeat(record, sequence)).not.toBe('new');
-    expect(judgeRepeat(record, 4_998)).toBe('new');
-    expect(judgeRepeat(record, 2)).toBe('forgotten');
+    for (let sequence = 1; sequence <= 5_000; sequence += 2) expect(classifyProposal(record, sequence)).not.toBe('new');
+    expect(classifyProposal(record, 4_998)).toBe('new');
+    expect(classifyProposal(record, 2)).toBe('forgotten');
   });
 
   it('does not answer for refusals that it has forgotten', () => {
     let record: ProposerRecord | undefined;
     for (let sequence = 1; sequence <= 300; sequence += 1) record = noteApplied(record, sequence, 'refusing', 1);
-    for (let sequence = 1; sequence <= 300; sequence += 1) expect(judgeRepeat(record, sequence)).toBe('forgotten');
-    expect(judgeRepeat(noteApplied(record, 301, 'taken', 1), 301)).toBe('repeated');
+    for (let sequence = 1; sequence <= 300; sequence += 1) expect(classifyProposal(record, sequence)).toBe('forgotten');
+    expect(classifyProposal(noteApplied(record, 301, 'taken', 1), 301)).toBe('repeated');
   });
 });

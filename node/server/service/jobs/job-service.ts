@@ -16,7 +16,7 @@ import type { LoadOf } from '../../../../src/scheduling/measured-load.ts';
 import { placeOne } from '../../../../src/scheduling/place.ts';
 import type { Command, CommandResult, BatchKey, Idempotency } from '../../../../src/state/proposal.ts';
 import { idempotencyKey } from '../../../../src/state/jobs/idempotency.ts';
-import { withoutPools } from '../../../../src/state/jobs/limited-jobs.ts';
+import { withoutPools } from '../../../../src/state/admission/limited-jobs.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';

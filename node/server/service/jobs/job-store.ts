@@ -6,7 +6,7 @@ import type { JobId } from '../../../../src/base/ids.ts';
 import { isFinalState, isUnmet, type Job } from '../../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { copiedLogKey, logKey } from '../../../../src/state/jobs/log-key.ts';
+import { copiedLogKey, logKey } from '../../../../src/state/tables/log-key.ts';
 import type { LogRecord } from '../../../../src/state/tables/records.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Replica } from '../../replica/replica.ts';

@@ -40,7 +40,7 @@ function setUp(options: { finalJobs?: number; batch?: number } = {}) {
   const commands: Command[] = [];
   let refusals = 0;
   const store = {
-    async firstToGo(limit: number) {
+    async firstToExpire(limit: number) {
       const kept = [...jobs.values()].map((job) => ({ id: job.id, index: job.index, until: keptUntil(job) }));
       return kept.toSorted((a, b) => a.until - b.until).slice(0, limit);
     },

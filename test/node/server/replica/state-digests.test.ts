@@ -64,7 +64,7 @@ class Member {
 
   /** Everything that waits to be written is written now, so that it is not written together with what follows. */
   async write(): Promise<void> {
-    await this.#applier.store.firstToGo(1);
+    await this.#applier.store.firstToExpire(1);
   }
 
   async restart(): Promise<void> {
@@ -122,7 +122,7 @@ async function expectCompleteLists(store: StateStore): Promise<void> {
   }
   const live = jobs.filter((job) => !isFinal(job));
   expect((await collect(store.liveJobIds(null))).flat()).toEqual(live.map(({ id }) => id));
-  expect((await store.firstToGo(jobs.length + 1)).map(({ id }) => id).toSorted()).toEqual(
+  expect((await store.firstToExpire(jobs.length + 1)).map(({ id }) => id).toSorted()).toEqual(
     jobs.flatMap((job) => (isFinal(job) ? [job.id] : [])).toSorted(),
   );
 }

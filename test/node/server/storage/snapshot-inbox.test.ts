@@ -55,7 +55,7 @@ describe('a dump', () => {
     const received = await createSnapshotInbox(folder).receive(cutInto(bytes, 10_000));
     const installed = await received.install();
     expect(await contents(installed)).toEqual(NEW_STATE);
-    expect(await installed.firstToGo(9)).toMatchObject([{ id: jobId(3) }]);
+    expect(await installed.firstToExpire(9)).toMatchObject([{ id: jobId(3) }]);
     expect(await collect(installed.jobsAmong({ by: 'finalState', value: 'failed' }, null))).toHaveLength(1);
     expect(await collect(installed.jobsAmong({ by: 'parent', value: PARENT }, null))).toMatchObject([{ id: jobId(2) }]);
     await installed.close();

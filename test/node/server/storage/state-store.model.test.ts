@@ -34,7 +34,7 @@ test(
           store = await openStateStore(folder);
           expect(await contents(store)).toEqual({ applied, records: recordsOf(model) });
         }
-        expect(await store.firstToGo(100)).toEqual(keptOf(model));
+        expect(await store.firstToExpire(100)).toEqual(keptOf(model));
         for (const among of AMONG) {
           const expected = jobsOf(model).filter((job) => isAmong(job, among));
           expect(await collect(store.jobsAmong(among, null))).toEqual(expected);

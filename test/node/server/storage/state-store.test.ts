@@ -138,16 +138,16 @@ describe('final jobs by the end of their retention', () => {
   test('are sorted by it, and removed with their records', async () => {
     const store = await openStateStore(await tempFolder());
     await store.write(FIRST, 6);
-    expect((await store.firstToGo(9)).map(({ id, index }) => [id, index])).toEqual([
+    expect((await store.firstToExpire(9)).map(({ id, index }) => [id, index])).toEqual([
       [A, 4],
       [C, 6],
     ]);
-    expect(await store.firstToGo(1)).toHaveLength(1);
+    expect(await store.firstToExpire(1)).toHaveLength(1);
     void store.write([{ table: 'job', key: A, value: job(A, 'queued', 7, 1) }], 7);
     void store.write([{ table: 'job', key: C, value: null }], 8);
     expect(await store.countFinal()).toBe(0);
     await store.write([{ table: 'job', key: A, value: job(A, 'failed', 9, 1) }], 9);
-    expect(await store.firstToGo(9)).toMatchObject([{ id: A, index: 9 }]);
+    expect(await store.firstToExpire(9)).toMatchObject([{ id: A, index: 9 }]);
     await store.close();
   });
 
@@ -155,7 +155,7 @@ describe('final jobs by the end of their retention', () => {
     const folder = await tempFolder();
     const store = await openStateStore(folder);
     await store.write(FIRST, 6);
-    const kept = await store.firstToGo(9);
+    const kept = await store.firstToExpire(9);
     await store.close();
     const database = await openStateDatabase(join(folder, 'state-1'));
     const [stale = ''] = await database.keys({ gte: '#', lt: '$' }).all();
@@ -168,7 +168,7 @@ describe('final jobs by the end of their retention', () => {
     else await database.put('!index', seal(0));
     await database.close();
     const again = await openStateStore(folder);
-    expect(await again.firstToGo(9)).toEqual(kept);
+    expect(await again.firstToExpire(9)).toEqual(kept);
     await again.close();
   });
 });

@@ -224,9 +224,9 @@ class Tokens {
   expectRightsAsGiven(): void {
     const { state, at } = this.#replica;
     for (const { id, scopes, grants, expiresAt, isRevoked } of this.#known) {
-      const asker = identify(state, bearer(id), at);
-      if (isRevoked || (expiresAt !== null && expiresAt <= at)) expect(asker).toHaveProperty('code');
-      else expect(asker).toMatchObject({ scopes, grants });
+      const caller = identify(state, bearer(id), at);
+      if (isRevoked || (expiresAt !== null && expiresAt <= at)) expect(caller).toHaveProperty('code');
+      else expect(caller).toMatchObject({ scopes, grants });
     }
   }
 }

@@ -49,9 +49,9 @@ it('a job of GitLab has its secrets from its submission until GitLab knows its e
 it('a job of GitLab submits others only in its project and queue, although an admin connected the server', () => {
   const replica = connected();
   replica.system(register(R1, I1), receive, submit(), assign(1, 1));
-  const asker = { id: 'job', token: null, kind: 'job', job: { id: jobId(1), attempt: 1 } } as const;
+  const caller = { id: 'job', token: null, kind: 'job', job: { id: jobId(1), attempt: 1 } } as const;
   const child = (n: number, spec: object) =>
-    replica.propose(asker, [submitJob(n, { spec: { ...spec, parent: jobId(1) } })]);
+    replica.propose(caller, [submitJob(n, { spec: { ...spec, parent: jobId(1) } })]);
   expect(child(2, { project: 'team-b' })).toMatchObject([{ code: 'forbidden', field: 'project' }]);
   expect(child(2, { queue: 'release' })).toMatchObject([{ code: 'forbidden', field: 'queue' }]);
   expect(child(2, { priority: 100 })).toMatchObject([{ code: 'forbidden', field: 'priority' }]);

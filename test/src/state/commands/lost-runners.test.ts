@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { LOST_PER_COMMAND } from '../../../../src/state/jobs/lost-attempts.ts';
-import { LOST_AT_ONCE, LOST_PER_SECOND } from '../../../../src/state/jobs/lost-pace.ts';
+import { LOST_PER_COMMAND, LOST_AT_ONCE, LOST_PER_SECOND } from '../../../../src/state/jobs/lost-attempts.ts';
 import {
   amounts,
   assign,

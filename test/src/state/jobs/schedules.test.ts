@@ -208,14 +208,14 @@ describe('making a schedule', () => {
     const replica = TestReplica.withRunner();
     replica.local(submit(1), createSchedule('s'));
     replica.system(assign(1, 1));
-    const asker = { id: 'job', token: null, kind: 'job', job: { id: jobId(1), attempt: 1 } } as const;
+    const caller = { id: 'job', token: null, kind: 'job', job: { id: jobId(1), attempt: 1 } } as const;
     const commands = [
       createSchedule('mine'),
       { kind: 'setSchedule', name: 's', change: {} },
       { kind: 'triggerSchedule', name: 's', job: jobId(2) },
       { kind: 'deleteSchedule', name: 's' },
     ] as const;
-    expect(replica.propose(asker, commands)).toEqual(commands.map(() => refused('forbidden')));
+    expect(replica.propose(caller, commands)).toEqual(commands.map(() => refused('forbidden')));
   });
 
   it.each(['setSchedule', 'deleteSchedule', 'triggerSchedule'] as const)('comes before %s', (kind) => {

@@ -2,7 +2,7 @@ import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { NOTHING_STORED, type StoredBytes } from '../../projects/stored-bytes.ts';
 import { type Refusal, refuseOver } from '../../base/refusal.ts';
-import { findAbove, refuseTooManyJobs } from './project-limits.ts';
+import { findAbove, refuseTooManyJobs } from '../placement/project-limits.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 type StorageState = Pick<ClusterState, 'projects' | 'storedBytes' | 'names'>;

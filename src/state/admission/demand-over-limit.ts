@@ -3,7 +3,7 @@ import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import type { Infeasible } from '../../matching/infeasible.ts';
 import { limitInTheWay, NO_USE } from '../../queue/use.ts';
 import { levelOf } from '../tables/cluster-level.ts';
-import { findAbove } from './project-limits.ts';
+import { findAbove } from '../placement/project-limits.ts';
 import { type ClusterState, settingsOf } from '../tables/state.ts';
 
 /** The level from which such jobs are refused. */

@@ -14,9 +14,9 @@ import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { formatConstraint } from '../../resources/constraint.ts';
-import type { Asker } from '../access/permissions.ts';
+import type { Caller } from '../access/permissions.ts';
 import { secretsOf } from '../tables/secrets.ts';
-import { planSoundly } from '../checks/sound-plan.ts';
+import { planOrRefuse } from './plan-or-refuse.ts';
 
 export interface LimitedJob {
   readonly spec: JobSpec;
@@ -28,11 +28,11 @@ export interface LimitedJob {
  * A job as a token that is limited to projects, or a job of such a token, may submit it, or why it may not. The job runs
  * in a sandbox if it leaves that open: as a plain process it could reach what belongs to other projects.
  */
-export function limitJob(asker: Asker, spec: JobSpec): LimitedJob | Refusal {
-  if (asker.kind === 'job') return limitChild(asker.job, spec);
-  if (asker.kind !== 'token') return { spec };
+export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
+  if (caller.kind === 'job') return limitChild(caller.job, spec);
+  if (caller.kind !== 'token') return { spec };
   const { project = DEFAULT_NAME } = spec;
-  const grants = submissionGrants(asker, project);
+  const grants = submissionGrants(caller, project);
   if (grants === null) return { spec };
   const malformed = refuseMalformed(spec);
   if (malformed !== null) return malformed;
@@ -41,7 +41,7 @@ export function limitJob(asker: Asker, spec: JobSpec): LimitedJob | Refusal {
   if (first === undefined) {
     return refusals[0] ?? refuse('forbidden', `this needs the scope jobs:write in the project ${project}`, 'project');
   }
-  const hidden = refuseImages(spec, (owner) => owner === project || allowsIn(asker, 'blobs:read', owner));
+  const hidden = refuseImages(spec, (owner) => owner === project || allowsIn(caller, 'blobs:read', owner));
   if (hidden !== null) return hidden;
   const limits = others.reduce((widest, next) => (areWithin(next, widest) ? next : widest), first);
   return { spec: complete(spec, limits), limits };
@@ -64,7 +64,7 @@ function limitChild({ limits, plan, spec: parent }: LiveJob, child: JobSpec): Li
 
 /** The edge has validated the spec; a malformed one in the log must not stop the replicas. */
 function refuseMalformed(spec: JobSpec): Refusal | null {
-  const plan = planSoundly(spec);
+  const plan = planOrRefuse(spec);
   return 'code' in plan ? plan : null;
 }
 

@@ -3,9 +3,9 @@ import { type JobPlan, planOf, sharePlan } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { OUTCOMES } from './attempt-end-checks.ts';
-import { isCount, isName, isNewJobId, isTime, listOf, oneOf, orNull, shape } from './checks.ts';
-import { isResources } from './field-checks.ts';
+import { OUTCOMES } from '../checks/attempt-end-checks.ts';
+import { isCount, isName, isNewJobId, isTime, listOf, oneOf, orNull, shape } from '../checks/checks.ts';
+import { isResources } from '../checks/field-checks.ts';
 
 const isTimeOrNull = orNull(isTime);
 const isNameOrNull = orNull(isName);
@@ -19,10 +19,10 @@ const isOutcomes = listOf(OUTCOMES.length, oneOf(...OUTCOMES));
 /**
  * The plan of a spec. The edge has validated the spec; a malformed one in the log is refused by every replica alike.
  */
-export function planSoundly(spec: JobSpec): JobPlan | Refusal {
+export function planOrRefuse(spec: JobSpec): JobPlan | Refusal {
   try {
     const plan = planOf(spec);
-    if (isSoundPlan(plan)) return sharePlan(plan);
+    if (isValidPlan(plan)) return sharePlan(plan);
   } catch (error) {
     if (error instanceof Rejection) return refuse('invalidRequest', error.message);
   }
@@ -30,7 +30,7 @@ export function planSoundly(spec: JobSpec): JobPlan | Refusal {
 }
 
 /** Whether sums, keys and times that are made of the numbers of a plan stay whole and in range. */
-function isSoundPlan(plan: JobPlan): boolean {
+function isValidPlan(plan: JobPlan): boolean {
   const { priority, retry, timeoutMs, idleTimeoutMs, queueTimeoutMs, notBefore } = plan;
   return (
     isCount(priority) &&
