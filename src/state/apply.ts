@@ -112,7 +112,7 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, ca
 function expectNotNewer(state: ClusterState, command: Command): void {
   if (levelOf(state) === 1) return;
   const what = JSON.stringify(command).slice(0, 100);
-  throw new Rejection('wrongVersion', `the log has a command that this program does not know: ${what}`);
+  throw new Rejection('wrongVersion', `the log contains a command that this program does not know: ${what}`);
 }
 
 /** A job may do with its own token only what the definition of the command allows it. */

@@ -13,7 +13,7 @@ import type { ClusterState } from './tables/state.ts';
 /** Longer than any address. */
 const ADDRESS_LENGTH = 128;
 
-/** Whom a proposal is from, as the audit log names them. */
+/** The principal of a proposal, as the audit log names it. */
 export function auditedPrincipal(caller: Caller, { address }: Principal): AuditedPrincipal {
   return {
     principal: caller.id,
@@ -45,7 +45,7 @@ export function describeCommand(
   return { audited, chain, project: projectsOf?.(state, command)[0] ?? null };
 }
 
-/** What tokens can do that are limited to projects must not remove entries of settings. */
+/** Tokens that are limited to projects must not be able to push entries out of the chain of settings. */
 function chainOf(scope: Scope | null): AuditChain {
   if (scope === 'secrets:write') return 'secrets';
   return (PROJECT_SCOPES as readonly (Scope | null)[]).includes(scope) ? 'activity' : 'settings';

@@ -87,9 +87,9 @@ export function decodeEntry(bytes: Uint8Array): DecodedEntry {
   let offset = HEADER_BYTES;
   for (let i = 0; i < count; i += 1) {
     const start = offset + LENGTH_BYTES;
-    if (start > bytes.length) throw new Fault('corrupt', 'an entry of the log is cut');
+    if (start > bytes.length) throw new Fault('corrupt', 'an entry of the log is truncated');
     offset = start + view.getUint32(offset);
-    if (offset > bytes.length) throw new Fault('corrupt', 'an entry of the log is cut');
+    if (offset > bytes.length) throw new Fault('corrupt', 'an entry of the log is truncated');
     const proposal = tryDecodeProposal(bytes.subarray(start, offset));
     if (proposal !== null) proposals.push(proposal);
   }
@@ -129,7 +129,7 @@ function withPlan(job: Job): Job {
   try {
     return compactJob(job);
   } catch (error) {
-    throw new Fault('corrupt', 'a record of a job has no spec that can be planned', { cause: error });
+    throw new Fault('corrupt', 'the record of a job has an invalid spec', { cause: error });
   }
 }
 
@@ -167,6 +167,6 @@ function decode(version: number, what: string, bytes: Uint8Array): unknown {
 function expectVersion(version: number, what: string, bytes: Uint8Array): void {
   if (bytes.length === 0) throw new Fault('corrupt', `${what} is empty`);
   if (bytes[0] !== version) {
-    throw new Rejection('wrongVersion', `${what} has the version ${bytes[0]}; this program reads ${version}`);
+    throw new Rejection('wrongVersion', `${what} has version ${bytes[0]}; this program supports version ${version}`);
   }
 }

@@ -48,9 +48,9 @@ function checkDue(state: ClusterState): void {
     const claim = job.state === 'queued' ? job.claim : undefined;
     due += claim === undefined ? 0 : 1;
     const until = claim === undefined ? null : claimReviewAt(claim);
-    assert(state.due.get('claim', job.id) === until, 'a claim ends in its time');
+    assert(state.due.get('claim', job.id) === until, 'a claim is due when it expires');
   }
-  assert(state.due.size === due, 'nothing is due that is not there');
+  assert(state.due.size === due, 'everything that is due exists');
 }
 
 function checkRelations(state: ClusterState): void {
@@ -103,7 +103,7 @@ function checkSchedules({ schedules, schedulesDue, relations, jobs }: ClusterSta
       'a firing waits only while a job of its schedule is not final',
     );
   }
-  assert(schedulesDue.size === due, 'no schedule is due that is not there');
+  assert(schedulesDue.size === due, 'every schedule that is due exists');
   for (const job of jobs.values()) {
     if (job.schedule === undefined) continue;
     assert(holds(relations.scheduledBy(job.schedule.name), job), 'a job of a schedule is known');
@@ -136,7 +136,7 @@ function willBeCancelled(state: ClusterState, job: UnfinishedJob): boolean {
 }
 
 function checkJob(state: ClusterState, job: UnfinishedJob): void {
-  assert(!('finalAt' in job), 'no final job is in the heap');
+  assert(!('finalAt' in job), 'no final job is in memory');
   assert(
     job.state !== 'queued' || cancellationOf(state, job) === null || willBeCancelled(state, job),
     'no job of a cancelled group is queued any more',
@@ -162,7 +162,7 @@ function checkSuccession(state: ClusterState, job: LiveJob): void {
   if (takesOverFrom === undefined) return;
   const before = state.jobs.get(takesOverFrom.job);
   assert(before !== undefined && isLive(before), 'a successor takes over from a live attempt');
-  assert(before.current.runner === job.current.runner, 'room is taken over on one runner');
-  assert(fits(job.plan.demand, before.plan.demand), 'who takes over room asks for no more');
+  assert(before.current.runner === job.current.runner, 'a successor is on the runner of its predecessor');
+  assert(fits(job.plan.demand, before.plan.demand), 'a successor needs no more than its predecessor has');
   assert(state.successors.get(before.id) === job.id, 'an attempt has at most one successor');
 }

@@ -3,7 +3,7 @@ import type { Principal } from '../access/auth.ts';
 import { isPrincipal } from './proposal.ts';
 import { PROPOSAL_START } from './codec.ts';
 
-/** No principal goes further: the longest part of it is the name of a token. */
+/** No principal ends later than this. Its longest part is the name of a token. */
 const PRINCIPAL_END = 2_048;
 /** Most proposals are of a few clients, or of the cluster itself. */
 const RECENT = 8;

@@ -29,7 +29,7 @@ function checkQueue(state: ClusterState): void {
   for (const job of state.queue.all()) {
     assert(!queued.has(job), 'no job is queued twice');
     queued.add(job);
-    assert(state.jobs.get(job.id) === job, 'what is queued is in the heap, as it now is');
+    assert(state.jobs.get(job.id) === job, 'the queue contains the current record of each job');
   }
   const wanted = [...state.jobs.values()].filter((job) => job.state === 'queued');
   assert(wanted.length === queued.size, 'every queued job is in the queue');
@@ -37,7 +37,7 @@ function checkQueue(state: ClusterState): void {
   const highest = wanted.reduce((most, { plan }) => Math.max(most, plan.priority), -1);
   assert(state.queue.highestPriority === highest, 'the queue knows its highest priority');
   const byQueue = Map.groupBy(wanted, ({ plan }) => plan.queue);
-  assert(byQueue.size === state.queue.queues.size, 'no queue is known in which nothing is queued');
+  assert(byQueue.size === state.queue.queues.size, 'no empty queue is listed');
   for (const { name, size, lanes, priorities } of state.queue.queues.values()) {
     const plans = byQueue.get(name)?.map(({ plan }) => plan) ?? [];
     assert(size === plans.length, 'a queue knows its size');
@@ -186,11 +186,11 @@ function checkClaims(state: ClusterState): void {
     assert(takesJobs(allocation.record), 'a claim is on a runner that takes jobs');
   }
   const known = [...state.allocations.values()].map((allocation) => allocation.claims?.size ?? 0);
-  assert(known.reduce((sum, size) => sum + size, 0) === claims, 'no runner knows of a claim that there is not');
+  assert(known.reduce((sum, size) => sum + size, 0) === claims, 'every claim at a runner belongs to a job');
 }
 
 function checkAllocation(state: ClusterState, { record, free, jobs }: Allocation): void {
-  assert(state.runners.get(record.id) === record, 'an allocation is of the runner as it now is');
+  assert(state.runners.get(record.id) === record, 'an allocation has the current record of its runner');
   const held: LiveJob[] = [];
   for (const id of jobs) {
     const job = state.jobs.get(id);
@@ -201,7 +201,7 @@ function checkAllocation(state: ClusterState, { record, free, jobs }: Allocation
   let taken = ZERO;
   for (const job of held) taken = add(taken, job.plan.demand);
   for (const amount of amountsOf(taken, record.total, free)) {
-    assert(amount.free === amount.total - amount.taken, 'what is free is the total less what is taken');
+    assert(amount.free === amount.total - amount.taken, 'the free resources are the total minus those in use');
   }
 }
 

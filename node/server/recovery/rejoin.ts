@@ -129,7 +129,7 @@ async function setAside({ path }: DataFolder, rejoining: Rejoining): Promise<voi
 async function expectSameKey(folder: DataFolder, token: JoinToken): Promise<void> {
   const key = await folder.readSecret('cluster.key');
   if (key !== null && Buffer.from(key, 'base64url').equals(token.key)) return;
-  throw new Rejection('wrongCluster', 'the data folder has another cluster key than the join token');
+  throw new Rejection('wrongCluster', 'the cluster key in the data folder differs from that of the join token');
 }
 
 async function readFormerKey(folder: DataFolder): Promise<PrivateKey | null> {

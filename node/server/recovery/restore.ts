@@ -115,7 +115,7 @@ async function build(backup: FileHandle, folder: DataFolder): Promise<Restored> 
 async function writeState(folder: DataFolder, head: BackupHead, dump: AsyncIterable<Uint8Array>): Promise<void> {
   const received = await createSnapshotInbox(folder.parts.state).receive(dump);
   if (received.applied !== head.snapshot.index)
-    throw new Fault('corrupt', 'the backup has another index than its header');
+    throw new Fault('corrupt', 'the index of the state in the backup differs from that in its header');
   await (await received.install()).close();
 }
 

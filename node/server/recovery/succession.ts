@@ -20,5 +20,5 @@ export async function checkSuccession(
   successor: NodeId,
 ): Promise<void> {
   if (await isSignedBy(former, successionText(clusterId, former, successor), proof)) return;
-  throw new Rejection('joinRefused', `node ${former} did not sign that this node replaces it`);
+  throw new Rejection('joinRefused', `node ${former} has not signed its replacement by this node`);
 }

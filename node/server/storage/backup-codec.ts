@@ -1,13 +1,14 @@
-import { createHash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { SnapshotMeta } from '../../../raft/types.ts';
+import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { configurationSchema } from './block-codec.ts';
 
 /**
- * A backup is one file: "QRBK" · the level of the cluster u8 · length u32 LE · a head of so many bytes of JSON · a snapshot as
- * dump-codec.ts has it · SHA-256 of everything before it.
+ * A backup is one file: "QRBK" · the level of the cluster u8 · length u32 LE · a header of that many bytes of JSON · a
+ * snapshot as dump-codec.ts has it · SHA-256 of everything before it.
  */
 const MAGIC = 'QRBK';
 const FRONT_BYTES = 9;
@@ -62,43 +63,32 @@ export interface BackupReader {
 
 /** @throws Fault `corrupt`, Rejection `wrongVersion` */
 export async function readBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupReader> {
-  const source = chunks[Symbol.asyncIterator]();
-  let held = await take(source, Buffer.alloc(0), FRONT_BYTES);
-  if (held.toString('latin1', 0, 4) !== MAGIC) throw new Fault('corrupt', 'this is not a backup');
-  const version = held.readUInt8(4);
+  const source = new ByteReader(chunks);
+  const front = await readExactly(source, FRONT_BYTES);
+  if (front.toString('latin1', 0, 4) !== MAGIC) throw new Fault('corrupt', 'this is not a backup');
+  const version = front.readUInt8(4);
   if (version > LATEST_LEVEL) {
-    const known = `this program supports up to ${LATEST_LEVEL}: install the version that made it, or a newer one`;
-    throw new Rejection('wrongVersion', `the backup is of a cluster with level ${version}, and ${known}`);
+    const known = `this program supports up to ${LATEST_LEVEL}: install the version that created it, or a newer one`;
+    throw new Rejection('wrongVersion', `the backup has cluster level ${version}, and ${known}`);
   }
   if (version === 0) throw new Fault('corrupt', 'the backup has no version');
-  const length = held.readUInt32LE(5);
-  if (length > HEAD_BYTES_MAX) throw new Fault('corrupt', 'the backup has a head that is too large');
-  held = await take(source, held, FRONT_BYTES + length);
-  const front = held.subarray(0, FRONT_BYTES + length);
-  return {
-    head: { ...decodeHead(front.subarray(FRONT_BYTES)), level: version },
-    dump: readDumpPart(source, held, front.length),
-  };
+  const length = front.readUInt32LE(5);
+  if (length > HEAD_BYTES_MAX) throw new Fault('corrupt', 'the header of the backup is too large');
+  const head = await readExactly(source, length);
+  const hash = createHash('sha256').update(front).update(head);
+  return { head: { ...decodeHead(head), level: version }, dump: readDumpPart(source, hash) };
 }
 
 /** Withholds the last bytes until the end of the file, because they may be the hash. */
-async function* readDumpPart(
-  source: AsyncIterator<Uint8Array>,
-  read: Buffer,
-  from: number,
-): AsyncGenerator<Uint8Array, void> {
-  const hash = createHash('sha256').update(read.subarray(0, from));
-  let held = read.subarray(from);
-  for (;;) {
-    if (held.length > HASH_BYTES) {
-      const part = held.subarray(0, -HASH_BYTES);
-      hash.update(part);
-      yield part;
-      held = held.subarray(-HASH_BYTES);
-    }
-    const next = await source.next();
-    if (next.done === true) break;
-    held = Buffer.concat([held, next.value]);
+async function* readDumpPart(source: ByteReader, hash: Hash): AsyncGenerator<Uint8Array, void> {
+  let held = Buffer.alloc(0);
+  for (let chunk = await source.read(); chunk !== null; chunk = await source.read()) {
+    held = Buffer.concat([held, chunk]);
+    if (held.length <= HASH_BYTES) continue;
+    const part = held.subarray(0, -HASH_BYTES);
+    hash.update(part);
+    yield part;
+    held = held.subarray(-HASH_BYTES);
   }
   if (held.length < HASH_BYTES) throw new Fault('corrupt', 'the backup is truncated');
   if (!hash.digest().equals(held)) throw new Fault('corrupt', 'the backup has a wrong checksum');
@@ -117,17 +107,12 @@ function decodeHead(json: Buffer): Omit<BackupHead, 'level'> {
   try {
     return headSchema.parse(JSON.parse(json.toString()));
   } catch (error) {
-    throw new Fault('corrupt', 'the head of the backup cannot be read', { cause: error });
+    throw new Fault('corrupt', 'the header of the backup cannot be read', { cause: error });
   }
 }
 
-async function take(source: AsyncIterator<Uint8Array>, before: Buffer, bytes: number): Promise<Buffer> {
-  const parts: Uint8Array[] = [before];
-  for (let length = before.length; length < bytes;) {
-    const next = await source.next();
-    if (next.done === true) throw new Fault('corrupt', 'the backup is truncated');
-    parts.push(next.value);
-    length += next.value.length;
-  }
-  return Buffer.concat(parts);
+async function readExactly(source: ByteReader, count: number): Promise<Buffer> {
+  const bytes = await source.readExactly(count);
+  if (bytes === null) throw new Fault('corrupt', 'the backup is truncated');
+  return bytes;
 }

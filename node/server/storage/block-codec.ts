@@ -32,7 +32,10 @@ export function decodeEntries(bytes: Uint8Array): Entry[] {
   if (view.length < FRAME_HEADER_BYTES) throw new Fault('corrupt', 'the entries are truncated');
   const version = view.readUInt8(0);
   if (version !== ENTRIES_VERSION) {
-    throw new Rejection('wrongVersion', `the entries have version ${version}, known: ${ENTRIES_VERSION}`);
+    throw new Rejection(
+      'wrongVersion',
+      `the entries have version ${version}; this program supports version ${ENTRIES_VERSION}`,
+    );
   }
   const count = view.readUInt32LE(1);
   const first = readU64(view, 5);
@@ -100,7 +103,10 @@ export function decodeBlock(bytes: Uint8Array): BlockChain & { readonly entries:
   }
   const version = view.readUInt8(0);
   if (version !== BLOCK_VERSION) {
-    throw new Rejection('wrongVersion', `a block of the log has version ${version}, known: ${BLOCK_VERSION}`);
+    throw new Rejection(
+      'wrongVersion',
+      `a block of the log has version ${version}; this program supports version ${BLOCK_VERSION}`,
+    );
   }
   return {
     sequence: readU64(view, 5),

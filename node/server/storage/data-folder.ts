@@ -4,11 +4,9 @@ import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { createFolder } from '../../platform/fs/create-folder.ts';
-import type { Database } from '../../platform/fs/database.ts';
-import { openDatabase } from '../../platform/fs/database.ts';
+import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/durable-file.ts';
-import type { SecretName } from './node-files.ts';
-import { NODE_FILE, type NodeFile, readNodeFile, readSecret } from './node-files.ts';
+import { NODE_FILE, type NodeFile, readNodeFile, readSecret, type SecretName } from './node-files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
 /**
@@ -35,10 +33,10 @@ export interface DataFolder {
   readonly parts: Readonly<Record<'log' | 'state' | 'blobs' | 'inputs' | 'runner', string>>;
   /** @throws Rejection `conflict` when the folder is another node's */
   bindNode(nodeId: string): Promise<void>;
-  /** @throws Rejection `wrongCluster` when the folder is of another cluster */
+  /** @throws Rejection `wrongCluster` when the folder belongs to another cluster */
   bindCluster(clusterId: string): Promise<void>;
   /**
-   * Accepts data of a level, durably and for good: programs that do not support it refuse the folder from now on.
+   * Accepts data of a level, durably and permanently: programs that do not support it refuse the folder from now on.
    * @returns false when this program does not support it either
    */
   prepareLevel(level: number): Promise<boolean>;
@@ -74,8 +72,8 @@ async function expectOwnUser(path: string): Promise<void> {
   const { uid } = await withFolderInError(path, () => stat(join(path, FORMAT_FILE)));
   const own = process.getuid?.() ?? uid;
   if (uid === own) return;
-  const way = `do this as that user: sudo -u '#${uid}' quorate …`;
-  throw new Rejection('forbidden', `the node of ${path} runs as user ${uid}, and this is user ${own}; ${way}`);
+  const way = `run the command as that user: sudo -u '#${uid}' quorate …`;
+  throw new Rejection('forbidden', `the node of ${path} runs as user ${uid}, but the current user is ${own}; ${way}`);
 }
 
 function noNode(path: string): Rejection {
@@ -145,7 +143,7 @@ async function readFormat(path: string): Promise<FolderFormat> {
   const json = parseJson(text.toString());
   const known = versionSchema.safeParse(json);
   if (known.success && known.data.version > FORMAT_VERSION) {
-    const newer = `has format ${known.data.version}; this program knows up to ${FORMAT_VERSION}`;
+    const newer = `has format ${known.data.version}; this program supports up to ${FORMAT_VERSION}`;
     throw new Rejection('wrongVersion', `the data folder ${path} ${newer}: use a newer version of quorate`);
   }
   const format = formatSchema.safeParse(json);
@@ -189,7 +187,7 @@ function createDataFolder(path: string, lock: Database<string>, read: FolderForm
     async bindNode(nodeId) {
       if (format.nodeId === nodeId) return;
       if (format.nodeId !== null) {
-        throw new Rejection('conflict', `the data folder ${path} is of node ${format.nodeId}, this is ${nodeId}`);
+        throw new Rejection('conflict', `the data folder ${path} belongs to node ${format.nodeId}, not to ${nodeId}`);
       }
       await change({ nodeId });
     },
@@ -198,7 +196,7 @@ function createDataFolder(path: string, lock: Database<string>, read: FolderForm
       if (format.clusterId !== null) {
         throw new Rejection(
           'wrongCluster',
-          `the data folder ${path} is of cluster ${format.clusterId}, not of ${clusterId}: use another folder`,
+          `the data folder ${path} belongs to cluster ${format.clusterId}, not to ${clusterId}: use another folder`,
         );
       }
       await change({ clusterId });

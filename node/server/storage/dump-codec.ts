@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Index } from '../../../raft/types.ts';
+import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import type { Row } from './state-database.ts';
 
 /**
@@ -70,19 +71,22 @@ export interface DumpReader {
 
 /** @throws Fault `corrupt`, Rejection `wrongVersion` */
 export async function readDump(chunks: AsyncIterable<Uint8Array>): Promise<DumpReader> {
-  const source = byteSource(chunks);
+  const source = new DumpSource(chunks);
   const header = await source.read(HEADER_BYTES);
   if (header.toString('latin1', 0, 4) !== MAGIC) throw new Fault('corrupt', 'this is not a snapshot');
   const version = header.readUInt8(4);
   if (version !== DUMP_VERSION) {
-    throw new Rejection('wrongVersion', `the snapshot has version ${version}, known: ${DUMP_VERSION}`);
+    throw new Rejection(
+      'wrongVersion',
+      `the snapshot has version ${version}; this program supports version ${DUMP_VERSION}`,
+    );
   }
   const applied = header.readDoubleLE(5);
   if (!Number.isSafeInteger(applied) || applied < 0) throw new Fault('corrupt', 'the snapshot has no applied index');
   return { applied, frames: readFrames(source) };
 }
 
-async function* readFrames(source: ByteSource): AsyncGenerator<readonly Row[]> {
+async function* readFrames(source: DumpSource): AsyncGenerator<readonly Row[]> {
   let count = 0;
   for (;;) {
     const length = (await source.read(4)).readUInt32LE();
@@ -93,10 +97,10 @@ async function* readFrames(source: ByteSource): AsyncGenerator<readonly Row[]> {
     yield rows;
   }
   const counted = (await source.read(8)).readDoubleLE();
-  const crc = source.crc();
+  const { crc } = source;
   if ((await source.read(4)).readUInt32LE() !== crc) throw new Fault('corrupt', 'the snapshot has a wrong checksum');
   if (counted !== count) throw new Fault('corrupt', 'the snapshot has missing rows');
-  await source.end();
+  await source.expectEnd();
 }
 
 function rowsOf(frame: Buffer): readonly Row[] {
@@ -112,50 +116,25 @@ function rowsOf(frame: Buffer): readonly Row[] {
   return rows;
 }
 
-interface ByteSource {
-  /** Reads exactly `count` bytes. @throws Fault `corrupt` when there are fewer */
-  read(count: number): Promise<Buffer>;
-  /** The checksum of everything read so far. */
-  crc(): number;
-  /** Expects the end of the data. @throws Fault `corrupt` when more bytes follow */
-  end(): Promise<void>;
-}
+/** Reads exact numbers of bytes, and computes the checksum of all of them. */
+class DumpSource {
+  crc = 0;
+  readonly #reader: ByteReader;
 
-function byteSource(chunks: AsyncIterable<Uint8Array>): ByteSource {
-  const iterator = chunks[Symbol.asyncIterator]();
-  let held: Uint8Array[] = [];
-  let heldBytes = 0;
-  let crc = 0;
-
-  async function more(): Promise<'more' | 'end'> {
-    const next = await iterator.next();
-    if (next.done === true) return 'end';
-    held.push(next.value);
-    heldBytes += next.value.length;
-    return 'more';
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#reader = new ByteReader(chunks);
   }
 
-  return {
-    async read(count) {
-      while (heldBytes < count) {
-        if ((await more()) === 'end') throw new Fault('corrupt', 'the snapshot is truncated');
-      }
-      const [only] = held;
-      const all = held.length === 1 && only !== undefined ? bufferOver(only) : Buffer.concat(held);
-      held = count < all.length ? [all.subarray(count)] : [];
-      heldBytes = all.length - count;
-      const bytes = all.subarray(0, count);
-      crc = crc32(bytes, crc);
-      return bytes;
-    },
-    crc: () => crc,
-    async end() {
-      while (heldBytes === 0) if ((await more()) === 'end') return;
-      throw new Fault('corrupt', 'there are trailing bytes after the snapshot');
-    },
-  };
-}
+  /** @throws Fault `corrupt` if there are fewer bytes */
+  async read(count: number): Promise<Buffer> {
+    const bytes = await this.#reader.readExactly(count);
+    if (bytes === null) throw new Fault('corrupt', 'the snapshot is truncated');
+    this.crc = crc32(bytes, this.crc);
+    return bytes;
+  }
 
-function bufferOver(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  /** @throws Fault `corrupt` if more bytes follow */
+  async expectEnd(): Promise<void> {
+    if ((await this.#reader.read()) !== null) throw new Fault('corrupt', 'there are trailing bytes after the snapshot');
+  }
 }

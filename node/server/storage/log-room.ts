@@ -35,7 +35,7 @@ export interface LogRoomOptions {
 }
 
 /**
- * Keeps disk space for the log and the state, because a node ends when it cannot write them. A file in the data folder
+ * Keeps disk space for the log and the state, because a node exits when it cannot write them. A file in the data folder
  * reserves it. Only when the disk stays full, although jobs that fill it are ended, is the file removed.
  */
 export class LogRoom {
@@ -105,7 +105,7 @@ export class LogRoom {
   }
 
   async #wait(): Promise<void> {
-    this.#dependencies.logger.warn('the disk is full; the log waits until jobs that fill it are ended');
+    this.#dependencies.logger.warn('the disk is full; the log waits until the jobs that fill it are terminated');
     for (const deadline = performance.now() + this.#waitMs; performance.now() < deadline; await sleep(POLL_MS)) {
       if (!this.#isBelow(NEEDED)) return;
     }
@@ -119,7 +119,10 @@ export class LogRoom {
       rmSync(this.#path, { force: true });
       const { free, total } = room();
       const missing = Math.ceil(Math.min(total * AMPLE.part, AMPLE.bytes) - free);
-      logger.error({ free, missing }, 'the disk of the data folder is full; free the missing bytes, or this node ends');
+      logger.error(
+        { free, missing },
+        'the disk of the data folder is full; free the missing space, or this node will exit',
+      );
     } catch (err) {
       logger.error({ err }, 'the disk space that is reserved for the log could not be freed');
     }

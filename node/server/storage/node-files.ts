@@ -9,8 +9,8 @@ export const NODE_FILE = 'node.json';
 
 /**
  * Readable by their owner only. `cluster.key`: the pre-shared key of the cluster's network; `introduction.json`: the
- * members that accepted this node; `removed.json`: this node was removed from its cluster for good; `wrong-state.json`:
- * its state differs from that of the majority; `rejoin.json`: how it joins again at its next start.
+ * members that accepted this node; `removed.json`: this node was removed from its cluster permanently;
+ * `wrong-state.json`: its state differs from that of the majority; `rejoin.json`: how it joins again at its next start.
  */
 export type SecretName =
   | 'node.key'

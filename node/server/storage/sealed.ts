@@ -23,7 +23,10 @@ export function unseal<Schema extends z.ZodType>(bytes: Uint8Array, schema: Sche
   const json = view.subarray(HEADER_BYTES);
   if (crc32(json) !== view.readUInt32LE(1)) throw new Fault('corrupt', `${what} has a wrong checksum`);
   if (version !== SEAL_VERSION)
-    throw new Rejection('wrongVersion', `${what} has version ${version}, known: ${SEAL_VERSION}`);
+    throw new Rejection(
+      'wrongVersion',
+      `${what} has version ${version}; this program supports version ${SEAL_VERSION}`,
+    );
   const parsed = schema.safeParse(parseJson(json, what));
   if (!parsed.success) throw new Fault('corrupt', `${what} has an unexpected format: ${parsed.error.message}`);
   return parsed.data;

@@ -10,7 +10,8 @@ import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /**
- * Who proposes, as the replicated state knows them. Of what the proposal says about them, only the token's id counts.
+ * The principal of a proposal, with its rights in the replicated state. Only the id of its token is taken from the
+ * proposal.
  */
 export type Caller =
   | {
@@ -40,7 +41,7 @@ export interface ProposalRule<Command = never> {
   readonly kind: string;
   /** The scope that a client needs; null: no client may. */
   readonly scope: Scope | null;
-  /** `founding`: the cluster itself may only while it has no tokens, or in the proposal that creates it. */
+  /** `founding`: the cluster itself may only do so while it has no tokens, or in the proposal that creates it. */
   readonly system: 'may' | 'mayNot' | 'founding';
   /**
    * The projects of what the command creates, changes or uses. A token that is limited to projects needs the scope in all
@@ -85,7 +86,7 @@ function identifyJob({ jobs }: ClusterState, { job: attempt }: Principal): Calle
   return { kind: 'job', id: jobPrincipalId(job.id), scopes: JOB_SCOPES, until: null, job };
 }
 
-export const NOT_OWN = refuse('forbidden', 'a job may do this only with its own children and groups');
+export const NOT_OWN = refuse('forbidden', 'a job may do this only to its own children and groups');
 
 /** @param founding whether the proposal with the command has created the cluster */
 export function permit<Command>(
@@ -153,9 +154,10 @@ export function permitDelegation(
     return refuse('forbidden', `this needs the scope ${scope} ${where}, with the same limits or wider ones`, 'grants');
   }
   const missing = scopes.find((scope) => !allows(caller.scopes, scope));
-  if (missing !== undefined) return refuse('forbidden', `the scope ${missing} is not yours to give`, 'scopes');
+  if (missing !== undefined)
+    return refuse('forbidden', `the scope ${missing} cannot be granted by a token that does not have it`, 'scopes');
   if (caller.until !== null && (expiresAt === null || expiresAt > caller.until)) {
-    return refuse('forbidden', 'a token must not outlive the one that makes it', 'ttl');
+    return refuse('forbidden', 'a token must not outlive the token that creates it', 'ttl');
   }
   return null;
 }

@@ -5,7 +5,7 @@ import { type Caller, mayKnow } from './permissions.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /**
- * Refuses names of projects that differ only in upper and lower case from those that administrators have used before.
+ * Refuses names of projects that differ only in case from those that administrators have used before.
  * They are compared exactly, so the new ones would have rights or settings that no job gets. Names that are in use
  * already stay possible.
  * @param names names of projects, or patterns such as `team-a/*`
@@ -21,7 +21,7 @@ export function refuseSimilarProjects(state: ClusterState, caller: Caller, names
     // The order in which names are found depends on when a replica was started.
     const [first] = similar.filter((one) => mayKnow(caller, one)).toSorted();
     if (first === undefined) continue;
-    return refuse('conflict', `there is a project ${first}: ${unknown} differs from it only in upper and lower case`);
+    return refuse('conflict', `${unknown} differs only in case from the existing project ${first}`);
   }
   return null;
 }
@@ -30,10 +30,10 @@ export function projectsIn(grants: readonly Grant[]): readonly string[] {
   return grants.flatMap(({ projects }) => projects);
 }
 
-/** Names that jobs bring along would be too many to compare with. */
+/** The names that jobs use would be too many to compare. */
 function* namesOfAdministrators({ projects, tokens, identityProviders }: ClusterState): Generator<string, void> {
   yield* projects.keys();
-  // What an identity has got follows from the rules of its provider.
+  // The rights of an identity follow from the rules of its provider.
   const made = tokens.values().filter(({ provider }) => provider === undefined);
   const rules = identityProviders.values().flatMap((provider) => provider.rules);
   for (const { grants = [] } of [...made, ...rules]) {

@@ -31,12 +31,12 @@ export function isolateChild(parent: JobSpec, child: JobSpec): JobSpec | Refusal
   if (chosen === 'process' && own !== 'process') {
     return refuse(
       'forbidden',
-      'isolation: a job submits children as "process" only if it asked for that itself',
+      'isolation: a job can submit children as "process" only if it requested that itself',
       'isolation',
     );
   }
   if (parent.network === 'none' && child.network === 'outgoing') {
-    return refuse('forbidden', 'network: a job without a network submits only children without one', 'network');
+    return refuse('forbidden', 'network: a job without a network can submit only children without one', 'network');
   }
   if (own === null || own === 'process') return child;
   return {

@@ -54,7 +54,7 @@ function limitChild({ limits, plan, spec: parent }: LiveJob, child: JobSpec): Li
   if (malformed !== null) return malformed;
   const { project } = plan;
   if ((child.project ?? project) !== project) {
-    return refuse('forbidden', `project: this job submits children only in its own project ${project}`, 'project');
+    return refuse('forbidden', `project: this job can submit children only to its own project ${project}`, 'project');
   }
   const spec = { ...child, project };
   const own = new Set(imagesOf(parent));

@@ -29,7 +29,7 @@ export function planOrRefuse(spec: JobSpec): JobPlan | Refusal {
   return refuse('invalidRequest', 'the spec is malformed');
 }
 
-/** Whether sums, keys and times that are made of the numbers of a plan stay whole and in range. */
+/** Whether the sums, keys and times that are computed from a plan are integers within their range. */
 function isValidPlan(plan: JobPlan): boolean {
   const { priority, retry, timeoutMs, idleTimeoutMs, queueTimeoutMs, notBefore } = plan;
   return (

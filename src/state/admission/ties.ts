@@ -7,7 +7,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { followUpKey } from '../tables/follow-up-key.ts';
 import type { ClusterState } from '../tables/state.ts';
 
-/** How a job ended, as the proposer of a command read it: the heap does not hold final jobs. */
+/** How a job ended, as the proposer of a command read it: final jobs are not in memory. */
 export interface KnownOutcome {
   readonly job: JobId;
   readonly state: FinalState;
@@ -15,7 +15,7 @@ export interface KnownOutcome {
 
 /** What binds a new job to others. */
 export interface Ties {
-  /** How many jobs stand above it. */
+  /** The number of its ancestors. */
   readonly depth: number;
   /** The jobs that it depends on. */
   readonly missing: readonly JobId[];

@@ -1,13 +1,13 @@
 import type { GroupId, JobId } from '../../base/ids.ts';
 import type { Refusal } from '../../base/refusal.ts';
 
-/** What a command answers its proposer. Every replica finds the same. */
+/** The result of a command. It is the same at every replica. */
 export type CommandResult =
   | {
       readonly ok: true;
       readonly job?: JobId;
       readonly group?: GroupId;
-      /** It was made before, under the same key. */
+      /** It was created earlier under the same key. */
       readonly existed?: boolean;
     }
   | Refusal;

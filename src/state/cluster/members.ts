@@ -25,8 +25,8 @@ export function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredR
 }
 
 /**
- * Removes a member for good, and its runner with it. A hosted runner is no member and may come back: its token decides
- * whether it may.
+ * Removes a member permanently, and its runner with it. A hosted runner is no member and may come back: its token
+ * decides whether it may.
  */
 export function removeMember(changes: ChangeSet, node: NodeId): void {
   const isHosted = changes.state.runners.get(node)?.hosted !== undefined;
@@ -45,5 +45,5 @@ export function removeRunner(changes: ChangeSet, runner: NodeId, reason: string)
 /** What a node sent before it was removed may still arrive, and it may be started again. Null: it was not removed. */
 export function refuseRemoved(state: ClusterState, node: NodeId): Refusal | null {
   if (!state.removed.has(node)) return null;
-  return refuse('memberRemoved', `the node ${node} was removed from the cluster and cannot come back under this id`);
+  return refuse('memberRemoved', `the node ${node} was removed from the cluster and cannot rejoin with this id`);
 }

@@ -1,7 +1,7 @@
 import type { VoterPolicy } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
-/** Odd numbers only: one voter more survives no more failures, and a majority needs one more of them. */
+/** Only odd numbers: an even number tolerates no more failures than the next lower one, and needs a larger majority. */
 export const VOTER_COUNTS = [1, 3, 5, 7] as const;
 
 const DEFAULT_POLICY: VoterPolicy = { voters: 3, replaceDead: 'automatic' };
@@ -13,7 +13,7 @@ export function voterPolicyOf(state: ClusterState): VoterPolicy {
   return state.cluster?.voterPolicy ?? DEFAULT_POLICY;
 }
 
-/** How long a voter may be silent before a learner replaces it; null: for ever. @param voters how many vote now */
+/** How long a voter may be silent before a learner replaces it; null: no limit. @param voters how many vote now */
 export function replaceDeadAfterMs({ replaceDead }: VoterPolicy, voters: number): number | null {
   if (replaceDead === 'never') return null;
   if (replaceDead !== 'automatic') return replaceDead;

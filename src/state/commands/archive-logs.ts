@@ -53,7 +53,7 @@ export const archiveLogs: CommandDefinition<ArchiveLogsCommand> = {
   scope: null,
   system: 'may',
   /**
-   * Final jobs are not in the heap, so that nothing here checks whether they exist: the database drops records of logs
+   * Final jobs are not in memory, so that nothing here checks whether they exist: the database drops records of logs
    * whose job is purged, and removes them with their job.
    */
   apply(changes, { blob, logs, copied }) {

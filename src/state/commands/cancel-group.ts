@@ -22,7 +22,7 @@ export const cancelGroup: CommandDefinition<CancelGroupCommand> = {
   apply(changes, { id }, { id: by }) {
     const group = findGroup(changes.state, id);
     if ('code' in group) return group;
-    if (group.state === 'finished') return refuse('alreadyFinal', 'the group is finished already');
+    if (group.state === 'finished') return refuse('alreadyFinal', 'the group has already finished');
     changes.cancelGroup(group, by);
     return DONE;
   },

@@ -31,11 +31,11 @@ import { type CommandDefinition, fieldsOf } from './definition.ts';
 export interface ChangeNamesCommand {
   readonly kind: 'changeNames';
   readonly set: readonly NewName[];
-  /** It does no harm if there is none. */
+  /** Names that do not exist are ignored. */
   readonly deleted: readonly DeletedName[];
   /** Names that must exist, or nothing is changed: an index of images needs its manifests. */
   readonly needed?: readonly NameReference[];
-  /** Who gets the names that the cluster itself sets, such as the job whose cache it stores. Null: who proposes it. */
+  /** The owner of the names that the cluster itself sets, such as the job whose cache it stores. Null: the caller. */
   readonly owner: string | null;
 }
 
@@ -89,7 +89,7 @@ export const changeNames: CommandDefinition<ChangeNamesCommand> = {
       return refuse('tooLarge', `the cache ${tooLarge.name} has more than ${LIMITS.cacheBytes} bytes (cacheBytes)`);
     }
     const missing = needed.find((name) => !state.names.has(nameKey(name)));
-    if (missing !== undefined) return refuse('conflict', `${missing.name} was deleted a moment ago`);
+    if (missing !== undefined) return refuse('conflict', `${missing.name} has just been deleted`);
     const leaving = deleted.filter((name) => {
       const known = state.names.get(nameKey(name));
       return known !== undefined && (name.digest === undefined || name.digest === known.digest);
@@ -144,7 +144,10 @@ function checkRoom(
     return refuse('tooManyRequests', `the cluster has ${LIMITS.contentNames} names for content (contentNames)`);
   }
   if (set.length > 0 && parts > LIMITS.allContentParts) {
-    return refuse('tooManyRequests', `names list ${LIMITS.allContentParts} blobs (allContentParts)`);
+    return refuse(
+      'tooManyRequests',
+      `the names of the cluster list the maximum of ${LIMITS.allContentParts} blobs (allContentParts)`,
+    );
   }
   return null;
 }

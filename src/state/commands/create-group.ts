@@ -38,7 +38,11 @@ export const createGroup: CommandDefinition<CreateGroupCommand> = {
   projectsOf: (_, { spec }) => [spec.project],
   permitJob(_, { job: { limits, plan } }, { spec }) {
     if (limits === undefined || spec.project === plan.project) return null;
-    return refuse('forbidden', `project: this job makes groups only in its own project ${plan.project}`, 'project');
+    return refuse(
+      'forbidden',
+      `project: this job can create groups only in its own project ${plan.project}`,
+      'project',
+    );
   },
   audit: ({ id }) => ({ action: 'createGroup', kind: 'group', objects: [id], effect: 'createOnly' }),
   apply: create,
@@ -52,7 +56,7 @@ function create(changes: ChangeSet, command: CreateGroupCommand, by: Caller): Co
   if (known !== null) return known;
   if (groups.has(id)) return refuse('conflict', 'the id is taken');
   if (groups.size >= LIMITS.groups) {
-    return refuse('tooManyRequests', `the cluster remembers ${LIMITS.groups} groups (groups)`);
+    return refuse('tooManyRequests', `the cluster has reached its limit of ${LIMITS.groups} groups (groups)`);
   }
   const refusal = noteRequest(changes, idempotency, by, { group: id });
   if (refusal !== null) return refusal;

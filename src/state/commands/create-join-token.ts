@@ -33,9 +33,10 @@ export const createJoinToken: CommandDefinition<CreateJoinTokenCommand> = {
     const refusal = isLimited ? permitDelegation(caller, { scopes: [], expiresAt }) : null;
     if (refusal !== null) return refusal;
     const known = joinTokens.get(id);
-    if (known !== undefined) return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is taken');
+    if (known !== undefined)
+      return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is already in use');
     if (uses > LIMITS.joinTokenUses)
-      return refuse('tooLarge', `at most ${LIMITS.joinTokenUses} uses (joinTokenUses)`, 'uses');
+      return refuse('tooLarge', `a join token can have at most ${LIMITS.joinTokenUses} uses (joinTokenUses)`, 'uses');
     if (joinTokens.size >= LIMITS.tokens) {
       return refuse('tooManyRequests', `the cluster has ${LIMITS.tokens} join tokens (tokens)`);
     }

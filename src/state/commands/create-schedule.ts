@@ -32,10 +32,12 @@ export const createSchedule: CommandDefinition<CreateScheduleCommand> = {
     if ('code' in limited) return limited;
     const known = state.schedules.get(name);
     if (known !== undefined) {
-      // What the schedule of another project does is nobody else's business.
+      // The settings of a schedule must not be revealed to other projects.
       const mayKnow = mayIn(caller, 'jobs:write', projectOfSpec(known.spec));
       const isSame = mayKnow && JSON.stringify(settingsOf(known)) === JSON.stringify(settingsOf(settings));
-      return isSame ? { ok: true, existed: true } : refuse('conflict', `there is another schedule ${name}`, 'name');
+      return isSame
+        ? { ok: true, existed: true }
+        : refuse('conflict', `a different schedule named ${name} already exists`, 'name');
     }
     const refusal = refuseLogin(state, caller);
     if (refusal !== null) return refusal;

@@ -77,10 +77,15 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
       );
     }
     const known = tokens.get(id);
-    if (known !== undefined) return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is taken');
+    if (known !== undefined)
+      return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is already in use');
     const provider = levelOf(changes.state) >= KEEPS_NAMES_OF_LOGINS ? providerIn(changes.state, name) : null;
     if (provider !== null) {
-      return refuse('forbidden', `names with ${provider}: are for logins with this identity provider`, 'name');
+      return refuse(
+        'forbidden',
+        `names that begin with ${provider}: are reserved for logins with that identity provider`,
+        'name',
+      );
     }
     const similar = grants === undefined ? null : refuseSimilarProjects(changes.state, caller, projectsIn(grants));
     if (similar !== null) return similar;

@@ -27,7 +27,7 @@ export interface AuditedCommand {
 }
 
 /**
- * All that the state machine knows of one kind of command. `apply` first checks whether the command is valid, then
+ * The definition of one kind of command. `apply` first checks whether the command is valid, then
  * whether its proposer may propose this kind, then whether a job may do it with its own token, and then applies it.
  */
 export interface CommandDefinition<Command extends AnyCommand> extends ProposalRule<Command> {
@@ -48,8 +48,8 @@ export interface CommandDefinition<Command extends AnyCommand> extends ProposalR
   /** Changes the state, or refuses and changes nothing. It must be deterministic and total. */
   readonly apply: (changes: ChangeSet, command: Command, caller: Caller) => CommandResult;
   /**
-   * What the first of two equal proposals was answered, as far as the state still knows; null: it does not. Needed by
-   * commands that create something. Absent: the answer had no more than `ok`.
+   * The result of the first of two equal proposals; null if the state no longer has it. It is needed by
+   * commands that create something. Absent: the result was only `ok`.
    */
   readonly repeat?: (state: ClusterState, command: Command, by: Caller) => CommandResult | null;
 }

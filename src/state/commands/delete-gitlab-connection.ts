@@ -3,7 +3,7 @@ import { isKeyPart } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
-/** The cluster takes no further jobs from the server. The connection ends when GitLab knows how its last job ended. */
+/** No further jobs are requested from the server. The connection ends when GitLab knows how its last job ended. */
 export interface DeleteGitlabConnectionCommand {
   readonly kind: 'deleteGitlabConnection';
   readonly name: string;

@@ -8,8 +8,8 @@ import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**
- * From the leader. `cancel`: the job was cancelled at GitLab. `forget`: GitLab knows how it ended, or wants to hear
- * no more about it.
+ * From the leader. `cancel`: the job was cancelled at GitLab. `forget`: GitLab knows how it ended, or accepts
+ * no further reports.
  */
 export interface EndGitlabJobCommand {
   readonly kind: 'endGitlabJob';

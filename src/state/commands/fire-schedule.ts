@@ -49,7 +49,8 @@ function fire(changes: ChangeSet, command: FireScheduleCommand): CommandResult {
   const schedule = findUnchanged(changes.state, command);
   if ('code' in schedule) return schedule;
   const { timing } = schedule;
-  if (timing.state !== 'planned' || timing.at !== due) return refuse('wrongState', 'the schedule is not due then');
+  if (timing.state !== 'planned' || timing.at !== due)
+    return refuse('wrongState', 'the schedule is not due at that time');
   if (latest > now.at) return refuse('wrongState', 'the schedule is not due yet');
   const isSound = latest >= due && latest > due === missed.count > 0 && (next === null || next > latest);
   if (!isSound) return refuse('invalidRequest', 'the times of the firing contradict each other');

@@ -22,7 +22,8 @@ export const leaveRunner: CommandDefinition<LeaveRunnerCommand> = {
   apply(changes, { runner: id, incarnation }) {
     const known = changes.state.runners.get(id);
     if (known === undefined) return DONE;
-    if (known.hosted === undefined) return refuse('wrongState', 'the runner of a member leaves with the member');
+    if (known.hosted === undefined)
+      return refuse('wrongState', 'the runner of a member can only be removed with its member');
     if (known.incarnation !== incarnation) return staleRunner(id);
     releaseAttempts(changes, id);
     changes.removeRunner(id);

@@ -63,8 +63,8 @@ export const noteInvocation: CommandDefinition<NoteInvocationCommand> = {
 };
 
 /**
- * Two nodes may receive the events of one invocation at once, from a client that was cut off and came back. The one
- * that does not continue from where the known events end is refused, and looks again.
+ * Two nodes may receive the events of one invocation at once, from a client that has reconnected. The one
+ * that does not continue from where the known events end is refused, and reads the record again.
  */
 function note(
   changes: ChangeSet,
@@ -74,17 +74,18 @@ function note(
   const { state, now } = changes;
   const known = state.invocations.get(id);
   if (known !== undefined && known.owner !== owner) {
-    return refuse('forbidden', 'somebody else told of this invocation');
+    return refuse('forbidden', 'this invocation was reported by another principal');
   }
   const { last } = known?.events ?? NO_EVENTS;
-  if (last !== after) return refuse('conflict', `the events of this invocation go on behind ${last}, not ${after}`);
+  if (last !== after)
+    return refuse('conflict', `the next events of this invocation must follow event ${last}, not ${after}`);
   if (known === undefined) makeRoom(changes);
   const first = known ?? { id, project, owner, createdAt: now.at };
   changes.put(state.invocations, id, { ...first, ...facts, events, changedAt: now.at });
   return DONE;
 }
 
-/** Removes the invocation that nothing was heard of for longest. */
+/** Removes the least recently updated invocation. */
 function makeRoom(changes: ChangeSet): void {
   const { invocations } = changes.state;
   if (invocations.size < LIMITS.invocations) return;
@@ -95,7 +96,7 @@ function makeRoom(changes: ChangeSet): void {
   if (oldest !== null) changes.put(invocations, oldest.id, null);
 }
 
-/** In a total order, so that every replica finds the same. */
+/** In a total order, so that every replica chooses the same one. */
 function isBefore(a: Invocation, b: Invocation): boolean {
   return a.changedAt === b.changedAt ? a.id < b.id : a.changedAt < b.changedAt;
 }

@@ -45,8 +45,8 @@ function plan(changes: ChangeSet, command: PlanScheduleCommand): CommandResult {
   const isUnplanned = timing.state === 'unplanned' && timing.after === after;
   // Its line may turn out to be unreadable when its time has come.
   const isDue = timing.state === 'planned' && timing.at === after && problem !== null;
-  if (!isUnplanned && !isDue) return refuse('wrongState', 'the schedule is not to be planned from that time');
-  if (next !== null && next <= after) return refuse('invalidRequest', 'the next time must be behind the one before');
+  if (!isUnplanned && !isDue) return refuse('wrongState', 'the schedule is not waiting to be planned from that time');
+  if (next !== null && next <= after) return refuse('invalidRequest', 'the next time must be after the previous one');
   changes.putSchedule(
     name,
     problem === null ? planNext(schedule, next, now) : failToPlan(schedule, problem.code, problem.message, now),

@@ -49,7 +49,7 @@ function stopVictims(changes: ChangeSet, command: PreemptCommand): CommandResult
   if (command.attempt !== attemptOf(job)) {
     return refuse('staleAttempt', `attempt ${attemptOf(job)} is next, not ${command.attempt}`);
   }
-  if (job.claim !== undefined) return refuse('wrongState', 'room is being made for the job already');
+  if (job.claim !== undefined) return refuse('wrongState', 'attempts are already being preempted for the job');
   const allocation = acceptingAllocation(state, job.plan, command.placement);
   if ('code' in allocation) return allocation;
   const victims = findVictims(state, command, job);
@@ -70,10 +70,11 @@ function findVictims(state: ClusterState, { placement, victims }: PreemptCommand
       return refuse('conflict', `attempt ${attempt} of the job ${id} has ended`);
     }
     if (victim.current.runner !== placement.runner) return refuse('conflict', `the job ${id} runs elsewhere`);
-    if (ancestors.has(id)) return refuse('conflict', `the job ${id} stands above it`);
-    if (victim.plan.priority >= job.plan.priority) return refuse('conflict', `the job ${id} has no lower priority`);
+    if (ancestors.has(id)) return refuse('conflict', `the job ${id} is one of its ancestors`);
+    if (victim.plan.priority >= job.plan.priority)
+      return refuse('conflict', `the job ${id} does not have a lower priority`);
     const spared = sparedBecause(state, victim);
-    if (spared !== null) return refuse('conflict', `the job ${id} is not to be stopped (${spared})`);
+    if (spared !== null) return refuse('conflict', `the job ${id} cannot be preempted (${spared})`);
     found.add(victim);
   }
   return [...found];
@@ -91,7 +92,8 @@ function checkNeed(
     .map((id) => state.jobs.get(id))
     .filter((held) => held !== undefined && isLive(held));
   let room = add(roomFor(job, allocation), comingFree(state, held, now.at));
-  if (fits(demand, room)) return refuse('conflict', 'there is room without, or it comes free by itself');
+  if (fits(demand, room))
+    return refuse('conflict', 'the job fits without preemption, now or when attempts have stopped');
   for (const { plan } of victims) room = add(room, plan.demand);
-  return fits(demand, room) ? null : refuse('conflict', 'the room of these would not be enough');
+  return fits(demand, room) ? null : refuse('conflict', 'preempting these attempts would not free enough resources');
 }

@@ -9,7 +9,7 @@ import { type CommandDefinition, fieldsOf } from './definition.ts';
 /** From the leader: removes final jobs that were kept long enough, or of which there are too many. */
 export interface PurgeCommand {
   readonly kind: 'purge';
-  /** Final jobs are not in the heap: `index` is that of the record that the leader read, which made the job final. */
+  /** Final jobs are not in memory: `index` is that of the record that the leader read, which made the job final. */
   readonly jobs: readonly PurgedJob[];
   /** All jobs were read when at least this entry was applied. Needed if any of them has `stored`. */
   readonly readAt?: number;

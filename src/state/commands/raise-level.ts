@@ -25,7 +25,8 @@ export const raiseLevel: CommandDefinition<RaiseLevelCommand> = {
     if (level <= levelOf(state)) return DONE;
     // An older node may have joined after the leader asked all members.
     const old = [...state.nodes.values()].filter(({ version }) => levelOfVersion(version) < level);
-    if (old.length > 0) return refuse('needsUpgrade', `too old: ${old.map(({ id }) => id).join(', ')}`);
+    if (old.length > 0)
+      return refuse('needsUpgrade', `these members do not support the level: ${old.map(({ id }) => id).join(', ')}`);
     state.cluster = { ...state.cluster, level, ...memoryAfterRaise(state) };
     // Groups that became idle at level 1 do not say since when. From now on they do. They are put in the order of their
     // ids, because the order of the table may differ between replicas, and that of the events must not.

@@ -25,7 +25,8 @@ export const recoverToken: CommandDefinition<RecoverTokenCommand> = {
   apply(changes, { id, hash }) {
     const { tokens } = changes.state;
     const known = tokens.get(id);
-    if (known !== undefined) return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is taken');
+    if (known !== undefined)
+      return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is already in use');
     changes.put(tokens, id, { id, name: 'recovered', hash, scopes: ['admin'], expiresAt: null });
     return DONE;
   },

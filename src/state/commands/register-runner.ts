@@ -106,7 +106,7 @@ function admitHosted(changes: ChangeSet, known: RunnerRecord | undefined, { toke
   const [first] = own.toSorted((a, b) => lostAt(a) - lostAt(b) || (a.id < b.id ? -1 : 1));
   if (first === undefined || lostAt(first) === Infinity) {
     const most = `${LIMITS.tokenRunners} for one token (tokenRunners), ${LIMITS.hostedRunners} in all (hostedRunners)`;
-    return refuse('tooManyRequests', `the cluster has as many hosted runners as it may: ${most}`);
+    return refuse('tooManyRequests', `the cluster has reached its limit of hosted runners: ${most}`);
   }
   removeRunner(changes, first.id, 'the runner was lost');
   return null;

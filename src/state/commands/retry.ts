@@ -98,27 +98,28 @@ export const retry: CommandDefinition<RetryCommand> = {
 function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCommand, caller: Caller): CommandResult {
   const { state, now } = changes;
   const { cluster } = state;
-  if (cluster === null) return refuse('wrongState', 'the cluster is not made yet');
-  if (record.id !== id) return refuse('invalidRequest', 'the record is of another job');
+  if (cluster === null) return refuse('wrongState', 'there is no cluster yet');
+  if (record.id !== id) return refuse('invalidRequest', 'the record belongs to another job');
   const live = state.jobs.get(id);
-  if (live !== undefined) return refuse('wrongState', `the job is ${live.state}: only a final one is tried again`);
+  if (live !== undefined)
+    return refuse('wrongState', `the job is ${live.state}: only a job that has ended can be retried`);
   const lastFinal = state.revived.get(id)?.index ?? 0;
   if (state.followUps.has(followUpKey('dependents', record.id))) {
-    return refuse('wrongState', 'jobs that wait for it are still being told of its end; try again');
+    return refuse('wrongState', 'the jobs that depend on it are still being updated; try again');
   }
-  if (record.index < lastFinal) return refuse('wrongState', 'the job was tried again since it was read');
+  if (record.index < lastFinal) return refuse('wrongState', 'the job has been retried since it was read');
   const tooMany = refuseMoreJobs(state, record.spec);
   if (tooMany !== null) return tooMany;
   const limited = limitJob(caller, withoutPools(record));
   if ('code' in limited) return limited;
-  // Whoever has no limits leaves those of the job as they are.
+  // A caller without limits leaves those of the job unchanged.
   const spec = isolateForQueue(state, limited.limits === undefined ? record.spec : limited.spec);
   if ('code' in spec) return spec;
   const plan = planOrRefuse(spec);
   if ('code' in plan) return plan;
   const { limits } = limited;
   const final: FinalJob = { ...record, spec, plan, ...(limits && { limits }) };
-  if (keptUntil(final) <= now.at) return refuse('notFound', 'the job is final for longer than it is kept');
+  if (keptUntil(final) <= now.at) return refuse('notFound', 'the retention time of the job has passed');
   const missing = levelOf(state) < RETRY_WITH_DEPENDENCIES ? null : missingOf(state, plan, outcomes);
   if (missing !== null && 'code' in missing) return missing;
   const sequence = cluster.submissions + 1;

@@ -46,7 +46,7 @@ export const revokeToken: CommandDefinition<RevokeTokenCommand> = {
     const own = 'token' in caller ? caller.token : null;
     const revoked = created === undefined ? new Set([id]) : withCreated(state, [id], own);
     if (levelOf(state) >= KEEPS_LAST_ADMIN && isLastAdmin(state, revoked)) {
-      return refuse('conflict', 'nobody could administer the cluster any more: first create another token with admin');
+      return refuse('conflict', 'no admin token without an expiry would remain: create one first');
     }
     removeTokens(changes, revoked, token.createdWith);
     return DONE;
@@ -54,8 +54,8 @@ export const revokeToken: CommandDefinition<RevokeTokenCommand> = {
 };
 
 /**
- * Whether an administrator is among these tokens, and none is left that does not expire. On a machine where nobody needs
- * a token, none is needed.
+ * Whether an administrator is among these tokens, and none is left that does not expire. A cluster that is open on
+ * loopback needs none.
  */
 function isLastAdmin({ cluster, tokens }: ClusterState, revoked: ReadonlySet<TokenId>): boolean {
   const isAdmin = ({ scopes, expiresAt }: TokenRecord): boolean => scopes.includes('admin') && expiresAt === null;

@@ -56,7 +56,12 @@ function cancelJobs(changes: ChangeSet, schedule: string): void {
   changes.putFollowUp({ kind: 'scheduled', schedule, by, after: 0, upTo, at: changes.now.at });
 }
 
-/** Submits as the principal that owns the schedule or triggered it, if that one still may submit. */
+/**
+ * Submits as the principal that owns the schedule or triggered it, if that principal may still submit.
+ *
+ * The message of a refusal becomes part of the state. So the messages with which `identify`, `permit` and `submitAs`
+ * refuse a submission, such as those in `admission/`, can only be reworded from a new level of the cluster on.
+ */
 function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: BufferedFiring): Schedule {
   const { state, now } = changes;
   const caller = identify(state, by, now.at);

@@ -22,7 +22,7 @@ export const setDesiredRole: CommandDefinition<SetDesiredRoleCommand> = {
     kind: 'member',
     objects: [node],
   }),
-  /** A member that is to leave receives no new jobs. */
+  /** A member that is leaving receives no new jobs. */
   apply(changes, { node: id, role }) {
     const { nodes, runners } = changes.state;
     const known = nodes.get(id);

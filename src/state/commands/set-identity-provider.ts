@@ -60,7 +60,7 @@ export const setIdentityProvider: CommandDefinition<SetIdentityProviderCommand> 
     }
     const namesake = [...tokens.values()].find((token) => token.name.startsWith(`${name}:`));
     if (known === undefined && namesake !== undefined) {
-      const what = `the token ${namesake.name} could pass for a login with this provider`;
+      const what = `the token ${namesake.name} could be mistaken for a login with this provider`;
       return refuse('conflict', `${what}: revoke it, or choose another name`, 'name');
     }
     const similar = refuseSimilarProjects(changes.state, caller, projectsIn(rules.flatMap(({ grants }) => grants)));

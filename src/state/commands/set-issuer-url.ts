@@ -39,7 +39,7 @@ export const setIssuerUrl: CommandDefinition<SetIssuerUrlCommand> = {
     }
     const { url, key } = issuer;
     if (!signingKeys.has(key.id) && signingKeys.size >= LIMITS.signingKeys) {
-      const message = `the key was changed ${LIMITS.signingKeys} times within a short time (signingKeys): wait`;
+      const message = `the key was recently changed ${LIMITS.signingKeys} times (signingKeys): try again later`;
       return refuse('tooManyRequests', message);
     }
     const until = now.at + PUBLISHED_MS;

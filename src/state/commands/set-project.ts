@@ -37,13 +37,16 @@ export const setProject: CommandDefinition<SetProjectCommand> = {
   apply(changes, { name, change }, caller) {
     const { state, now } = changes;
     if (name.split('/').length > LIMITS.projectLevels) {
-      const message = `settings are for projects of at most ${LIMITS.projectLevels} levels (projectLevels)`;
+      const message = `a project with settings can have at most ${LIMITS.projectLevels} levels (projectLevels)`;
       return refuse('invalidRequest', message, 'name');
     }
     const similar = refuseSimilarProjects(state, caller, [name]);
     if (similar !== null) return similar;
     if (!state.projects.has(name) && state.projects.size >= LIMITS.projects) {
-      return refuse('tooManyRequests', `something is set for ${LIMITS.projects} projects (projects)`);
+      return refuse(
+        'tooManyRequests',
+        `the cluster has reached its limit of ${LIMITS.projects} projects with settings (projects)`,
+      );
     }
     changes.putProject(name, { ...changeProject(projectSettingsOf(state, name), change), index: now.index });
     return DONE;

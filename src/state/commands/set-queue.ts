@@ -40,7 +40,10 @@ export const setQueue: CommandDefinition<SetQueueCommand> = {
   apply(changes, { name, change }) {
     const { state, now } = changes;
     if (!state.queues.has(name) && state.queues.size >= LIMITS.queues) {
-      return refuse('tooManyRequests', `something is set for ${LIMITS.queues} queues (queues)`);
+      return refuse(
+        'tooManyRequests',
+        `the cluster has reached its limit of ${LIMITS.queues} queues with settings (queues)`,
+      );
     }
     changes.putQueue(name, { ...changeQueue(settingsOf(state, name), change), index: now.index });
     return DONE;

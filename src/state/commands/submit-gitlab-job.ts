@@ -58,7 +58,7 @@ function submitFor(changes: ChangeSet, command: SubmitGitlabJobCommand): Command
   const { spec, limits = limitsOf(connection) } = limited;
   const { project = DEFAULT_NAME } = spec;
   const taken = command.secrets.find(({ name }) => state.secrets.has(secretKey({ project, name })));
-  if (taken !== undefined) return refuse('conflict', `the project ${project} has a secret ${taken.name} already`);
+  if (taken !== undefined) return refuse('conflict', `the project ${project} already has a secret ${taken.name}`);
   for (const { name, sealed } of command.secrets) {
     changes.put(state.secrets, secretKey({ project, name }), {
       project,

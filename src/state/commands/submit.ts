@@ -174,16 +174,17 @@ function placeAtOnce({ state, now }: ChangeSet, job: Job, placement: Placement |
   return isJob(placed) ? placed : job;
 }
 
-/** A job submits children of its own, into its own group or one that it made. */
+/** A job submits its own children, to its own group or to one that it created. */
 function permitChild(state: ClusterState, caller: JobCaller, { spec: given }: SubmitCommand): Refusal | null {
   const { limits, plan } = caller.job;
   const spec = limits === undefined ? given : { project: plan.project, ...given };
-  if (spec.parent !== caller.job.id) return refuse('forbidden', 'a job submits only children of its own', 'parent');
+  if (spec.parent !== caller.job.id) return refuse('forbidden', 'a job can submit only its own children', 'parent');
   const { group } = spec;
   const mayJoin =
     group === undefined || group === caller.job.plan.group || state.groups.get(group)?.createdBy === caller.id;
-  if (!mayJoin) return refuse('forbidden', 'not a group of this job', 'group');
-  if (!sharesSecrets(caller.job, spec)) return refuse('forbidden', 'not secrets of this job', 'secrets');
+  if (!mayJoin) return refuse('forbidden', 'a job can submit only to its own group or to one that it created', 'group');
+  if (!sharesSecrets(caller.job, spec))
+    return refuse('forbidden', 'a job can pass on only secrets that it has itself', 'secrets');
   if (spec.caches === undefined || !isFromOtherProject(caller.job, spec)) return null;
   return refuse('forbidden', 'caches: a job cannot use those of another project through its children', 'caches');
 }

@@ -21,7 +21,7 @@ import { type CommandDefinition, fieldsOf } from './definition.ts';
 export interface TriggerScheduleCommand {
   readonly kind: 'triggerSchedule';
   readonly name: string;
-  /** The id of the job to be. */
+  /** The id for the new job. */
   readonly job: JobId;
   /** Absent: none. */
   readonly idempotency?: Idempotency | null;

@@ -49,7 +49,7 @@ function join(changes: ChangeSet, command: UseJoinTokenCommand): CommandResult {
   if (!isAgain && token.usedBy.length >= token.uses) {
     return refuse(
       'tokenUsedUp',
-      `the join token was good for ${token.uses === 1 ? 'one node' : `${token.uses} nodes`}, and as many have used it`,
+      `the join token is used up: it was valid for ${token.uses === 1 ? 'one node' : `${token.uses} nodes`}`,
     );
   }
   const put = putMember(changes, { id: node, addresses, http: null, version });

@@ -4,7 +4,7 @@ import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
-/** Records that a name was used, so that it expires later. It does no harm if the name was deleted meanwhile. */
+/** Records that a name was used, so that it expires later. A name that was deleted meanwhile is ignored. */
 export interface UseNameCommand extends NameReference {
   readonly kind: 'useName';
 }

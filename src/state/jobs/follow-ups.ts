@@ -8,7 +8,7 @@ import type { FollowUpRecord } from '../tables/records.ts';
 
 /** Jobs that one entry processes, so that none takes long. The leader proposes the next entry at once. */
 export const FOLLOW_UPS_PER_ENTRY = 1000;
-/** A job that waits for others costs one unit for each so many of them. */
+/** A job that waits for others costs one unit for each this many of them. */
 const TIES_PER_FOLLOW_UP = 16;
 
 /** Continues work for many jobs that this entry or earlier ones have begun. */

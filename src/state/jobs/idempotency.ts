@@ -62,7 +62,10 @@ export function knownRequest(
 /** Refuses a request if no further key can be remembered. */
 export function refuseKey({ idempotency: keys }: ClusterState, given: Pick<Idempotency, 'key'> | null): Refusal | null {
   if (given === null || keys.size < LIMITS.idempotencyKeys) return null;
-  return refuse('tooManyRequests', `the cluster remembers ${LIMITS.idempotencyKeys} keys (idempotencyKeys)`);
+  return refuse(
+    'tooManyRequests',
+    `the cluster has reached its limit of ${LIMITS.idempotencyKeys} idempotency keys (idempotencyKeys)`,
+  );
 }
 
 /** Remembers for a day what was created under a key. */

@@ -7,7 +7,7 @@ import { type CommandResult, DONE } from '../checks/command-result.ts';
 /** How commands apply the steps of src/jobs/lifecycle.ts, which return a job or a refusal, to jobs in the state. */
 
 export function findJob({ state }: ChangeSet, id: JobId): UnfinishedJob | Refusal {
-  return state.jobs.get(id) ?? refuse('alreadyFinal', 'the job is final already, or there is none with this id');
+  return state.jobs.get(id) ?? refuse('alreadyFinal', 'the job has already ended, or does not exist');
 }
 
 /** @param next what the step returned for `before` */

@@ -10,7 +10,7 @@ import { type ClusterState, isLive } from '../tables/state.ts';
 /** Attempts that one command loses, so that no entry takes long. Later entries lose the rest. */
 export const LOST_PER_COMMAND = 1000;
 
-/** Of jobs whose attempts were lost together, so many are queued again at once. */
+/** Of jobs whose attempts were lost together, this many are queued again at once. */
 export const LOST_AT_ONCE = 500;
 /** The others follow at this rate, so that their starts do not slow down what runs on the remaining machines. */
 export const LOST_PER_SECOND = 500;
@@ -28,7 +28,7 @@ export function loseAttempts(changes: ChangeSet, runner: NodeId, reason: string)
 /** Ends all attempts at a runner that is about to be removed. */
 export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: string): void {
   for (const { id } of attemptsAt(changes.state, runner)) {
-    // To lose an attempt changes the one that waits behind it.
+    // To lose an attempt changes its successor.
     const job = changes.state.jobs.get(id);
     if (job !== undefined && isLive(job)) lose(changes, job, reason, null);
   }
@@ -58,7 +58,7 @@ export function staleAttempts(state: ClusterState, runner: NodeId): readonly Liv
 
 /**
  * Ends an attempt as lost, and counts the runners that were lost while they ran the job: a job that breaks its runners
- * is not retried for ever.
+ * is not retried forever.
  */
 export function loseWithRunner(changes: ChangeSet, id: JobId, reason: string): void {
   const { jobs, runners } = changes.state;

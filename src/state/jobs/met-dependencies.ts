@@ -6,7 +6,7 @@ import type { ClusterState } from '../tables/state.ts';
 
 /**
  * After a load, removes the dependencies that were met since the records of the waiting jobs were written. Whether a
- * job was told of an end follows from its sequence, because the follow-up of an end visits the dependents in that
+ * job was notified of an end follows from its sequence, because the follow-up of an end visits the dependents in that
  * order, and a job that was revived since has a later sequence than all that depended on it before.
  */
 export function dropMetDependencies(state: ClusterState): void {
@@ -24,15 +24,15 @@ export function dropMetDependencies(state: ClusterState): void {
   }
   for (const [id, ends] of met) {
     const before = jobs.get(id);
-    assert(before !== undefined && isUnmet(before), 'what waits for others is in the heap');
+    assert(before !== undefined && isUnmet(before), 'a job that waits for others is in memory');
     const after = { ...before, missing: before.missing.filter((on) => !ends.has(on)) };
-    assert(after.missing.length > 0, 'a job that waits for nothing more was written as such');
+    assert(after.missing.length > 0, 'a job whose dependencies are all met was written as such');
     jobs.set(id, after);
     relations.meet(before, after);
   }
 }
 
-/** Which dependents know an end of this job; null: none of them. */
+/** Which dependents were notified of an end of this job; null: none of them. */
 function notifiedOf({ jobs, followUps }: ClusterState, on: JobId): ((dependent: UnfinishedJob) => boolean) | null {
   const live = jobs.get(on);
   if (live !== undefined) return (live.revivals ?? 0) === 0 ? null : ({ sequence }) => sequence < live.sequence;

@@ -32,7 +32,7 @@ export function findUnchanged(
   return refuse('wrongState', 'the schedule was changed meanwhile');
 }
 
-/** Who creates or changes a schedule owns it: its jobs are submitted as this principal. */
+/** The caller that creates or changes a schedule owns it, and its jobs are submitted as that principal. */
 export function ownerOf(caller: Caller): Principal {
   const token = 'token' in caller ? caller.token : null;
   return { id: caller.id, token, kind: caller.kind };

@@ -28,9 +28,9 @@ export function joinShared(changes: ChangeSet, key: string | undefined): Command
 /** Adds or removes one submission that waits for a shared job. */
 export function changeWaiters(changes: ChangeSet, id: JobId, change: 'add' | 'remove', by: string): CommandResult {
   const job = changes.state.jobs.get(id);
-  if (job === undefined) return refuse('alreadyFinal', 'the job is final already, or there is none with this id');
+  if (job === undefined) return refuse('alreadyFinal', 'the job has already ended, or does not exist');
   const { shared } = job;
-  if (shared === undefined) return refuse('wrongState', 'the job is not shared, or not any more');
+  if (shared === undefined) return refuse('wrongState', 'the job is not shared, or no longer is');
   const holders = shared.holders + (change === 'add' ? 1 : -1);
   changes.putJob(job, shareJob(job, holders === 0 ? null : { ...shared, holders }, changes.now));
   if (holders === 0) cancelWithChildren(changes, id, by);

@@ -5,7 +5,7 @@ import type { Allocation } from '../tables/state.ts';
 
 type Claimant = Pick<QueuedJob, 'claim' | 'id' | 'plan' | 'sequence'>;
 
-/** What is free at a runner for this job: all that is, less what those have claimed that come before it there. */
+/** The free resources of a runner, without those that are claimed by jobs that come before this one. */
 export function roomFor(job: Claimant, { record, free, claims }: Allocation): Resources {
   if (record.hosted?.resources === 'uncounted') return boundsOf(record);
   if (claims === undefined) return free;
@@ -15,7 +15,7 @@ export function roomFor(job: Claimant, { record, free, claims }: Allocation): Re
   return room;
 }
 
-/** What is free at a runner for jobs that come behind all claims there. */
+/** What is free at a runner for jobs that come after all of its claims. */
 export function unclaimed({ free, claims }: Allocation): Resources {
   if (claims === undefined) return free;
   let room = free;
@@ -23,7 +23,7 @@ export function unclaimed({ free, claims }: Allocation): Resources {
   return room;
 }
 
-/** The same room, for a job that not all claims there come before. */
+/** The same, for a job that comes before some of the claims. */
 export function roomAfterClaims(room: Resources, claims: readonly QueuedJob[], job: Claimant): Resources {
   const own = claims.find(({ id }) => id === job.id)?.claim;
   let more = room;

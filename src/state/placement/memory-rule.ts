@@ -17,7 +17,7 @@ export function memoryRuleOf(
 
 /**
  * What a cluster remembers when its level is raised. Jobs of an existing cluster may use more memory than they request,
- * because that had no effect, so it goes on to reserve. A new cluster has the latest level before its first node.
+ * because that had no effect, so it continues to reserve. A new cluster has the latest level before its first node.
  */
 export function memoryAfterRaise(state: Pick<ClusterState, 'cluster' | 'nodes'>): Pick<ClusterRecord, 'memory'> {
   return levelOf(state) < ENFORCED_MEMORY && state.nodes.size > 0 ? { memory: 'reserve' } : {};

@@ -24,9 +24,9 @@ export function checkPlacement(state: ClusterState, job: QueuedJob, placement: P
   const allocation = acceptingAllocation(state, plan, placement);
   if ('code' in allocation) return allocation;
   const offer = { free: roomFor(job, allocation), attempts: allocation.jobs.size };
-  if (!hasRoom(offer, plan)) return refuse('conflict', 'the runner has not enough free');
+  if (!hasRoom(offer, plan)) return refuse('conflict', 'the runner does not have enough free resources');
   if (offer.attempts >= maxAttemptsOf(allocation.record))
-    return refuse('conflict', 'the runner has as many jobs as it may');
+    return refuse('conflict', 'the runner has reached its limit of jobs');
   return checkQueue(state, plan);
 }
 
@@ -44,15 +44,15 @@ export function checkSuccession(
   const allocation = acceptingAllocation(state, plan, placement);
   if ('code' in allocation) return allocation;
   const { record, free, jobs } = allocation;
-  if (record.hosted !== undefined) return refuse('conflict', 'a hosted runner asks for its jobs one at a time');
+  if (record.hosted !== undefined) return refuse('conflict', 'a hosted runner requests its jobs one at a time');
   const before = state.jobs.get(takesOverFrom);
   if (before === undefined || !isLive(before) || !isAt(before.current, placement))
-    return refuse('conflict', 'the attempt whose room it was to take over is not there');
+    return refuse('conflict', 'the attempt that it was to succeed is no longer at the runner');
   if (state.successors.has(takesOverFrom) || before.preempt !== undefined || before.cancel !== null)
-    return refuse('conflict', 'another takes over that room');
+    return refuse('conflict', 'the attempt already has a successor');
   const { demand } = before.plan;
   if (!fits(plan.demand, demand) || !hasRoom({ free: add(free, demand), attempts: jobs.size }, plan))
-    return refuse('conflict', 'the room that it was to take over is not enough');
+    return refuse('conflict', 'the attempt that it was to succeed has too few resources');
   return checkQueue(state, plan);
 }
 
@@ -72,13 +72,13 @@ export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
   const { state: mode, limits, projectLimits } = settingsOf(state, queue);
   if (mode === 'paused') return refuse('wrongState', `the queue ${queue} is paused`);
   if (limitInTheWay(state.use.useOf(queue), limits, demand) !== null) {
-    return refuse('conflict', `it would pass a limit of the queue ${queue}`);
+    return refuse('conflict', `it would exceed a limit of the queue ${queue}`);
   }
   if (limitInTheWay(state.use.useOfProject(plan), projectLimits, demand) !== null) {
-    return refuse('conflict', `it would pass a limit of the project ${project} in the queue ${queue}`);
+    return refuse('conflict', `it would exceed a limit of the project ${project} in the queue ${queue}`);
   }
   const inTheWay = projectLimitInTheWay(state, plan);
-  return inTheWay === null ? null : refuse('conflict', `it would pass a limit of the project ${inTheWay.project}`);
+  return inTheWay === null ? null : refuse('conflict', `it would exceed a limit of the project ${inTheWay.project}`);
 }
 
 /**
@@ -94,7 +94,7 @@ export function nothingWaitsAhead(state: ClusterState, plan: JobPlan): boolean {
   return true;
 }
 
-/** Whether limits of projects keep all these jobs from starting, as far as it can be said quickly. */
+/** Whether limits of projects keep all these jobs from starting, as far as a quick check can determine. */
 function isHeldByProjects(state: ClusterState, lanes: QueueOfLanes['lanes']): boolean {
   if (state.projects.size === 0 || state.queue.laneCount > FEW_LANES) return false;
   return lanes
@@ -119,5 +119,5 @@ export function unknownRunner(runner: NodeId): Refusal {
 }
 
 export function staleRunner(runner: NodeId): Refusal {
-  return refuse('staleRunner', `the runner ${runner} is lost or was started anew since`);
+  return refuse('staleRunner', `the runner ${runner} is lost or has been restarted`);
 }

@@ -40,7 +40,7 @@ export function refuseTooManyJobs(
   });
 }
 
-/** Asks the settings of the project first, then those of the projects that contain it. */
+/** Checks the settings of the project first, then those of the projects that contain it. */
 export function findAbove<Found>(
   { projects }: Pick<ProjectState, 'projects'>,
   project: string,

@@ -25,7 +25,7 @@ export function sparedBecause(state: Pick<ClusterState, 'queues' | 'successors'>
   return countPreemptions(job.past) >= LIMITS.preemptions ? 'preemptions' : null;
 }
 
-/** Jobs that wait for what this one does, most likely: they are not stopped for it. */
+/** These jobs probably wait for this one, so they are not preempted for it. */
 export function ancestorsOf({ jobs }: Pick<ClusterState, 'jobs'>, job: Pick<Job, 'plan'>): ReadonlySet<JobId> {
   const ancestors = new Set<JobId>();
   for (let id = job.plan.parent; id !== null && !ancestors.has(id); id = jobs.get(id)?.plan.parent ?? null) {
@@ -54,8 +54,8 @@ function isInSuccession({ successors }: Pick<ClusterState, 'successors'>, { id, 
 
 /**
  * Of attempts that may be stopped, those whose end makes room for a demand, at the least harm: of the lowest priority,
- * those that began last, and as few as do.
- * @param room that there is without, which must not be enough
+ * those that began last, and as few as possible.
+ * @param room what is free without them, which must not be enough
  * @returns null: not even all of them are enough, or it takes more than `MAX_VICTIMS`
  */
 export function chooseVictims(candidates: readonly LiveJob[], demand: Resources, room: Resources): LiveJob[] | null {
@@ -70,12 +70,12 @@ export function chooseVictims(candidates: readonly LiveJob[], demand: Resources,
   return null;
 }
 
-/** Less than 0: to stop these does less harm. */
+/** Negative if stopping the first set does less harm. */
 export function compareVictims(a: readonly LiveJob[], b: readonly LiveJob[]): number {
   return highest(a) - highest(b) || a.length - b.length || earliest(b) - earliest(a);
 }
 
-/** What matters most is dropped first: room that others make with what they have beyond need. */
+/** Spares victims whose resources the others make unnecessary, beginning with the most important. */
 function withoutUnneeded(chosen: readonly LiveJob[], demand: Resources, made: Resources): LiveJob[] {
   let left = made;
   return chosen
@@ -89,7 +89,7 @@ function withoutUnneeded(chosen: readonly LiveJob[], demand: Resources, made: Re
     .toReversed();
 }
 
-/** Whether its end gives some of what is missing. */
+/** Whether its end frees some of the missing resources. */
 function relieves(given: Resources, wanted: Resources, room: Resources): boolean {
   return (
     (wanted.cpuMilli > room.cpuMilli && given.cpuMilli > 0) ||

@@ -12,16 +12,16 @@ export type ChangeEvent =
       readonly job: Job;
       /** Null for a new one. */
       readonly before: JobState | null;
-      /** Absent: it had no claim before, or has one still. */
+      /** Absent: it had no claim before, or still has one. */
       readonly claim?: 'over';
     }
-  /** A final one that is not kept any longer. Its project is not known at level 1. */
+  /** A final job whose retention time has passed. Its project is not known at level 1. */
   | { readonly kind: 'purged'; readonly id: JobId; readonly project?: string }
-  /** Once an entry, as it is at its end. */
+  /** Once per entry, with the record as it is at its end. */
   | { readonly kind: 'group'; readonly id: GroupId; readonly group: Group | null }
   | { readonly kind: 'queue'; readonly name: string; readonly queue: QueueRecord | null }
   | { readonly kind: 'project'; readonly name: string; readonly project: ProjectRecord | null }
-  /** Once an entry, as it is at its end. */
+  /** Once per entry, with the record as it is at its end. */
   | { readonly kind: 'schedule'; readonly name: string; readonly schedule: Schedule | null }
   | { readonly kind: 'contentName'; readonly key: string; readonly name: ContentName | null }
   | { readonly kind: 'runner'; readonly id: NodeId; readonly runner: RunnerRecord | null }

@@ -179,7 +179,7 @@ export class ChangeSet extends TableChanges {
     }
   }
 
-  /** Removes a member for good: its id can never join again. */
+  /** Removes a member permanently: its id can never join again. */
   removeNode(id: NodeId): void {
     const { nodes, removed } = this.state;
     if (nodes.has(id)) this.put(nodes, id, null);

@@ -52,7 +52,10 @@ export function refuseBelow(
     old.length === 0
       ? 'all members support it, but the cluster has not been upgraded yet: quorate cluster upgrade'
       : `these members are too old for it: ${members}`;
-  return refuse('needsUpgrade', `this needs level ${level} of the cluster, which has ${levelOf(state)}; ${reason}`);
+  return refuse(
+    'needsUpgrade',
+    `this needs cluster level ${level}, and the cluster has level ${levelOf(state)}; ${reason}`,
+  );
 }
 
 /** @throws Rejection `wrongVersion`: a program that continued would leave out what it does not know */

@@ -44,7 +44,7 @@ export interface NodeRecord {
 /** `voter`: as soon as it can; then the request is removed. `learner`: never a voter. `leave`: no longer a member. */
 export type DesiredRole = 'voter' | 'learner' | 'leave';
 
-/** A node that was removed for good: what it still sends is refused, and it cannot come back under this id. */
+/** A node that was removed permanently: what it still sends is refused, and it cannot come back under this id. */
 export interface RemovedRecord {
   /** The log index that removed it. */
   readonly index: number;
@@ -52,7 +52,7 @@ export interface RemovedRecord {
 
 /** How many nodes vote, and when a learner replaces a voter that is silent. */
 export interface VoterPolicy {
-  /** Learners become voters until there are so many. */
+  /** Learners become voters until there are this many. */
   readonly voters: number;
   /** Milliseconds of silence; `automatic`: a default if more than three nodes vote, otherwise never. */
   readonly replaceDead: number | 'automatic' | 'never';
@@ -201,7 +201,7 @@ export interface ClusterRecord {
   readonly lostPace?: Timestamp;
   /** The log index of the last entry that purged jobs which had stored something. Absent: none has. */
   readonly purgedAt?: number;
-  /** What queues do that do not say it themselves. Absent: `enforce` from level 2 on. */
+  /** The default for queues without this setting. Absent: `enforce` from level 2 on. */
   readonly memory?: 'reserve';
   /** The ends of the audit log. Absent: it is empty. */
   readonly audit?: AuditEnds;

@@ -129,7 +129,7 @@ export class Relations {
       if (on === missing[kept]) kept += 1;
       else this.#dependents.delete(on, before.sequence);
     }
-    assert(kept === missing.length, 'what a job waits for grows no more');
+    assert(kept === missing.length, 'the missing dependencies of a job never grow');
   }
 
   #siblingsOf({ withParent }: JobPlan): RunsByKey<JobId> {
@@ -188,7 +188,7 @@ class RunsByKey<Key> {
 
   delete(key: Key, sequence: number): void {
     const run = this.#runs.get(key);
-    assert(run?.delete(sequence) === true, 'what leaves a relation was in it');
+    assert(run?.delete(sequence) === true, 'a job that leaves a relation was in it');
     if (run.size === 0) this.#runs.delete(key);
   }
 }

@@ -40,7 +40,7 @@ export class ClusterState extends Tables {
   cluster: ClusterRecord | null = null;
   readonly jobs = new Map<JobId, UnfinishedJob>();
   readonly allocations = new Map<NodeId, Allocation>();
-  /** Those of members as a list, for random choices. Hosted runners are not in it: they ask for their jobs. */
+  /** Those of members as a list, for random choices. Hosted runners are not in it, because they request their jobs. */
   readonly allocationList: Allocation[] = [];
   /** From a job with a live attempt to the job that takes over its room. */
   readonly successors = new Map<JobId, JobId>();

@@ -79,14 +79,14 @@ describe('commands that were renamed', () => {
 });
 
 describe('proposals and entries', () => {
-  it('come back as they were', () => {
+  it('are decoded to the original values', () => {
     expect(decodeProposal(encodeProposal(proposal))).toEqual(proposal);
     const entry = { at: START, proposals: [proposal, { ...proposal, commands: [] }] };
     expect(decodeEntry(encodeEntry(entry))).toEqual({ ...entry, malformed: 0 });
     expect(decodeEntry(packEntry(START, []))).toEqual({ at: START, proposals: [], malformed: 0 });
   });
 
-  it('are packed without looking inside, as other nodes encoded them', () => {
+  it('are packed as other nodes encoded them, without being decoded', () => {
     const bytes = encodeProposal(proposal);
     const view = new Uint8Array(bytes.length + 20).subarray(7, 7 + bytes.length);
     view.set(bytes);
@@ -154,7 +154,7 @@ describe('proposals and entries', () => {
 });
 
 describe('records', () => {
-  it('come back as they were', () => {
+  it('are decoded to the original values', () => {
     const replica = TestReplica.withRunner();
     replica.local(submit(1, { placement: { runner: R1, incarnation: I1 }, spec: { constraints: ['os != x'] } }));
     replica.system(ended(1, 1));

@@ -32,7 +32,7 @@ function describeEvent(event: ChangeEvent): string[] {
     change,
     `becomes ${job.state}`,
     ...(isUnmet(job) ? [`${change} for others`] : []),
-    ...(isSuccessor ? [`${change} behind another`] : []),
+    ...(isSuccessor ? [`${change} as a successor`] : []),
     ...(before === job.state ? [] : [`ended as ${job.past.at(-1)?.outcome}`]),
   ];
 }
@@ -41,9 +41,9 @@ const TRANSITIONS = [
   'queued → assigned',
   'running → queued',
   'running → waiting',
-  'queued → assigned behind another',
-  'assigned → assigned behind another',
-  'assigned → running behind another',
+  'queued → assigned as a successor',
+  'assigned → assigned as a successor',
+  'assigned → running as a successor',
   'assigned → assigned',
   'assigned → queued',
   'failed → queued',

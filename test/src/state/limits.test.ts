@@ -33,7 +33,7 @@ describe('a full table refuses by name', () => {
     );
   });
 
-  it('of idempotency keys, and takes no job with it', () => {
+  it('of idempotency keys, and accepts no job with a new one', () => {
     const replica = TestReplica.founded();
     fill(replica.state.idempotency, LIMITS.idempotencyKeys);
     const keyed = submit(1, { idempotency: { key: 'k', bodyHash: 'h' } });

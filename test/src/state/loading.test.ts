@@ -15,14 +15,14 @@ function withJobsOfAllKinds(): TestReplica {
 }
 
 describe('loading the state', () => {
-  it('derives what belongs to jobs that wait as they come, so that the end is short however many they are', () => {
+  it('indexes waiting jobs as they are loaded, so that the last step is short for any number of them', () => {
     const state = new ClusterState();
     for (const record of withJobsOfAllKinds().disk.values()) loadRecord(state, record);
     expect(state.counts).toEqual({ waiting: 1, queued: 2, assigned: 0, running: 0 });
     expect([state.queue.size, state.due.size]).toEqual([2, 2]);
   });
 
-  it('gives back what was derived, in whichever order the records come', () => {
+  it('restores the derived data for any order of the records', () => {
     const replica = withJobsOfAllKinds();
     for (const records of [[...replica.disk.values()], [...replica.disk.values()].toReversed()]) {
       const state = new ClusterState();

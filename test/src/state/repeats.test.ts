@@ -46,7 +46,7 @@ describe('a repeated proposal', () => {
     expect(replica.apply([second])).toEqual([answers[1]]);
   });
 
-  it('has no answer when something of it was refused: what, is not known any more', () => {
+  it('has no result if one of its commands was refused, because refusals are not stored', () => {
     const replica = TestReplica.founded();
     const mixed = proposal({ commands: [submit(1), { kind: 'cancel', job: jobId(9), mode: 'any' }] });
     expect(replica.apply([mixed])[0]).toMatchObject([{ ok: true }, { ok: false }]);
@@ -54,7 +54,7 @@ describe('a repeated proposal', () => {
     expect(replica.state.jobs.size).toBe(1);
   });
 
-  it('is another one under another origin', () => {
+  it('is a new proposal under another origin', () => {
     const replica = TestReplica.founded();
     replica.apply([proposal({ commands: [submit(1)] }), proposal({ origin: 'other', commands: [submit(2)] })]);
     expect(replica.state.jobs.size).toBe(2);
@@ -95,7 +95,7 @@ describe('what is remembered of a proposer', () => {
     expect(record).toEqual({ floor: 0, applied: [1, 10_000], refusing: [], refusingFloor: 0, index: 7 });
   });
 
-  it('stays small with any gaps and refusals, and never takes an applied one as new', () => {
+  it('stays small with any gaps and refusals, and never treats an applied proposal as new', () => {
     let record: ProposerRecord | undefined;
     for (let sequence = 1; sequence <= 5_000; sequence += 2) {
       record = noteApplied(record, sequence, sequence % 3 === 0 ? 'refusing' : 'taken', 1);
@@ -107,7 +107,7 @@ describe('what is remembered of a proposer', () => {
     expect(classifyProposal(record, 2)).toBe('forgotten');
   });
 
-  it('does not answer for refusals that it has forgotten', () => {
+  it('returns no result for refusals that it has forgotten', () => {
     let record: ProposerRecord | undefined;
     for (let sequence = 1; sequence <= 300; sequence += 1) record = noteApplied(record, sequence, 'refusing', 1);
     for (let sequence = 1; sequence <= 300; sequence += 1) expect(classifyProposal(record, sequence)).toBe('forgotten');

@@ -7,7 +7,7 @@ import type { NodeId } from '../../../../raft/types.ts';
 import { configuration, data, hardState, meta, request } from '../storage/log-builders.ts';
 import { tempFolder } from '../storage/temp-folder.ts';
 
-/** The folder of one of two voters, whose log begins behind a snapshot at 10 and ends at 12. */
+/** The folder of one of two voters, whose log begins after a snapshot at 10 and ends at 12. */
 export async function survivorFolder(wrongState = '{}'): Promise<{ readonly path: string; readonly nodeId: NodeId }> {
   const path = join(await tempFolder(), 'data');
   const folder = await openDataFolder(path);

@@ -125,7 +125,7 @@ describe('the log', () => {
     ['cut', cut],
     ['changed', flip],
   ] as const)(
-    'that is %s at any byte of its last records is one that was, with the newest vote, or is refused',
+    'that is %s at any byte of its last records is an earlier one with the newest vote, or is refused',
     async (_, damage) => {
       const life = await live();
       const bytes = await readFile(life.wal);
@@ -185,7 +185,7 @@ describe('the state', () => {
       }
       await store.close();
       const bytes = await readFile(wal);
-      // LevelDB passes over damage up to the end of a block, and goes on with the record that begins in the next.
+      // LevelDB skips damage up to the end of a block, and continues with the record that begins in the next.
       expect(past.at(-3)?.bytes).toBeLessThan(WAL_BLOCK_BYTES - 7);
       expect(past.at(-2)?.bytes).toBeGreaterThan(WAL_BLOCK_BYTES);
       for (const { at, whole } of lastBytes(past)) {

@@ -19,7 +19,7 @@ async function fullDisk({ waitMs }: { readonly waitMs: number }) {
   return { dataDir, disk, room, reserve };
 }
 
-test('the log waits on a full disk until its jobs are ended, and keeps the reserve', async () => {
+test('the log waits on a full disk until its jobs are terminated, and keeps the reserve', async () => {
   const { dataDir, disk, room, reserve } = await fullDisk({ waitMs: 1e9 });
   const asked = Promise.withResolvers<void>();
   const ensureRoom = () => {
@@ -39,7 +39,7 @@ test('the log waits on a full disk until its jobs are ended, and keeps the reser
   await log.close();
 });
 
-test('the reserve is released when the disk stays full, and made again when it has space', async () => {
+test('the reserve is released if the disk stays full, and created again once it has space', async () => {
   const { disk, room, reserve } = await fullDisk({ waitMs: 0 });
   await room.ensure();
   expect(existsSync(reserve)).toBe(false);

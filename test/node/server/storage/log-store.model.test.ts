@@ -8,8 +8,8 @@ import { newFolder } from './temp-folder.ts';
 /** Each starts dozens of databases. */
 const SLOW_MS = 180_000;
 
-/** Some calls are waited for, some share a sync with those behind them, some are followed by a restart. */
-const move = fc.record({ step: steps, after: fc.constantFrom('go on', 'go on', 'wait', 'restart') });
+/** Some calls are waited for, some share a sync with later ones, some are followed by a restart. */
+const move = fc.record({ step: steps, after: fc.constantFrom('continue', 'continue', 'wait', 'restart') });
 
 test(
   'after any sequence of calls and restarts, the store contains the same as a simple list',
@@ -25,7 +25,7 @@ test(
           const next = takeStep(model, step);
           calls.push(makeCall(store, next.call));
           model = next.model;
-          if (after === 'go on') continue;
+          if (after === 'continue') continue;
           await Promise.all(calls);
           calls = [];
           if (after === 'wait') continue;

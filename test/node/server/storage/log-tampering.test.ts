@@ -42,7 +42,7 @@ const HISTORY: ((store: LogStore) => Promise<void>)[] = [
   (store) => store.persist(request({ entries: [{ ...otherChange, term: 3 }, data(13, 3)] })),
   (store) => store.compact(meta(7)),
   (store) => store.persist(request({ entries: range(14, 15, 3) })),
-  // The last block again, over the same indexes and behind the same block.
+  // The last block again, over the same indexes and after the same block.
   (store) => store.persist(request({ hardState: hardState(4, 8), truncateFrom: 14, entries: range(14, 15, 4) })),
 ];
 

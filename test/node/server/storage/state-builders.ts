@@ -13,7 +13,7 @@ export function jobId(count: number): JobId {
 export const PROJECTS = ['a', 'ab'] as const;
 export const QUEUES = ['q', 'q/a', 'q/b'] as const;
 export const SCHEDULES = ['s', 's/a'] as const;
-/** The second is the first with more behind it. */
+/** The second begins with the first. */
 export const INVOCATIONS = ['b', 'b-1'] as const;
 export const GROUP = '01900000-1111-7000-8000-000000000000' as GroupId;
 export const PARENT = jobId(1);

@@ -38,7 +38,7 @@ describe('the digest of records', () => {
     expect(other.tables['job']).not.toBe(one.tables['job']);
   });
 
-  it('is of a limited part of the records, and says where the next part begins', async () => {
+  it('covers a limited part of the records, and returns where the next part begins', async () => {
     const rows = [1, 2, 3].map(jobRow);
     const first = await digestOf(rows, 1);
     expect(first).toEqual({ ...(await digestOf(rows.slice(0, 1))), next: rows[1]?.[0] });

@@ -16,7 +16,7 @@ import {
   sorted,
 } from './state-builders.ts';
 
-/** Records over several blocks of LevelDB's write-ahead log (32 KiB): damage to one block spares those behind it. */
+/** Records over several blocks of LevelDB's write-ahead log (32 KiB): damage to one block spares later ones. */
 const LARGE = 40_000;
 
 const jobChange = fc

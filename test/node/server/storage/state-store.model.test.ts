@@ -13,7 +13,10 @@ import { crashCopy, newFolder } from './temp-folder.ts';
 /** Each starts dozens of databases. */
 const SLOW_MS = 180_000;
 
-const move = fc.record({ records: changes, after: fc.constantFrom('go on', 'go on', 'wait', 'flush', 'restart') });
+const move = fc.record({
+  records: changes,
+  after: fc.constantFrom('continue', 'continue', 'wait', 'flush', 'restart'),
+});
 
 test(
   'after any sequence of writes, flushes and restarts, the store contains the same as a simple map',

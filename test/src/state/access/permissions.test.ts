@@ -163,7 +163,7 @@ function withTokens(tokens: Readonly<Record<string, readonly Scope[]>>): TestRep
 }
 
 describe('a client', () => {
-  it('needs the scope of the command, or admin, and may never do what is for the cluster itself', () => {
+  it('needs the scope of the command or admin, and may never propose commands of the cluster itself', () => {
     fc.assert(
       fc.property(fc.subarray([...SCOPES]), fc.constantFrom(...KINDS), (scopes, kind) => {
         const replica = withTokens({ t: scopes });
@@ -180,7 +180,7 @@ describe('a client', () => {
     for (const kind of KINDS) expect(replica.propose(bearer('t'), [COMMANDS[kind]])).toEqual([FORBIDDEN]);
   });
 
-  it('is unknown without a token that the state holds, now', () => {
+  it('is unauthenticated unless the state currently has its token', () => {
     const replica = withTokens({ admin: ['admin'] });
     expect(replica.propose(bearer('nobody'), [submit(1)])).toEqual([refused('unauthenticated')]);
     expect(replica.propose({ id: 'x', token: null, kind: 'token' }, [submit(1)])).toEqual([refused('unauthenticated')]);
@@ -212,7 +212,7 @@ describe('a client', () => {
     expect(replica.propose(bearer('bob'), [keyed(2)])[0]).not.toHaveProperty('existed');
   });
 
-  it('on loopback needs no token where the cluster says so, and is still not the cluster', () => {
+  it('needs no token on loopback if the cluster allows that, and still cannot act as the cluster', () => {
     const replica = TestReplica.founded('loopbackOpen');
     expect(replica.local(submit(1))).toMatchObject([{ ok: true }]);
     expect(replica.local(COMMANDS.clock)).toEqual([FORBIDDEN]);
@@ -306,7 +306,7 @@ describe('revoking', () => {
     expect(all.left()).toEqual(['admin']);
   });
 
-  it('keeps the token of whoever replaces a token, and knows what others created', () => {
+  it('keeps the token of the caller that replaces a token, and tracks what others created', () => {
     const { replica, left } = withChain();
     replica.propose(bearer('admin'), [createToken('next', ['admin'])]);
     expect(replica.propose(bearer('next'), [revoke('admin', 'revoke')])).toEqual([{ ok: true }]);
@@ -337,7 +337,7 @@ describe('the cluster itself', () => {
     }
   });
 
-  it('makes tokens in the proposal that makes the cluster, and never after', () => {
+  it('creates tokens only in the proposal that creates the cluster', () => {
     const replica = withTokens({ first: ['admin'], second: ['jobs:read'] });
     expect([...replica.state.tokens.keys()]).toEqual(['first', 'second']);
     const founding: Command = { kind: 'createCluster', clusterId: 'cluster', auth: 'required' };
@@ -350,7 +350,7 @@ describe('the cluster itself', () => {
     expect(replica.state.cluster?.clusterId).toBe('cluster');
   });
 
-  it('takes no job before it is made', () => {
+  it('accepts no job before it is created', () => {
     const replica = new TestReplica();
     replica.system(createToken('t', ['admin']));
     expect(replica.propose(bearer('t'), [submit(1)])).toEqual([refused('wrongState')]);
@@ -358,7 +358,7 @@ describe('the cluster itself', () => {
 });
 
 describe('the table', () => {
-  it('lets a client hold no command of a runner or of the leader', () => {
+  it('allows clients no command of a runner or of the leader', () => {
     const own: CommandKind[] = [
       'assign',
       'handBack',
@@ -373,7 +373,7 @@ describe('the table', () => {
     for (const kind of own) expect(DEFINITIONS[kind]).toMatchObject({ scope: null, system: 'may' });
   });
 
-  it('refuses a proposal whole when its principal is unknown', () => {
+  it('refuses a whole proposal if its principal is unknown', () => {
     const replica = withTokens({});
     replica.system(register(R1, I1));
     expect(replica.propose(bearer('x'), [submit(1), submit(2)])).toEqual([

@@ -124,7 +124,7 @@ describe('the jobs of a limited token', () => {
     return { replica, ask };
   };
 
-  it('may be isolated only as it says', () => {
+  it('may use only the isolations that it allows', () => {
     expect(withLimits({ isolation: ['image'] }).ask({})).toEqual(refused('forbidden'));
     expect(withLimits({ isolation: ['image'] }).ask({ isolation: 'sandbox' })).toEqual(refused('forbidden'));
     expect(withLimits({ isolation: ['sandbox'] }).ask({ image: 'debian' })).toEqual(refused('forbidden'));
@@ -174,7 +174,7 @@ describe('the jobs of a limited token', () => {
     expect(replica.system(assign(2, 1, R2, I2))).toEqual([{ ok: true }]);
   });
 
-  it('that are tried again get the pools of whoever does it', () => {
+  it('get the pools of the caller that retries them', () => {
     const replica = withGrants({ gpu: [all('a', { pools: ['gpu'] })], cpu: [all('a', { pools: ['cpu'] })] });
     replica.propose(bearer('gpu'), [submit(1, { spec: { project: 'a', constraints: ['os == linux'] } })]);
     const constraints = ['cpu', 'admin', 'gpu'].map((token) => {

@@ -31,7 +31,7 @@ function founded(): TestReplica {
 }
 
 describe('a project', () => {
-  it('keeps what is left out, and is as by default after its settings are deleted', () => {
+  it('keeps omitted settings, and has the defaults after its settings are deleted', () => {
     const replica = founded();
     replica.local(setProject('team-a', { weight: 3, limits: { queued: 5 } }));
     replica.local(setProject('team-a', { limits: { cpuMilli: 2000 } }));
@@ -55,7 +55,7 @@ describe('a project', () => {
     expect(replica.local(setProject('p', change as never))).toEqual([refused('invalidRequest')]);
   });
 
-  it('is changed by those who may change the cluster', () => {
+  it('can be changed only with the scope cluster:write', () => {
     const replica = new TestReplica();
     replica.system(
       { kind: 'createCluster', clusterId: 'cluster', auth: 'required' },
@@ -100,7 +100,7 @@ describe('the limit of queued jobs of a project', () => {
   const full = { ok: false, code: 'queueFull', message, limit: { name: 'queued', value: 2 } };
   const inTeam = (n: number, project = 'team-a') => submit(n, { spec: { project } });
 
-  it('refuses what would be one more, in it or below it, until a job starts or ends', () => {
+  it('refuses further jobs in it or below it until a job starts or ends', () => {
     const replica = founded();
     replica.system(register(R1, I1));
     replica.local(setProject('team-a', { limits: { queued: 2 } }), setProject('team-a/web', { limits: { queued: 1 } }));
@@ -125,7 +125,7 @@ describe('the limit of queued jobs of a project', () => {
     expect(replica.state.projectUse.accounts.get('team-a')?.queued).toBe(3);
   });
 
-  it('holds for retries, schedules and children', () => {
+  it('applies to retries, schedules and children', () => {
     const replica = founded();
     replica.system(register(R1, I1));
     replica.local(inTeam(1), inTeam(2), createSchedule('nightly', { spec: { command: ['true'], project: 'team-a' } }));

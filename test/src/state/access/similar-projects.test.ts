@@ -20,18 +20,18 @@ function setUp() {
   return { replica, grantTo };
 }
 
-it('refuses grants for names that differ from a known project only in upper and lower case', () => {
+it('refuses grants for names that differ only in case from a known project', () => {
   const { grantTo } = setUp();
   for (const name of ['web', 'web/*', 'Web/Shop', 'WEB/other'])
     expect([name, grantTo(name)]).toMatchObject([name, REFUSED]);
   for (const name of ['Web', 'Web/*', 'Web/shop', 'Web/other', 'weba'])
     expect([name, grantTo(name)]).toEqual([name, { ok: true }]);
   expect(grantTo('WebA')).toMatchObject({
-    message: 'there is a project weba: WebA differs from it only in upper and lower case',
+    message: 'WebA differs only in case from the existing project weba',
   });
 });
 
-it('refuses settings of such projects, and leaves names alone that both are in use', () => {
+it('refuses settings for such projects, unless both names are already in use', () => {
   const { replica, grantTo } = setUp();
   const set = (name: string) => replica.local(setProject(name, { weight: 3 }))[0];
   expect(set('web')).toMatchObject(REFUSED);

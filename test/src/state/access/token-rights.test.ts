@@ -142,7 +142,7 @@ describe('delegation', () => {
   });
 });
 
-/** A token as whoever created it knows it. */
+/** A token as its creator knows it. */
 interface Known extends Rights {
   readonly id: string;
   readonly expiresAt: number | null;

@@ -36,7 +36,7 @@ function purge(replica: TestReplica, readAt = replica.index) {
   return { kind: 'purge', jobs: [purgedJob(record, record)], readAt } as const;
 }
 
-it('a project that has stored too much takes no jobs until some of it is gone', () => {
+it('a project that has stored too much accepts no jobs until some of it is removed', () => {
   const replica = withStored();
   replica.local(setProject('team', { limits: { storageBytes: 11 } }));
   expect(replica.local(inTeam(2))).toMatchObject([{ ok: true }]);
@@ -49,7 +49,7 @@ it('a project that has stored too much takes no jobs until some of it is gone', 
   expect(replica.local(inTeam(3))).toMatchObject([{ ok: true }]);
 });
 
-it('a project with too many logs takes no jobs, and retries none', () => {
+it('a project with too many logs accepts no jobs and no retries', () => {
   const replica = withStored();
   replica.local(inTeam(2));
   replica.system(assign(2, 1), ended(2, 1, FAILED));

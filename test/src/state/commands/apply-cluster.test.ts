@@ -195,7 +195,7 @@ describe('setVoterPolicy', () => {
     expect(voterPolicyOf(replica.state)).toEqual({ voters: 5, replaceDead: 60_000 });
   });
 
-  it.each([0, 2, 4, 9, -1, 1.5, '3'])('takes no %s voters', (voters) => {
+  it.each([0, 2, 4, 9, -1, 1.5, '3'])('refuses %s voters', (voters) => {
     const replica = TestReplica.founded();
     const command = { kind: 'setVoterPolicy', voters, replaceDead: null } as unknown as Command;
     expect(replica.local(command)).toEqual([refused('invalidRequest')]);
@@ -261,7 +261,7 @@ describe('forkCluster', () => {
     expect([...replica.state.nodes.keys()]).toEqual([R2]);
   });
 
-  it('ends the attempts of others in the order of their ids, however the nodes came', () => {
+  it('ends the attempts of other nodes in the order of their ids, in whatever order the nodes joined', () => {
     const attempts = [submit(1, { placement: { runner: R2, incarnation: I2 } }), submit(2, { placement })];
     const lost = [[register(R1, I1), register(R2, I2)] as const, [register(R2, I2), register(R1, I1)] as const].map(
       (runners) => {

@@ -25,7 +25,7 @@ describe('logs that are archived', () => {
     expect(stored(replica, 1)).toMatchObject({ stdout: 7 });
   });
 
-  it('stand beside what another machine had copied of them, which may come later and lack the end', () => {
+  it('are kept beside the copy of another machine, which may arrive later and be incomplete', () => {
     const replica = TestReplica.founded();
     const copy = { ...archiveLogs(PACK, 5, 1), copied: true } as Command;
     expect(replica.system(archiveLogs(PACK, 7, 1), copy)).toEqual([{ ok: true }, { ok: true }]);

@@ -190,7 +190,7 @@ describe('a job with its own token', () => {
     expect(replica.propose(asJob(1), [cancel(3)])[0]).toMatchObject({ ok: true });
   });
 
-  it('makes groups, closes its own, and brings children into them and into the one that it is in', () => {
+  it('creates groups, closes its own, and submits children to them and to its own group', () => {
     const replica = TestReplica.withRunner();
     replica.local(createGroup(1), createGroup(2), submit(1, { spec: { group: groupId(1) } }));
     replica.system(assign(1, 1));

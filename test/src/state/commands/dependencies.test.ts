@@ -98,7 +98,7 @@ describe('a job that depends on others', () => {
     expect(replica.job(2).state).toBe('queued');
   });
 
-  it('on one that is final already goes by what its proposer read of that', () => {
+  it('uses the outcome that its proposer read for a dependency that is already final', () => {
     const replica = TestReplica.withRunner();
     replica.local(submit(1));
     end(replica, 1, 'succeeded');
@@ -156,7 +156,7 @@ describe('many jobs that depend on one', () => {
     expect(picture(one.state)).toEqual(picture(other.state));
   });
 
-  it('and new ones meanwhile know its end at once', () => {
+  it('do not delay new dependents, which see its end at once', () => {
     const replica = fanOut();
     end(replica, 0, 'failed');
     replica.local(submit(MANY + 1, { spec: after(0) }), submit(MANY + 2, { spec: after([0, 'failed']) }));

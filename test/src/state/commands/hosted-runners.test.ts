@@ -48,7 +48,7 @@ function ask(replica: TestReplica, runner = H1): string | null {
 }
 
 describe('a hosted runner', () => {
-  it('gets the jobs that ask for its executor when it asks for one, as many as it may have', () => {
+  it('gets jobs that require its executor on request, up to its limit', () => {
     const replica = founded(registerHosted(H1));
     const large = { ...ASKS, resources: { cpu: 64, memory: '1TiB', custom: { fpga: 1 } } };
     replica.local(submit(1), submit(2, { spec: large }), submit(3, { spec: ASKS }), submit(4, { spec: ASKS }));
@@ -60,7 +60,7 @@ describe('a hosted runner', () => {
     expect([replica.job(2).state, ask(replica)]).toEqual(['succeeded', jobId(4)]);
   });
 
-  it('takes no job that does not ask for it, also when a node proposes that', () => {
+  it('gets no job that does not require it, even if a node proposes that', () => {
     const replica = founded(registerHosted(H1));
     const spec = { constraints: ['executor != other'] };
     replica.local(submit(1, { spec, placement: { runner: H1, incarnation: I1 } }), submit(2));
@@ -68,7 +68,7 @@ describe('a hosted runner', () => {
     expect(replica.system(assign(1, 1, H1), assign(2, 1, H1))).toMatchObject([{ ok: false }, { ok: false }]);
   });
 
-  it('takes any job if it has no executor, within its resources', () => {
+  it('gets any job that fits its resources if it has no executor', () => {
     const replica = founded(registerHosted(H1, { resources: 'counted' }, {}));
     replica.local(submit(1, { spec: { resources: { cpu: 5 } } }), submit(2, { spec: { resources: { cpu: 4 } } }));
     expect([ask(replica), ask(replica)]).toEqual([jobId(2), null]);
@@ -104,7 +104,7 @@ describe('a hosted runner', () => {
     expect(ask(replica)).toBe(jobId(1));
   });
 
-  it('is never the place for a job that waits for the room of another, and has no part in the room of members', () => {
+  it('never gets a successor, and does not count towards the capacity of the members', () => {
     const replica = founded(registerHosted(H1), register(R1, I1));
     replica.local(submit(1, { spec: ASKS }), submit(2, { spec: ASKS }));
     ask(replica);
@@ -139,7 +139,7 @@ describe('a hosted runner that stops', () => {
     expect([replica.job(1).state, replica.job(2).state]).toEqual(['lost', 'queued']);
   });
 
-  it('may say so twice, or late', () => {
+  it('may report that twice or late', () => {
     const replica = founded(registerHosted(H1), register(R1, I1));
     expect(replica.system(leave(H1, I2), leave(H1), leave(H1), leave(R1))).toMatchObject([
       { ok: false, code: 'staleRunner' },
@@ -199,7 +199,7 @@ describe('a token for hosted runners', () => {
   const runners = { protocol: 'gitlab', labels: {}, maxJobs: 1, waitMs: 0 } as const;
   const create = (id: string): Command => ({ ...createToken(id, []), runners }) as Command;
 
-  it('can be created by whoever may let nodes join', () => {
+  it('can be created by callers that may add nodes', () => {
     const replica = founded();
     replica.local(createToken('operator', ['tokens:write', 'cluster:write']), createToken('other', ['tokens:write']));
     expect(replica.propose(bearer('other'), [create('a')])).toMatchObject([{ ok: false, code: 'forbidden' }]);
@@ -209,7 +209,7 @@ describe('a token for hosted runners', () => {
 });
 
 describe('the registration of a hosted runner', () => {
-  it('takes no id of a member, and a member none of its ids', () => {
+  it('cannot use the id of a member, nor can a member use its id', () => {
     const replica = founded(registerHosted(H1), register(R1, I1));
     expect(replica.system(registerHosted(R1), register(H1, I1))).toMatchObject([
       { ok: false, code: 'conflict' },
@@ -236,7 +236,7 @@ describe('the registration of a hosted runner', () => {
 });
 
 describe('views', () => {
-  it('show who hosts a runner, and no amounts that nobody knows', () => {
+  it('show who hosts a runner, and omit unknown amounts', () => {
     const replica = founded(registerHosted(H1));
     replica.local(submit(1, { spec: ASKS }));
     ask(replica);

@@ -132,7 +132,7 @@ describe('a token that an identity token is exchanged for', () => {
 });
 
 describe('a schedule', () => {
-  it('cannot be that of a login, which ends; it may still be paused', () => {
+  it('cannot be owned by a login, which expires, but can be paused by one', () => {
     const replica = founded();
     const rules = [{ claims: {}, scopes: ['jobs:write' as const, 'tokens:write' as const], grants: [] }];
     replica.propose(bearer('admin'), [{ ...provider, rules }, createSchedule('nightly')]);
@@ -161,7 +161,7 @@ describe('an identity provider', () => {
     expect(replica.propose(bearer('admin'), [provider])).toEqual([{ ok: true, existed: true }]);
   });
 
-  it('takes the tokens of its identities along when it is deleted, and what these created', () => {
+  it('revokes the tokens of its identities and those that they created when it is deleted', () => {
     const replica = founded();
     const rules = [{ claims: {}, scopes: ['admin' as const], grants: [] }];
     replica.propose(bearer('admin'), [{ ...provider, rules }]);

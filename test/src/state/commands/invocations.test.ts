@@ -20,7 +20,7 @@ describe('the record of an invocation', () => {
     });
   });
 
-  it('is refused when it does not go on from where the events end: another node had them', () => {
+  it('is refused if it does not continue the known events, which another node received', () => {
     const replica = TestReplica.founded();
     replica.local(noteInvocation('build', 0, 3));
     expect(replica.local(noteInvocation('build', 0, 5))).toMatchObject([{ ok: false, code: 'conflict' }]);
@@ -35,7 +35,7 @@ describe('the record of an invocation', () => {
     expect(replica.propose(bearer('other'), [noteInvocation('build', 1, 2)])).toMatchObject([{ code: 'forbidden' }]);
   });
 
-  it('is remembered for a week after the last of it', () => {
+  it('is kept for a week after its last event', () => {
     const replica = TestReplica.founded();
     replica.local(noteInvocation('build', 0, 1));
     replica.pass(LIMITS.invocationTtlMs - 1);
@@ -46,7 +46,7 @@ describe('the record of an invocation', () => {
     expect(replica.state.invocations.size).toBe(0);
   });
 
-  it('makes room for others: that goes of which nothing was heard for longest', () => {
+  it('is evicted for a new one if it is the least recently updated', () => {
     const replica = TestReplica.founded();
     const all = Array.from({ length: LIMITS.invocations }, (_, n) => noteInvocation(`build-${n}`, 0, 1));
     replica.local(...all);

@@ -24,7 +24,7 @@ const start = (n: number) => `start-${n}` as Incarnation;
 const lose = (runner: NodeId, incarnation: Incarnation): Command => ({ kind: 'loseRunner', runner, incarnation });
 const PATIENT = { retry: { lostMax: 100 } };
 
-describe('a job that is there whenever its runner is lost', () => {
+describe('a job whose runners are lost repeatedly', () => {
   it('ends as lost before it has taken down one machine after the other, whatever its lostMax', () => {
     const replica = TestReplica.founded();
     replica.local(submit(1, { spec: PATIENT }));
@@ -70,7 +70,7 @@ describe('a job that is there whenever its runner is lost', () => {
     expect(replica.job(1).state).toBe('lost');
   });
 
-  it('goes on when the runners come back as the same processes: they were only cut off', () => {
+  it('continues if the runners return as the same processes, because they were only disconnected', () => {
     const replica = TestReplica.withRunner();
     replica.local(submit(1, { spec: PATIENT }));
     for (let n = 1; n <= 20; n += 1) {
@@ -84,7 +84,7 @@ describe('a job that is there whenever its runner is lost', () => {
     expect(replica.state.runners.get(R1)?.returned).toEqual([I1]);
   });
 
-  it('is none when its machines are removed by hand, or its attempts are lost alone', () => {
+  it('is not blamed if its machines are removed manually or only its attempts are lost', () => {
     const replica = TestReplica.founded();
     replica.local(submit(1, { spec: PATIENT }));
     for (let n = 1; n <= 10; n += 1) {
@@ -96,7 +96,7 @@ describe('a job that is there whenever its runner is lost', () => {
     expect(replica.job(1)).toMatchObject({ state: 'queued', past: { length: 20 } });
   });
 
-  it('is cancelled when somebody cancelled it', () => {
+  it('ends as cancelled if it was cancelled', () => {
     const replica = TestReplica.founded();
     replica.local(submit(1, { spec: PATIENT }));
     for (let n = 1; n <= LIMITS.runnersLost; n += 1) {
@@ -121,7 +121,7 @@ describe('a mass loss', () => {
     return replica;
   }
 
-  it('is carried out by several entries, each of which takes a bounded number of attempts', () => {
+  it('is applied in several entries, each with a bounded number of attempts', () => {
     const replica = crowded(MANY);
     const counts = () => replica.state.counts;
     replica.system(lose(R1, I1));
@@ -146,7 +146,7 @@ describe('a mass loss', () => {
     expect(replica.state.followUps.size).toBe(0);
   });
 
-  it('queues so many jobs again at once, and the others at a bounded rate', () => {
+  it('requeues a limited number of jobs at once, and the others at a bounded rate', () => {
     const replica = crowded(MANY);
     replica.system(lose(R1, I1));
     replica.system({ kind: 'clock' });

@@ -46,7 +46,7 @@ describe('names for content', () => {
     expect(names(replica)).toEqual([]);
   });
 
-  it('of caches and images are changed only by who may submit jobs, which run them', () => {
+  it('of caches and images can be changed only by callers that may submit the jobs that run them', () => {
     const replica = atLevel2();
     replica.local(createToken('cache', ['blobs:write']), createToken('builds', ['blobs:write', 'jobs:write']));
     const forbidden = expect.objectContaining({ code: 'forbidden' });

@@ -31,7 +31,7 @@ describe('purge', () => {
     expect(replica.last.events).toEqual([{ kind: 'purged', id: jobId(1) }]);
   });
 
-  it('leaves what came back to life since it was read', () => {
+  it('keeps a job that was retried since it was read', () => {
     const replica = withFailed();
     const command = purge(replica, 1);
     replica.local(retry(replica, 1));
@@ -40,7 +40,7 @@ describe('purge', () => {
     expect(stored(replica, 1)).toMatchObject({ state: 'queued' });
   });
 
-  it('leaves what came back to life and is final again, until its newer record is named', () => {
+  it('keeps a job that was retried and is final again, until its newer record is named', () => {
     const replica = withFailed();
     const command = purge(replica, 1);
     replica.local(retry(replica, 1));
@@ -52,7 +52,7 @@ describe('purge', () => {
     expect(stored(replica, 1)).toBeNull();
   });
 
-  it('lets no older record revive what was revived and is purged', () => {
+  it('does not let an older record revive a job that was retried and purged', () => {
     const replica = withFailed();
     const late = retry(replica, 1);
     replica.local(retry(replica, 1));
@@ -68,7 +68,7 @@ describe('purge', () => {
     expect(replica.group(1)).toEqual(before);
   });
 
-  it('is for the cluster itself, and takes no more than it does in one entry', () => {
+  it('is only for the cluster itself, and is limited to what one entry can do', () => {
     const replica = withFailed();
     expect(replica.propose(LOCAL, [purge(replica, 1)])).toMatchObject([{ ok: false, code: 'forbidden' }]);
     const jobs = Array.from({ length: JOBS_PER_PURGE + 1 }, (_, n) => ({ job: jobId(n), index: 1 }));
@@ -77,11 +77,11 @@ describe('purge', () => {
   });
 });
 
-describe('a job whose time is over', () => {
+describe('a job whose retention time has passed', () => {
   it.each([
     ['its spec', { retention: '10s' }, 10_000],
     ['the default', {}, LIMITS.retentionMs],
-  ])('is not tried again, as %s says', (_, spec, ms) => {
+  ])('cannot be retried, according to %s', (_, spec, ms) => {
     const replica = withFailed(spec);
     replica.at += ms - 1;
     expect(replica.local(retry(replica, 1))).toEqual([{ ok: true }]);

@@ -26,7 +26,7 @@ const inQueue = (n: number, queue: string, rest = {}) => submit(n, { spec: { que
 const scheduled = ({ state }: TestReplica) => schedule(state, { limit: 100, random }).map(({ job }) => job);
 
 describe('a queue', () => {
-  it('is as by default until something is set, keeps what is left out, and is so again when it is reset', () => {
+  it('has the defaults until it is set and after it is reset, and keeps omitted settings', () => {
     const replica = TestReplica.founded();
     replica.local(setQueue('nightly', { weight: 3, limits: { running: 5 } }));
     replica.local(setQueue('nightly', { limits: { cpuMilli: 2000 }, strategy: 'pack' }));
@@ -65,7 +65,7 @@ describe('a queue', () => {
     expect(replica.local(setQueue('q', change as never))).toEqual([refused('invalidRequest')]);
   });
 
-  it('is changed by those who may change the cluster', () => {
+  it('can be changed only with the scope cluster:write', () => {
     const replica = new TestReplica();
     replica.system(
       { kind: 'createCluster', clusterId: 'cluster', auth: 'required' },
@@ -142,7 +142,7 @@ describe('a limit', () => {
     [{ cpuMilli: 1500 }, {}, 1],
     [{ memoryBytes: 2 ** 30 }, { resources: { memory: '300MiB', cpu: 0 } }, 3],
     [{ running: 0 }, {}, 0],
-  ])('of a queue, %j, holds against jobs of %j', (limits, rest, most) => {
+  ])('of a queue, %j, applies to jobs of %j', (limits, rest, most) => {
     const replica = TestReplica.withRunner();
     replica.local(
       setQueue('q', { limits }),
@@ -157,7 +157,7 @@ describe('a limit', () => {
     expect(replica.job(9).state).toBe('queued');
   });
 
-  it('of projects holds for each by itself', () => {
+  it('of projects applies to each one separately', () => {
     const replica = TestReplica.withRunner();
     replica.local(
       setQueue('q', { projectLimits: { running: 1 } }),
@@ -179,7 +179,7 @@ describe('a limit', () => {
     expect(replica.system(ended(1, 1), assign(2, 1))).toEqual([DONE, DONE]);
   });
 
-  it('lets smaller jobs of the queue pass one that would pass it', () => {
+  it('lets smaller jobs of the queue overtake one that would exceed it', () => {
     const replica = TestReplica.withRunner();
     replica.local(
       setQueue('q', { limits: { cpuMilli: 2000 } }),

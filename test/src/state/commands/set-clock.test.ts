@@ -173,7 +173,7 @@ describe('after the time of the log was set back', () => {
     expect(replica.job(3).state).toBe('expired');
   });
 
-  it('the room of an attempt that did not stop meanwhile no longer counts as coming free', () => {
+  it('the resources of an attempt that has still not stopped are no longer expected to become free', () => {
     const half = { resources: { cpu: 2 } };
     replica.local(
       setQueue('batch', { preemption: 'requeue' }),

@@ -49,7 +49,7 @@ describe('the assignment of a successor', () => {
     expect(freeOf(replica)).toBe(0);
   });
 
-  it('frees what it needs less than the other had', () => {
+  it('frees the resources of its predecessor that it does not need', () => {
     replica.local(submit(7, { spec: { resources: { cpu: 0.5 } } }));
     replica.system(assignSuccessor(7, 1), ended(1, 1));
     expect(freeOf(replica)).toBe(1500);
@@ -171,7 +171,7 @@ describe('handBack', () => {
     expect(replica.system(handBack(5, replica.job(5).index))).toEqual([refused('wrongState')]);
   });
 
-  it('ends a job that is to be cancelled', () => {
+  it('ends a job that is being cancelled', () => {
     replica.system(assignSuccessor(3, 1));
     replica.local(cancel(3));
     replica.system(handBack(3, replica.job(3).index));

@@ -69,7 +69,7 @@ describe('a line of a batch under a key', () => {
     expect(replica.state.idempotency.size).toBe(0);
   });
 
-  it('is the answer to a proposal that comes twice', () => {
+  it('is the result of a repeated proposal', () => {
     const replica = TestReplica.withRunner();
     const proposal = { principal: LOCAL, origin: 'node', sequence: 1, commands: [line(1)] };
     replica.apply([proposal]);
@@ -89,7 +89,7 @@ describe('a line of a batch under a key', () => {
 });
 
 describe('ids that are counted', () => {
-  it('are ids, all different, from any base', () => {
+  it('are valid and distinct for any base', () => {
     for (const base of [BASE, batchBase('018f0000-0000-7000-8000-ffffffffffff' as JobId)]) {
       const ids = [1, 2, 4096, LIMITS.batchJobs].map((n) => lineId(base, n));
       expect(ids.every(isJobId)).toBe(true);
@@ -102,7 +102,7 @@ describe('ids that are counted', () => {
 });
 
 describe('ranges of numbers', () => {
-  it('hold what was put into them, in any order', () => {
+  it('contain the numbers that were added, in any order', () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 60 })), (numbers) => {
         const ranges = numbers.reduce<readonly number[]>((all, number) => withNumber(all, number), []);

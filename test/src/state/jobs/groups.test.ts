@@ -156,7 +156,7 @@ describe('a group with an idempotency key', () => {
     ({ ...createGroup(n), idempotency: { key: 'k', bodyHash } }) as ReturnType<typeof createGroup>;
   const conflict = { ok: false, code: 'idempotencyConflict', field: 'Idempotency-Key' };
 
-  it('is made once, and after a reload too', () => {
+  it('is created once, also across a reload', () => {
     const replica = TestReplica.withRunner();
     expect(replica.local(keyed(1))).toEqual([{ ok: true, group: groupId(1) }]);
     replica.reload();
@@ -165,7 +165,7 @@ describe('a group with an idempotency key', () => {
     expect(replica.local(keyed(3, 'other'))[0]).toMatchObject(conflict);
   });
 
-  it('is another thing than a job under the same key, whatever is written in both', () => {
+  it('conflicts with a job under the same key, whatever their bodies are', () => {
     const replica = TestReplica.withRunner();
     const job = submit(1, { idempotency: { key: 'k', bodyHash: 'hash' } });
     replica.local(job);
@@ -175,7 +175,7 @@ describe('a group with an idempotency key', () => {
     expect(replica.local(submit(2, { idempotency: { key: 'k', bodyHash: 'hash' } }))[0]).toMatchObject(conflict);
   });
 
-  it('is the answer to a proposal that comes twice', () => {
+  it('is the result of a repeated proposal', () => {
     const replica = TestReplica.withRunner();
     replica.local(keyed(1));
     const again = { principal: LOCAL, origin: 'node', sequence: 1, commands: [keyed(2)] };
@@ -228,7 +228,7 @@ describe('a job of a cancelled group', () => {
     expect(replica.job(LATE)).toMatchObject({ state: 'cancelled', reason: 'cancelled by local' });
   });
 
-  it('takes the jobs that it submitted with it', () => {
+  it('is cancelled with its children', () => {
     const replica = withMany({ dependsOn: [{ job: jobId(0) }] });
     replica.local(submit(LATE + 1, { spec: { parent: jobId(LATE) } }));
     replica.local(cancelAll);
@@ -237,7 +237,7 @@ describe('a job of a cancelled group', () => {
     expect(states(replica, LATE, LATE + 1)).toEqual(['cancelled', 'cancelled']);
   });
 
-  it('that a client has tried again runs all the same, until the group is cancelled once more', () => {
+  it('runs if a client retries it, until the group is cancelled again', () => {
     const replica = withMany({});
     replica.local(cancel(LATE));
     replica.local(cancelAll);
@@ -250,7 +250,7 @@ describe('a job of a cancelled group', () => {
 });
 
 describe('a group with a limit on how many run', () => {
-  it('lets through so many, and the next in order whenever one is final', () => {
+  it('admits that many, and the next in order whenever one is final', () => {
     const replica = TestReplica.withRunner();
     replica.local(createGroup(1, { maxRunning: 2 }), inGroup(1), inGroup(2), inGroup(3));
     const urgent = { group: groupId(1), priority: 90, resources: { cpu: 0.1 } };
@@ -263,7 +263,7 @@ describe('a group with a limit on how many run', () => {
     expect(states(replica, 3, 4)).toEqual(['queued', 'queued']);
   });
 
-  it('lets the next through while one waits to be tried again', () => {
+  it('admits the next while one waits for a retry', () => {
     const replica = TestReplica.withRunner();
     replica.local(createGroup(1, { maxRunning: 1 }));
     const retried = { group: groupId(1), retry: { max: 1, backoff: { initial: '1s' } } };
@@ -291,7 +291,7 @@ describe('a resource group', () => {
     expect(states(replica, 2)).toEqual(['queued']);
   });
 
-  it('takes no memory once none of its jobs is left, and none for being looked at', () => {
+  it('uses no memory without jobs, also after it was read', () => {
     const replica = TestReplica.withRunner();
     replica.local(deploy(1), deploy(2));
     replica.local(cancel(1), cancel(2));
@@ -314,7 +314,7 @@ describe('a resource group', () => {
     expect(states(replica, 2, 3)).toEqual(['queued', 'waiting']);
   });
 
-  it('goes on with the next when the one whose turn it is is lost with its runner', () => {
+  it('continues with the next job if the current one is lost with its runner', () => {
     const replica = TestReplica.withRunner();
     replica.local(deploy(1, { retry: 'never' }), deploy(2));
     replica.system(assign(1, 1), {

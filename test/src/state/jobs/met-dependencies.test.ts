@@ -56,7 +56,7 @@ describe('a job that waits for many', () => {
     expectSameAfterReload(replica);
   });
 
-  it('knows after a reload which of many follow-ups have come to it', () => {
+  it('knows after a reload which of many follow-ups have reached it', () => {
     const replica = withOneWaiting();
     const many = Array.from({ length: FOLLOW_UPS_PER_ENTRY + 10 }, (_, n) => LAST + 1 + n);
     replica.local(...many.map((n) => submit(n, { spec: after('finished', 0, 1, 2, 3, 4, 5) })));

@@ -48,7 +48,7 @@ const outcomes = (replica: TestReplica) => replica.schedule('s').firings.map(({ 
 const has = (replica: TestReplica, n: number) => replica.disk.has(`job ${jobId(n)}`);
 
 describe('a schedule', () => {
-  it('is to be planned from the moment that it is made, and fires at the time that the leader found', () => {
+  it('is planned from the time of its creation, and fires at the time that the leader computed', () => {
     const replica = TestReplica.withRunner();
     expect(replica.local(createSchedule('s'))).toEqual([DONE]);
     expect(replica.schedule('s').timing).toEqual({ state: 'unplanned', after: START });
@@ -91,7 +91,7 @@ describe('a schedule', () => {
     expect(has(replica, 1)).toBe(false);
   });
 
-  it('does not fire as it was when it was changed meanwhile', () => {
+  it('does not fire with outdated settings', () => {
     const replica = planned();
     const before = fireSchedule(replica.schedule('s'), 1);
     replica.local({ kind: 'setSchedule', name: 's', change: { overlap: 'allowAll' } });
@@ -159,7 +159,7 @@ describe('a schedule', () => {
     expect(counts.fired).toBe(KEPT_FIRINGS + 3);
   });
 
-  it('survives a start, with its times, its jobs and what waits', () => {
+  it('survives a restart with its times, its jobs and its buffered firing', () => {
     const replica = planned({ overlap: 'bufferOne' });
     fire(replica, 1);
     fire(replica, 2);
@@ -172,8 +172,8 @@ describe('a schedule', () => {
   });
 });
 
-describe('making a schedule', () => {
-  it('twice with the same settings makes one, and another one of the name is refused', () => {
+describe('creating a schedule', () => {
+  it('twice with the same settings creates one, and other settings under the name are refused', () => {
     const replica = TestReplica.founded();
     replica.local(createSchedule('s'));
     const before = replica.schedule('s');
@@ -204,7 +204,7 @@ describe('making a schedule', () => {
     expect(replica.local(createSchedule('s', some as never))).toEqual([refused('invalidRequest')]);
   });
 
-  it('is not for jobs', () => {
+  it('is not allowed for jobs', () => {
     const replica = TestReplica.withRunner();
     replica.local(submit(1), createSchedule('s'));
     replica.system(assign(1, 1));
@@ -224,8 +224,8 @@ describe('making a schedule', () => {
   });
 });
 
-describe('what was missed', () => {
-  it('is counted, and the last firing runs late if it is not too late', () => {
+describe('missed firings', () => {
+  it('are counted, and the last one runs if it is not too late', () => {
     const replica = planned({ catchUpMs: 5 * SECOND });
     replica.at = START + 10 * SECOND;
     const latest = START + 6 * SECOND;
@@ -241,7 +241,7 @@ describe('what was missed', () => {
     });
   });
 
-  it('includes the last one if it is too late, even by one millisecond', () => {
+  it('include the last one if it is too late, even by one millisecond', () => {
     const replica = planned({ catchUpMs: 5 * SECOND });
     const latest = START + 6 * SECOND;
     replica.at = latest + 5 * SECOND + 1;
@@ -250,7 +250,7 @@ describe('what was missed', () => {
     expect(replica.schedule('s')).toMatchObject({ counts: { fired: 0, missed: 6 }, timing: { state: 'over' } });
   });
 
-  it('is reported as `atLeast` if not all were counted', () => {
+  it('are reported as `atLeast` if not all were counted', () => {
     const replica = planned();
     replica.at = START + 10 * SECOND;
     fire(replica, 1, { latest: replica.at, next: null, missed: { count: 3, of: 'atLeast' } });
@@ -299,14 +299,14 @@ describe('overlap', () => {
     expect(replica.job(3).state).toBe('queued');
   });
 
-  it('bufferOne: what waits comes also when the job before it is cancelled', () => {
+  it('bufferOne: the buffered firing also runs if the previous job is cancelled', () => {
     const replica = planned({ overlap: 'bufferOne' });
     for (const n of [1, 2]) fire(replica, n);
     replica.local(cancel(1));
     expect(replica.job(2).state).toBe('queued');
   });
 
-  it('cancelOther: the others are cancelled first, and the newest comes once they have ended', () => {
+  it('cancelOther: the others are cancelled first, and the newest runs once they have ended', () => {
     const replica = planned({ overlap: 'cancelOther' });
     fire(replica, 1);
     replica.system(assign(1, 1));
@@ -327,7 +327,7 @@ describe('overlap', () => {
     expect(replica.job(2).state).toBe('queued');
   });
 
-  it('cancelOther: cancels many in parts, and never the one that comes in their place', () => {
+  it('cancelOther: cancels many jobs in parts, and never the one that replaces them', () => {
     const replica = planned({ overlap: 'allowAll' });
     const many = FOLLOW_UPS_PER_ENTRY;
     for (let n = 1; n <= many; n += 1) fire(replica, n);
@@ -339,7 +339,7 @@ describe('overlap', () => {
     expect(replica.state.followUps.size).toBe(0);
   });
 
-  it('counts a job that is tried again as one that is not final', () => {
+  it('counts a retried job as not final', () => {
     const replica = planned({ overlap: 'skip', spec: { command: ['true'] } });
     fire(replica, 1);
     replica.system(assign(1, 1));
@@ -352,7 +352,7 @@ describe('overlap', () => {
 });
 
 describe('a paused schedule', () => {
-  it('does not fire, drops what waits, and misses nothing', () => {
+  it('does not fire, drops its buffered firing, and counts nothing as missed', () => {
     const replica = planned({ overlap: 'bufferOne' });
     for (const n of [1, 2]) fire(replica, n);
     const before = fireSchedule(replica.schedule('s'), 3);
@@ -376,7 +376,7 @@ describe('a paused schedule', () => {
 });
 
 describe('triggering', () => {
-  it('fires at once as who asks, and leaves the times as they are', () => {
+  it('fires at once on behalf of the caller, and does not change the planned times', () => {
     const replica = planned();
     const { timing } = replica.schedule('s');
     expect(replica.local({ kind: 'triggerSchedule', name: 's', job: jobId(1) })).toEqual([{ ok: true, job: jobId(1) }]);
@@ -396,7 +396,7 @@ describe('triggering', () => {
     expect(trigger(3)).toEqual([refused('scheduleBusy')]);
   });
 
-  it('under a key comes once, whether its job was submitted or waits, and not at all when it was refused', () => {
+  it('under a key fires once, whether its job was submitted or buffered, and stores no key if it is refused', () => {
     const replica = planned({ overlap: 'bufferOne', spec: { command: ['true'], group: groupId(1) } });
     const trigger = (n: number, key: string) =>
       replica.local({ kind: 'triggerSchedule', name: 's', job: jobId(n), idempotency: { key, bodyHash: 'h' } });
@@ -412,7 +412,7 @@ describe('triggering', () => {
     ]);
   });
 
-  it('that is proposed twice answers as the first did', () => {
+  it('returns the first result if it is proposed twice', () => {
     const replica = planned({ overlap: 'allowAll' });
     const command = { kind: 'triggerSchedule', name: 's', job: jobId(1) } as const;
     const proposal = { principal: LOCAL, origin: 'node', sequence: 1, commands: [command] };
@@ -477,7 +477,7 @@ describe('the owner of a schedule', () => {
     expect(replica.job(2).submittedBy).toBe('token:bob');
   });
 
-  it('is not who triggers it', () => {
+  it('is not changed by a trigger', () => {
     const replica = withTokens();
     replica.propose(bearer('bob'), [{ kind: 'triggerSchedule', name: 's', job: jobId(1) }]);
     expect(replica.job(1).submittedBy).toBe('token:bob');

@@ -44,7 +44,7 @@ describe('the level of a cluster', () => {
     expect(levelOf(replica.state)).toBe(2);
   });
 
-  it('keeps what needs a higher one out, and names the members that are too old', () => {
+  it('refuses commands that need a higher one, and names the members that are too old', () => {
     const replica = TestReplica.founded();
     const set = { kind: 'setUpgradePolicy', after: 'never' } as const;
     const refused = { ok: false, code: 'needsUpgrade' };
@@ -56,7 +56,9 @@ describe('the level of a cluster', () => {
       { ...refused, message: expect.stringContaining('too old for it: old (0.1.0)') },
     ]);
     const raise = { kind: 'raiseLevel', level: 2 } as const;
-    expect(replica.system(raise)).toMatchObject([{ code: 'needsUpgrade', message: 'too old: old' }]);
+    expect(replica.system(raise)).toMatchObject([
+      { code: 'needsUpgrade', message: 'these members do not support the level: old' },
+    ]);
     replica.system({ ...old, version: '0.2.0' });
     expect(replica.system(raise)).toEqual([{ ok: true }]);
     expect(replica.propose(LOCAL, [set])).toEqual([{ ok: true }]);

@@ -30,7 +30,7 @@ describe('DueTimes', () => {
     );
   });
 
-  it('does not grow with what was changed or taken back', () => {
+  it('does not grow with changed or deleted items', () => {
     const due = new DueTimes();
     due.set({ kind: 'job', key: 'last', at: 1e9 });
     for (let at = 0; at < 200_000; at += 1) {
@@ -42,7 +42,7 @@ describe('DueTimes', () => {
     expect(due.first()).toEqual({ kind: 'job', key: 'last', at: 1e9 });
   });
 
-  it('gives back in order what many are due at the same time, though many others were taken back', () => {
+  it('returns many items that are due at the same time in order, after many others were deleted', () => {
     const due = new DueTimes();
     const keys = Array.from({ length: 5_000 }, (_, n) => `j${(n * 7919) % 5_000}`);
     for (const name of keys) due.set({ kind: 'job', key: name, at: 7 });

@@ -12,7 +12,7 @@ const setSecret = (name: string, sealed = 'sealed', project = 'web'): Command =>
 const deleteSecret = (name: string): Command => ({ kind: 'deleteSecret', project: 'web', name });
 
 describe('a secret', () => {
-  it('is one of its project and name, has the value that was set last, and is gone when it is deleted', () => {
+  it('is identified by project and name, has the value that was set last, and can be deleted', () => {
     const replica = TestReplica.founded();
     replica.local(setSecret('TOKEN', 'first'), setSecret('TOKEN', 'elsewhere', 'mail'));
     expect(replica.local(setSecret('TOKEN', 'second'))).toEqual([{ ok: true, existed: true }]);
@@ -37,7 +37,7 @@ describe('a secret', () => {
     ]);
   });
 
-  it('keeps its value when the cluster goes on under another id, but not under another key', () => {
+  it('keeps its value if the cluster continues with another id, but not with another key', () => {
     const replica = TestReplica.founded();
     replica.local(setSecret('TOKEN'));
     const fork = { kind: 'forkCluster', clusterId: 'next', keep: 'n' as NodeId } as const;
@@ -68,7 +68,7 @@ describe('a job that names secrets', () => {
     expect(replica.local(web(4, 'TOKEN' as never))).toEqual([refused('invalidRequest')]);
   });
 
-  it('hands on to its children what it has, and gets by them nothing else of its project or another', () => {
+  it('passes its own secrets to its children, and cannot get other secrets through them', () => {
     const replica = TestReplica.withRunner();
     replica.local(setSecret('TOKEN'), setSecret('DEPLOY_KEY'), setSecret('TOKEN', 'x', 'mail'));
     replica.local(web(1, ['TOKEN']));
