@@ -144,9 +144,9 @@ export function takeOverRoom(job: LiveJob, before: LiveAttempt, now: Moment): Li
  * @param index the job's `index` as the caller saw it; refused if the job has changed since
  */
 export function handBackJob(job: Job, index: number, now: Moment): Job | Refusal {
-  if (job.index !== index) return refuse('conflict', 'the job has changed since');
+  if (job.index !== index) return refuse('conflict', 'the job has changed in the meantime');
   if (job.state !== 'assigned' || job.current.takesOverFrom === undefined)
-    return refuse('wrongState', `the job is ${job.state}, and not behind another`);
+    return refuse('wrongState', `the job is ${job.state} and does not wait for a predecessor`);
   if (job.cancel !== null) return finish(job, 'cancelled', `cancelled by ${job.cancel.by}`, now);
   // The time of the log may have been set back since.
   const queuedAt = Math.min(job.current.takesOverFrom.queuedAt, now.at);
@@ -249,7 +249,7 @@ export function cancelJob(job: Job, mode: 'any' | 'queued', by: string, now: Mom
     case 'assigned':
     case 'running':
       if (mode === 'queued')
-        return refuse('wrongState', `the job is ${job.state}: only one that waits was to be cancelled`);
+        return refuse('wrongState', `the job is ${job.state}, and the mode "queued" cancels only jobs that wait`);
       return job.cancel === null ? { ...job, index: now.index, cancel: { at: now.at, by } } : job;
     default:
       return refuse('alreadyFinal', `the job is ${job.state} already`);
@@ -277,7 +277,7 @@ export function loseJob(job: LiveJob, { reason, runnersLost, lostWith, waitMs }:
   const attempt: EndedAttempt = lostWith === undefined ? lost : { ...lost, lostWith };
   if (job.cancel !== null || runnersLost === null || runnersLost + 1 < LIMITS.runnersLost)
     return settle(job, attempt, now, { waitMs });
-  const why = `it was on ${runnersLost + 1} runners that were lost, and may be what ends them (runnersLost)`;
+  const why = `the job was on ${runnersLost + 1} runners that were lost, and may have caused that (runnersLost)`;
   return finish({ ...job, past: [...job.past, attempt] }, 'lost', why, now);
 }
 
@@ -302,7 +302,7 @@ export function reviveJob(
   missing: readonly JobId[] | null,
   now: Moment,
 ): QueuedJob | WaitingJob | Refusal {
-  if (job.state === 'succeeded') return refuse('wrongState', 'the job has succeeded: there is nothing to try again');
+  if (job.state === 'succeeded') return refuse('wrongState', 'the job has succeeded, so it cannot be retried');
   if (job.past.length >= LIMITS.attempts)
     return refuse('wrongState', `the job had ${LIMITS.attempts} attempts (attempts)`);
   // Another job may have been submitted with the same key since.

@@ -34,9 +34,9 @@ export function whyInfeasible(known: Iterable<Capacity>, wanted: Wanted): Infeas
     const most = Math.max(0, ...runners.map((runner) => of(boundsOf(runner))));
     if (amount <= most) continue;
     return {
-      message: `${none} has as much: it asks for ${amount / perUnit}, the most that one has is ${most / perUnit}`,
+      message: `${none} has enough: the job requests ${amount / perUnit}, and the largest has ${most / perUnit}`,
       field,
     };
   }
-  return { message: `${none} has all that it asks for, though some have each part of it`, field: null };
+  return { message: `${none} meets all requirements of the job together`, field: null };
 }

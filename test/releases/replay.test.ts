@@ -7,6 +7,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { LIMITS } from '../../src/base/limits.ts';
 import { apply, type ChangeEvent } from '../../src/state/apply.ts';
 import { decodeEntry, decodeRecord, encodeRecord } from '../../src/state/codec.ts';
+import { storedText } from '../../src/state/jobs/stored-text.ts';
 import { finishLoading, loadRecord } from '../../src/state/loading.ts';
 import type { EntryPayload } from '../../src/state/proposal.ts';
 import { ClusterState } from '../../src/state/tables/state.ts';
@@ -91,7 +92,11 @@ function replay(state: ClusterState, entries: readonly StoredEntry[], name: stri
     const at = `${name}, entry ${stored.index}`;
     const entry = decodeEntry(stored.entry);
     const applied = apply(state, entry, stored.index);
-    expectSame(withoutWording(applied.results, entry), withoutWording(stored.results, entry), `${at}: results`);
+    expectSame(
+      withoutWording(applied.results, entry, state),
+      withoutWording(stored.results, entry, state),
+      `${at}: results`,
+    );
     const changes = new Map(applied.changes.map((change) => [keyOf(change), change]));
     expectSame([...changes.keys()].toSorted(), stored.changes.map(keyOf).toSorted(), `${at}: changed records`);
     for (const change of stored.changes) {
@@ -106,13 +111,13 @@ function replay(state: ClusterState, entries: readonly StoredEntry[], name: stri
  * The message of a refusal only goes to the caller, so it may be reworded. The exception is a submission that could
  * also be the firing of a schedule, which stores the message in the state.
  */
-function withoutWording(all: readonly StoredResults[], { proposals }: EntryPayload): unknown {
+function withoutWording(all: readonly StoredResults[], { proposals }: EntryPayload, state: ClusterState): unknown {
   return all.map(({ origin, sequence, results }) => {
     const { principal, commands } = proposals.find((one) => one.origin === origin && one.sequence === sequence)!;
     const couldFire = principal.kind === 'token' || principal.kind === 'local';
     const comparable = results.map(({ message, ...result }, n) => {
       const isStored = couldFire && commands[n]?.kind === 'submit' && result.code !== 'needsUpgrade';
-      return isStored ? { ...result, message } : result;
+      return isStored ? { ...result, message: message && storedText(state, message) } : result;
     });
     return { origin, sequence, results: comparable };
   });

@@ -136,7 +136,7 @@ export class Attempts {
       if (folder === 'unfinished')
         return this.#end(key, layout, null, machineFailed('an earlier start was interrupted'));
     } catch (error) {
-      return this.#refuse(key, machineUnable('this machine could not make its folder', error));
+      return this.#refuse(key, machineUnable('this machine could not create its folder', error));
     }
     this.#held.set(name, { state: 'starting', key });
     const refusal = this.#completeFolder(folder, layout, work) ?? this.#launch(assignment, key, layout);
@@ -233,7 +233,7 @@ export class Attempts {
       completeFolder(layout, folder, work);
       return null;
     } catch (error) {
-      return machineUnable('this machine could not make its folders', error);
+      return machineUnable('this machine could not create its folders', error);
     }
   }
 

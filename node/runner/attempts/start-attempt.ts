@@ -62,7 +62,7 @@ export function startAttempt(
   try {
     all = dependencies.processes.create(assignment, layout);
   } catch (error) {
-    return { kind: 'refused', end: machineUnable('this machine could not make the control group for it', error) };
+    return { kind: 'refused', end: machineUnable('this machine could not create the control group for it', error) };
   }
   const prepared = prepareLaunch(assignment, layout, { path: options.path, enclosures, groups: all.groups });
   if (prepared.kind === 'refused') {
@@ -88,7 +88,7 @@ export function startAttempt(
   } catch (error) {
     processes.close();
     guard(release);
-    return { kind: 'refused', end: machineUnable('this machine could not make the pipes for its output', error) };
+    return { kind: 'refused', end: machineUnable('this machine could not create the pipes for its output', error) };
   }
   const limits = {
     timeoutMs: assignment.timeoutMs,

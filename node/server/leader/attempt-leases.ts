@@ -55,7 +55,7 @@ function endOf({ id, current }: LiveJob, endedAt: number): Command {
   const lost = { outcome: 'lost', exitCode: null, signal: null, usage: null } as const;
   const key = { kind: 'ended', job: id, attempt, incarnation, endedAt } as const;
   if (current.state === 'running') {
-    return { ...key, startedAt: current.startedAt, end: { ...lost, reason: 'its runner no longer reported about it' } };
+    return { ...key, startedAt: current.startedAt, end: { ...lost, reason: 'its runner stopped reporting on it' } };
   }
   return { ...key, startedAt: null, end: { ...lost, reason: 'its runner did not start it', causedBy: 'preparation' } };
 }

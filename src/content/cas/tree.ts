@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache';
 import { Rejection } from '../../base/errors.ts';
 import { LIMITS, type LimitName } from '../../base/limits.ts';
 import { type BlobName, type Digest, formatName } from './digest.ts';
@@ -62,8 +63,11 @@ export function buildTree(entries: Iterable<TreeEntry>, digestOf: (bytes: Uint8A
 /** Reads and decodes folders of trees, with a cache of the `CACHED_FOLDERS` folders that were used last. */
 export class TreeFolders {
   readonly #read: (name: BlobName) => Promise<Uint8Array>;
-  readonly #known = new Map<string, { readonly directory: Directory; readonly size: number }>();
-  #bytes = 0;
+  readonly #known = new LRUCache<string, { readonly directory: Directory; readonly size: number }>({
+    maxSize: CACHED_BYTES,
+    // The minimum limits the number of folders. The library's own `max` would allocate all entries at once.
+    sizeCalculation: ({ size }) => Math.max(size, Math.floor(CACHED_BYTES / CACHED_FOLDERS)),
+  });
 
   /** @param read returns the bytes of a folder after checking their hash. Its errors are passed on to the caller */
   constructor(read: (name: BlobName) => Promise<Uint8Array>) {
@@ -78,13 +82,7 @@ export class TreeFolders {
         `the folder ${formatName(folder)} has ${found.size} bytes, not ${folder.size} as its parent declares`,
       );
     }
-    if (!this.#known.delete(folder.hash)) this.#bytes += found.size;
     this.#known.set(folder.hash, found);
-    for (const [oldest, { size }] of this.#known) {
-      if (this.#known.size <= CACHED_FOLDERS && this.#bytes <= CACHED_BYTES) break;
-      this.#known.delete(oldest);
-      this.#bytes -= size;
-    }
     return found.directory;
   }
 

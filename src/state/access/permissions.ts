@@ -57,7 +57,7 @@ export function identify(state: ClusterState, principal: Principal, at: Timestam
     case 'system':
       return { kind: 'system', id: 'system' };
     case 'local':
-      if (state.cluster?.auth !== 'loopbackOpen') return refuse('unauthenticated', 'this cluster asks for a token');
+      if (state.cluster?.auth !== 'loopbackOpen') return refuse('unauthenticated', 'this cluster requires a token');
       return { kind: 'local', id: 'local', token: null, scopes: ['admin'], until: null };
     case 'token':
       return identifyToken(state, principal, at);
@@ -123,7 +123,7 @@ function permitInProjects<Command>(
 /** Only callers who may see a project get its name. */
 function describeProject(caller: Rights, project: string): string {
   if (isVisibleTo(caller, project)) return `the project ${project}`;
-  return project === DEFAULT_NAME ? 'the project default, which is meant when none is named' : 'that project';
+  return project === DEFAULT_NAME ? 'the project default, which applies when none is specified' : 'that project';
 }
 
 /** Whether it is a token with rights only in some projects. */

@@ -23,7 +23,7 @@ export function demandOverLimit(state: ClusterState, { queue, project, demand }:
     if (found === null || found.limit === 'running') return null;
     const { field, what, perUnit } = UNITS[found.limit];
     const [wanted, most] = [found.wanted / perUnit, found.most / perUnit];
-    return { message: `it asks for ${wanted} ${what}, and ${whose} may use ${most} at most`, field };
+    return { message: `the job requests ${wanted} ${what}, and ${whose} may use at most ${most}`, field };
   }
   const { limits, projectLimits } = settingsOf(state, queue);
   return (

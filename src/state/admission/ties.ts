@@ -81,7 +81,7 @@ function depthBelow(state: ClusterState, parent: JobId | null, may: Submitter['m
   if (parent === null) return 0;
   const job = state.jobs.get(parent);
   if (job === undefined || !may('jobs:write', job.plan.project))
-    return refuse('unknownParent', `parent: the job ${parent} is final, or there is none`, 'parent');
+    return refuse('unknownParent', `parent: the job ${parent} is final or does not exist`, 'parent');
   if ('cancel' in job && job.cancel !== null) {
     return refuse('wrongState', `the parent ${parent} is being cancelled`, 'parent');
   }
@@ -101,10 +101,10 @@ function checkGroup(state: ClusterState, { group: id, project }: JobPlan, may: S
   if (group === undefined || !may('jobs:write', group.project))
     return refuse('unknownGroup', `group: no group has the id ${id}`, 'group');
   if (group.state !== 'open') {
-    const next = 'make another group, or submit the job without one';
-    return refuse('groupClosed', `group: the group ${id} is ${group.state} and takes no more jobs: ${next}`, 'group');
+    const next = 'create another group, or submit the job without one';
+    return refuse('groupClosed', `group: the group ${id} is ${group.state} and accepts no more jobs: ${next}`, 'group');
   }
   if (group.project === project) return null;
-  const which = `the group ${id} is of the project ${group.project}, the job of ${project}`;
-  return refuse('wrongProject', `project: ${which}: name the project of the group`, 'project');
+  const which = `the group ${id} belongs to the project ${group.project} and the job to ${project}`;
+  return refuse('wrongProject', `project: ${which}: specify the project of the group`, 'project');
 }

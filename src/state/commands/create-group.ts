@@ -54,7 +54,7 @@ function create(changes: ChangeSet, command: CreateGroupCommand, by: Caller): Co
   const { groups } = changes.state;
   const known = knownRequest(changes.state, idempotency, by, 'group');
   if (known !== null) return known;
-  if (groups.has(id)) return refuse('conflict', 'the id is taken');
+  if (groups.has(id)) return refuse('conflict', 'the id is already in use');
   if (groups.size >= LIMITS.groups) {
     return refuse('tooManyRequests', `the cluster has reached its limit of ${LIMITS.groups} groups (groups)`);
   }

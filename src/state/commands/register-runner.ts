@@ -3,6 +3,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { HostedRunner } from '../../matching/hosted-runner.ts';
 import type { Resources } from '../../resources/resources.ts';
+import { storedText } from '../jobs/stored-text.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import {
   type ChecksOf,
@@ -85,7 +86,7 @@ function register(changes: ChangeSet, command: RegisterRunnerCommand): CommandRe
     ...(hosted && { hosted: withoutLoss(hosted) }),
   });
   if (known !== undefined && known.incarnation !== incarnation) {
-    loseAttempts(changes, id, 'the runner process was started anew');
+    loseAttempts(changes, id, storedText(changes.state, 'the runner process was restarted'));
   }
   return DONE;
 }

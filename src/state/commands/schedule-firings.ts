@@ -2,6 +2,7 @@ import { unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
 import { type BufferedFiring, note, type Schedule } from '../../schedules/schedule.ts';
+import { storedText } from '../jobs/stored-text.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { submit, submitAs } from './submit.ts';
@@ -59,8 +60,7 @@ function cancelJobs(changes: ChangeSet, schedule: string): void {
 /**
  * Submits as the principal that owns the schedule or triggered it, if that principal may still submit.
  *
- * The message of a refusal becomes part of the state. So the messages with which `identify`, `permit` and `submitAs`
- * refuse a submission, such as those in `admission/`, can only be reworded from a new level of the cluster on.
+ * The message of a refusal becomes part of the state, so rewording one needs an entry in stored-text.ts.
  */
 function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: BufferedFiring): Schedule {
   const { state, now } = changes;
@@ -68,7 +68,11 @@ function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: Buf
   const result = 'code' in caller ? caller : submitFor(changes, schedule, caller, { due, job });
   const when = { due, at: now.at };
   if (result.ok) return note(schedule, { ...when, outcome: 'fired', job }, now);
-  return note(schedule, { ...when, outcome: 'refused', code: result.code, message: result.message }, now);
+  return note(
+    schedule,
+    { ...when, outcome: 'refused', code: result.code, message: storedText(state, result.message) },
+    now,
+  );
 }
 
 function submitFor(
@@ -82,7 +86,7 @@ function submitFor(
   if (forbidden !== null) return forbidden;
   const limited = limitJob(caller, spec);
   if ('code' in limited) return limited;
-  if (changes.state.jobs.has(job)) return refuse('conflict', 'the id is taken');
+  if (changes.state.jobs.has(job)) return refuse('conflict', 'the id is already in use');
   const { spec: own, ...origin } = limited;
   return submitAs(changes, { ...command, spec: own }, caller, { ...origin, schedule: { name, due } });
 }

@@ -54,7 +54,7 @@ function submitFor(changes: ChangeSet, command: SubmitGitlabJobCommand): Command
   if (forbidden !== null) return forbidden;
   const limited = limitJob(caller, command.spec);
   if ('code' in limited) return limited;
-  if (state.jobs.has(job)) return refuse('conflict', 'the id is taken');
+  if (state.jobs.has(job)) return refuse('conflict', 'the id is already in use');
   const { spec, limits = limitsOf(connection) } = limited;
   const { project = DEFAULT_NAME } = spec;
   const taken = command.secrets.find(({ name }) => state.secrets.has(secretKey({ project, name })));

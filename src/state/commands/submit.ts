@@ -105,7 +105,7 @@ export function submitAs(
 ): CommandResult {
   const { state, now } = changes;
   const { cluster } = state;
-  if (cluster === null) return refuse('wrongState', 'the cluster is not made yet');
+  if (cluster === null) return refuse('wrongState', 'the cluster has not been created yet');
   const known = knownSubmission(state, command, by);
   if (typeof known !== 'string') return known;
   const id = known;
@@ -150,7 +150,9 @@ function knownSubmission(state: ClusterState, command: SubmitCommand, by: KeyOwn
   if (typeof id !== 'string') return id;
   const live = state.jobs.get(id);
   if (live !== undefined) {
-    return live.submittedBy === by.id ? { ok: true, job: id, existed: true } : refuse('conflict', 'the id is taken');
+    return live.submittedBy === by.id
+      ? { ok: true, job: id, existed: true }
+      : refuse('conflict', 'the id is already in use');
   }
   return knownRequest(state, idempotency, keyOwnerOf(command, by), 'job') ?? id;
 }

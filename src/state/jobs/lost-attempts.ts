@@ -6,6 +6,7 @@ import { countRunnersLost } from '../../jobs/retry.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
+import { storedText } from './stored-text.ts';
 
 /** Attempts that one command loses, so that no entry takes long. Later entries lose the rest. */
 export const LOST_PER_COMMAND = 1000;
@@ -75,7 +76,8 @@ function lose(changes: ChangeSet, job: LiveJob, reason: string, runnersLost: num
   const { state, now } = changes;
   const { waitMs, used } = nextAtPace(state.cluster?.lostPace, now.at);
   const lostWith = runnersLost !== null ? 'runner' : levelOf(state) < REMOVED_RUNNERS ? undefined : 'removedRunner';
-  const next = loseJob(job, { reason, runnersLost, lostWith, waitMs }, now);
+  const lost = loseJob(job, { reason, runnersLost, lostWith, waitMs }, now);
+  const next = isFinal(lost) && lost.reason !== null ? { ...lost, reason: storedText(state, lost.reason) } : lost;
   if (state.cluster !== null && !isFinal(next)) state.cluster = { ...state.cluster, lostPace: used };
   changes.putJob(job, next);
 }

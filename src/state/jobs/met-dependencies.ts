@@ -13,11 +13,11 @@ export function dropMetDependencies(state: ClusterState): void {
   const { jobs, relations } = state;
   const met = new Map<JobId, Set<JobId>>();
   for (const on of relations.awaited()) {
-    const isTold = notifiedOf(state, on);
-    if (isTold === null) continue;
+    const isNotified = notifiedOf(state, on);
+    if (isNotified === null) continue;
     for (const id of relations.dependentsOf(on).values()) {
       const job = jobs.get(id);
-      if (job === undefined || !isTold(job)) continue;
+      if (job === undefined || !isNotified(job)) continue;
       const ends = met.get(id) ?? new Set();
       met.set(id, ends.add(on));
     }

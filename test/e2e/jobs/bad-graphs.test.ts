@@ -85,19 +85,19 @@ const REFUSALS: readonly Refusal[] = [
     'a closed group',
     () => ({ ...IDLE, group: known.closed }),
     { status: 409, code: 'groupClosed', field: 'group' },
-    /finished and takes no more jobs: make another group/,
+    /finished and accepts no more jobs: create another group/,
   ],
   [
     'a group of another project',
     () => ({ ...IDLE, group: known.web }),
     { status: 422, code: 'wrongProject', field: 'project' },
-    /of the project web, the job of default: name the project of the group/,
+    /belongs to the project web and the job to default: specify the project of the group/,
   ],
   [
     'a parent that nobody knows',
     () => ({ ...IDLE, parent: NOBODY }),
     { status: 422, code: 'unknownParent', field: 'parent' },
-    /is final, or there is none/,
+    /is final or does not exist/,
   ],
   [
     'a child that stands too deep',

@@ -41,7 +41,7 @@ describe('bad input over HTTP', () => {
         status: 422,
         code: 'infeasible',
         field: 'resources.cpu',
-        detail: expect.stringContaining('it asks for 50000') as string,
+        detail: expect.stringContaining('the job requests 50000') as string,
       },
     ],
     ['a list for a body', [GOOD], { status: 400, code: 'invalidRequest' }],

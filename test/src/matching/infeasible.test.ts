@@ -19,37 +19,34 @@ const refused = (message: string, field?: string) =>
 const IMPOSSIBLE: readonly (readonly [Partial<JobSpec>, ReturnType<typeof refused>])[] = [
   [
     { resources: { cpu: 64 } },
-    refused('none of the 2 runners has as much: it asks for 64, the most that one has is 4', 'resources.cpu'),
+    refused('none of the 2 runners has enough: the job requests 64, and the largest has 4', 'resources.cpu'),
   ],
   [
     { resources: { memory: '1TiB' } },
     refused(
-      `none of the 2 runners has as much: it asks for ${2 ** 40}, the most that one has is ${2 ** 33}`,
+      `none of the 2 runners has enough: the job requests ${2 ** 40}, and the largest has ${2 ** 33}`,
       'resources.memory',
     ),
   ],
   [
     { resources: { custom: { license: 2.5 } } },
     refused(
-      'none of the 2 runners has as much: it asks for 2.5, the most that one has is 2',
+      'none of the 2 runners has enough: the job requests 2.5, and the largest has 2',
       'resources.custom.license',
     ),
   ],
   [
     { resources: { custom: { gpu: 1 } } },
-    refused('none of the 2 runners has as much: it asks for 1, the most that one has is 0', 'resources.custom.gpu'),
+    refused('none of the 2 runners has enough: the job requests 1, and the largest has 0', 'resources.custom.gpu'),
   ],
   [
     { constraints: ['os == linux', 'arch in (riscv, arm64)'] },
     refused('none of the 2 runners meets arch in (riscv, arm64)', 'constraints[1]'),
   ],
-  [
-    { resources: { cpu: 3, gpu: 1 } },
-    refused('none of the 2 runners has all that it asks for, though some have each part of it'),
-  ],
+  [{ resources: { cpu: 3, gpu: 1 } }, refused('none of the 2 runners meets all requirements of the job together')],
   [
     { resources: { gpu: 1 }, constraints: ['pool == spot'] },
-    refused('none of the 2 runners has all that it asks for, though some have each part of it'),
+    refused('none of the 2 runners meets all requirements of the job together'),
   ],
 ];
 

@@ -40,7 +40,7 @@ export class JobLog {
     for (;;) {
       const { attempts, finalAt } = await viewOf(this.#context.core, this.#job.job);
       if (finalAt !== null && Date.now() - Date.parse(finalAt) > times.giveUpMs) {
-        throw new JobGone('its end could not be reported for too long');
+        throw new JobGone('its result could not be reported in time');
       }
       trace.restart(this.#log.start);
       const current = attempts.find(({ attempt }) => attempt >= this.#log.attempt)?.attempt;

@@ -70,7 +70,7 @@ export class JobReport {
     try {
       return JSON.parse(this.#context.sealer.open(jobFactsName(this.#job.job), this.#job.sealed));
     } catch (error) {
-      if (error instanceof Fault) throw new JobGone('the cluster has another key since it was restored');
+      if (error instanceof Fault) throw new JobGone('the key of the cluster changed when it was restored');
       throw error;
     }
   }
@@ -95,7 +95,7 @@ export class JobReport {
       const sum = trace.sum;
       const status = await calls.update({ ...update, ...(sum && { checksum: sum.checksum, output: sum }) });
       if (status !== 202 && status !== 412) return;
-      if (performance.now() > giveUpAt) throw new JobGone('GitLab has not accepted its end for too long');
+      if (performance.now() > giveUpAt) throw new JobGone('GitLab did not accept its result in time');
       await calls.pause();
       if (status === 202) continue;
       trace.reset();

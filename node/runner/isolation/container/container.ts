@@ -33,7 +33,7 @@ const OUTPUTS = '/quorate/outputs';
 const COMMAND_LINE = '/quorate/command-line';
 const JOB = 'job';
 const NO_GPUS =
-  'this machine has not enough GPUs for containers: /etc/cdi must describe them, as `nvidia-ctk cdi generate` does';
+  'this machine does not have enough GPUs for containers: /etc/cdi must describe them, as `nvidia-ctk cdi generate` does';
 /** The descriptor of the first of `LaunchRequest.files`. */
 const FIRST_FILE = 3;
 
@@ -237,7 +237,7 @@ interface LogLine {
 export function failureIn(folder: string, network: Pick<JobNetwork, 'problem'>): string | AttemptEnd | null {
   const [unprepared, failure, log] = [`${folder}/unprepared`, `${folder}/failure`, `${folder}/log`];
   const problem = existsSync(`${folder}/${JOB}.pid`) ? null : network.problem();
-  if (problem !== null) return machineUnable(`this machine could not make its network: ${problem}`);
+  if (problem !== null) return machineUnable(`this machine could not create its network: ${problem}`);
   if (existsSync(unprepared)) {
     return machineUnable(`this machine could not prepare its container: ${readFileSync(unprepared, 'utf8').trim()}`);
   }

@@ -168,7 +168,7 @@ function failureIn(output: string): string | AttemptEnd | null {
   if (text.trim() === '') return null;
   const isCausedByJob =
     lines.some((line) => line.startsWith('{ "exit-code"')) || text.includes('Argument list too long');
-  return isCausedByJob ? text.trim() : machineUnable(`this machine could not make its sandbox: ${text.trim()}`);
+  return isCausedByJob ? text.trim() : machineUnable(`this machine could not create its sandbox: ${text.trim()}`);
 }
 
 /** Runtimes such as Java and Node.js read there how many threads and how large a heap they may have. */

@@ -13,9 +13,13 @@ export function findJobAccount(user: string): JobAccount {
     return findUser({ layers: [''] }, user);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
-    throw new Rejection('invalidRequest', `this machine has no user "${user}"; a number needs no entry`, {
-      field: '--job-user',
-    });
+    throw new Rejection(
+      'invalidRequest',
+      `this machine has no user "${user}"; a numeric user id works without an account`,
+      {
+        field: '--job-user',
+      },
+    );
   }
 }
 

@@ -13,6 +13,7 @@ export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): Async
   await using file = await open(path).catch(() => null);
   if (file === null) return;
   const clip = (text: string): string => clipOutput(text, maxLength);
-  const options = { endings: 'crlf', maxLength: 2 * maxLength, onOverflow: clip } as const;
-  for await (const line of splitLines(file.createReadStream(), options)) yield clip(line);
+  const options = { endings: 'lf', maxLength: 2 * maxLength, onOverflow: clip } as const;
+  for await (const line of splitLines(file.createReadStream(), options))
+    yield clip(line.endsWith('\r') ? line.slice(0, -1) : line);
 }

@@ -4,13 +4,13 @@ import { I1, jobId, R1, register, setProject, setQueue, submit, TestReplica } fr
 const GIB = 2 ** 30;
 
 it.each([
-  ['the queue default may use 2 at most', 'resources.cpu', setQueue('default', { limits: { cpuMilli: 2000 } })],
+  ['the queue default may use at most 2', 'resources.cpu', setQueue('default', { limits: { cpuMilli: 2000 } })],
   [
-    'each project in the queue default may use 2 at most',
+    'each project in the queue default may use at most 2',
     'resources.cpu',
     setQueue('default', { projectLimits: { cpuMilli: 2000 } }),
   ],
-  [`the project team may use ${GIB} at most`, 'resources.memory', setProject('team', { limits: { memoryBytes: GIB } })],
+  [`the project team may use at most ${GIB}`, 'resources.memory', setProject('team', { limits: { memoryBytes: GIB } })],
 ] as const)('a job that must be feasible is refused because %s', (reason, field, limit) => {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 2 }, register(R1, I1));

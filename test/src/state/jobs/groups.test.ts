@@ -61,7 +61,7 @@ describe('a group', () => {
     replica.local(createGroup(1, { project: 'web' }));
     const [other] = replica.local(inGroup(1));
     expect(other).toMatchObject({ ok: false, code: 'wrongProject', field: 'project' });
-    expect(other).toHaveProperty('message', expect.stringMatching(/ the project web, the job of default/));
+    expect(other).toHaveProperty('message', expect.stringMatching(/ the project web and the job to default/));
     expect(replica.local(submit(1, { spec: { group: groupId(1), project: 'web' } }))[0]).toMatchObject({ ok: true });
   });
 

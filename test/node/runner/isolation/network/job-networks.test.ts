@@ -61,7 +61,7 @@ test('a network that cannot be created is blamed on the machine, unless the cont
   const folder = await tempFolder();
   expect(failureIn(folder, network)).toBe(null);
   await until(() => network.problem() !== null);
-  const reason = 'this machine could not make its network: no tun device';
+  const reason = 'this machine could not create its network: no tun device';
   expect(failureIn(folder, network)).toMatchObject({ outcome: 'lost', causedBy: 'machine', reason });
   writeFileSync(join(folder, 'job.pid'), '7');
   expect(failureIn(folder, network)).toBe(null);
