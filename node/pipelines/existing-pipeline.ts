@@ -49,7 +49,8 @@ export function findPlayable(run: StoredRun, name: string): readonly LocatedJob[
   const named = locateJobs(state).filter(({ job }) => isNamed(job, name));
   const playable = named.filter(({ job }) => isPlayable(job));
   if (playable.length > 0) return playable;
-  const hint = `these can be played: ${allJobs(state).filter(isPlayable).map(fullName).join(', ') || 'none'}`;
+  const manual = allJobs(state).filter(isPlayable).map(fullName).join(', ');
+  const hint = manual === '' ? 'the pipeline has no manual job to start' : `manual jobs that can be started: ${manual}`;
   if (named[0] === undefined) throw new UsageError(`the pipeline has no job ${name}; ${hint}`);
   throw new Rejection('wrongState', `the status of ${name} is ${named[0].job.status}; ${hint}`);
 }

@@ -27,8 +27,8 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
     remedy: 'see docs/operations/identity.md; show what the cluster accepts: quorate identity-provider list',
   },
   forbidden: {
-    meaning: 'The token lacks the scope that the request needs.',
-    remedy: 'use a token with that scope: quorate token create --scope SCOPE',
+    meaning: 'The scopes, projects or limits of the token do not allow the request.',
+    remedy: 'stay within what the token allows (check --project), or use another token: quorate token create',
   },
   notFound: { meaning: 'The path, job or other object does not exist.', remedy: null },
   gone: {
@@ -42,7 +42,7 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   alreadyFinal: {
     meaning: 'The job has already ended.',
-    remedy: 'run it again with `quorate retry ID`, or submit a new job',
+    remedy: 'submit a new job; if it did not succeed, `quorate retry ID` runs it again',
   },
   wrongState: {
     meaning: 'The state of the job does not allow the operation.',
@@ -84,7 +84,7 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   needsUpgrade: {
     meaning: 'The feature needs a higher level than the cluster has.',
-    remedy: 'upgrade the members that the message names, then: quorate cluster upgrade',
+    remedy: 'upgrade or drain the members as the message says, then: quorate cluster upgrade',
   },
   unknownDependency: {
     meaning: 'A job in `dependsOn` does not exist or was purged.',

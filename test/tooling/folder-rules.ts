@@ -36,7 +36,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
 
 const MAX_FILES = 25;
 /** Folders whose files are all of one kind, and which may have more. */
-const LISTS = ['src/state/commands', 'test/raft/scripts', 'docs/adr'];
+const LISTS = ['src/state/commands', 'src/api/endpoints', 'test/raft/scripts', 'docs/adr'];
 
 export function forbiddenImports(imports: Imports): string[] {
   return [...imports].flatMap(([file, targets]) => {

@@ -102,7 +102,7 @@ describe('quorate explain', () => {
           { kind: 'constraint', constraint: 'os == plan9', runners: 1 },
         ],
       }),
-      /3 jobs ahead of it; 0 of 2 runners[^]*requests 8, and at most 1\.5 of 4 is free on one runner[^]*"os == plan9"/,
+      /3 jobs ahead of it; 0 of 2 runners[^]*requests 8, and no runner has more than 1\.5 of 4 free[^]*"os == plan9"/,
     ],
     [queuedExplanation({ runners: 2 }), /no runner of the cluster could ever run it/],
     [

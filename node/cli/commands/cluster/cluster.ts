@@ -109,7 +109,7 @@ function describeCluster(view: ClusterView, columns: number | null): string {
 function upgradeText({ tooOld, at }: NonNullable<ClusterView['upgrade']>): string {
   if (tooOld.length > 0) return `not finished: ${formatCount(tooOld.length, 'member')} to upgrade`;
   const when = at === null ? '' : `, or automatically at ${at}`;
-  return `all members are upgraded; enable the new features with quorate cluster upgrade${when}`;
+  return `all members run the new version; raise the level with quorate cluster upgrade${when}`;
 }
 
 function replacedText(after: string): string {

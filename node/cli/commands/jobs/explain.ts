@@ -131,7 +131,7 @@ function describeExclusion(reason: Exclude<Reason, { readonly kind: 'paused' | '
       return `not matching "${reason.constraint}"`;
     case 'resource': {
       const unit = unitOf(reason.resource);
-      return `with insufficient ${unit.name}: the job requests ${unit.format(reason.wanted)}, and at most ${unit.format(reason.mostFree)} of ${unit.format(reason.mostTotal)} is free on one runner`;
+      return `with insufficient ${unit.name}: the job requests ${unit.format(reason.wanted)}, and no runner has more than ${unit.format(reason.mostFree)} of ${unit.format(reason.mostTotal)} free`;
     }
     default:
       return unreachable(reason);

@@ -34,7 +34,10 @@ const NODE_FLAGS = defineFlags({
   '--allow-origin <ORIGIN>': { help: 'allow browser requests from this origin', repeatable: true },
   '--allow-fetch <HOST>': { help: 'let Bazel fetch from this host, e.g. *.example.com', repeatable: true },
   '--mirror <REGISTRY>': { help: 'cache the images of this registry, e.g. docker.io', repeatable: true },
-  '--cache-property <NAME>': { help: 'Bazel platform property that only separates cache entries', repeatable: true },
+  '--cache-property <NAME>': {
+    help: 'Bazel platform property that affects the cache key but not the choice of machine',
+    repeatable: true,
+  },
   '--allow-client-env <NAME>': {
     help: 'environment variable of Bazel clients to store with the events of a build',
     repeatable: true,
@@ -44,7 +47,7 @@ const NODE_FLAGS = defineFlags({
   '--blob-space <SIZE>': 'maximum disk space for blobs (default: 64GiB)',
   '--blob-copies <N>': 'number of nodes that store each blob; the same on all nodes (default: 2)',
   '--log-level <LEVEL>': { help: 'minimum level of the messages logged to standard error', choices: LOG_LEVELS },
-  '--config <FILE>': 'JSON file with settings, named like the flags in camelCase',
+  '--config <FILE>': 'JSON file with settings; their names are listed in docs/reference/command-line.md',
   '--json': 'print the addresses as JSON when the node is ready',
   ...flagGroup('Timing, the same on all nodes:', {
     '--tick <DURATION>': 'resolution of the consensus clock (default: 10ms)',

@@ -73,7 +73,7 @@ Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed or i
       },
     },
     resume: {
-      description: 'continue a pipeline whose command exited early',
+      description: 'continue a pipeline after `pipeline run` was interrupted',
       operands: ID,
       flags: { ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
     },

@@ -103,7 +103,7 @@ export class TerminalReport implements Disposable {
 export function describeEvent(event: Exclude<TestRunEvent, { readonly kind: 'batchEnded' | 'finished' }>): string {
   switch (event.kind) {
     case 'groupCreated':
-      return `the jobs of this run: quorate jobs --group ${event.group}`;
+      return `to list the workers: quorate jobs --group ${event.group}`;
     case 'stepStarted':
       return event.job === null ? event.step : `${event.step}; to watch: quorate logs -f ${event.job}`;
     case 'waiting':
@@ -135,7 +135,7 @@ function summaryOf({ cases, batches, totalMs, lowerBoundMs, result }: RunReport,
   return [
     ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) => listOf(cases, verdict)),
     `\n${result}: ${counts.map(([verdict, count]) => `${count} ${VERDICT_WORDS[verdict as Verdict]}`).join(', ')}`,
-    `time: ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}; the lower bound is ${formatDuration(lowerBoundMs)}`,
+    `time: ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}; perfectly balanced, it would take ${formatDuration(lowerBoundMs)}`,
     `report: ${page}`,
   ].join('\n');
 }

@@ -27,7 +27,7 @@ const SCHEDULING_FLAGS = flagGroup('Scheduling:', {
     help: 'maximum retries of all tests together (default: the number of tests, at least 100)',
     parse: wholeNumber,
   },
-  '--preventive <N>': { help: 'queue known flaky tests up to N times from the start', parse: atLeastOne },
+  '--preventive <N>': { help: 'run up to N copies of known flaky tests; one pass is enough', parse: atLeastOne },
   '--count <N>': { help: 'run each test N times; all runs must pass', parse: atLeastOne, conflicts: ['preventive'] },
   '--failed-first': 'start with the tests that failed in their last run',
   '--batch-size <N>': { help: 'tests per batch (default: based on their durations)', parse: atLeastOne },

@@ -87,7 +87,8 @@ async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0
 
 /** Reads only the folders on the path. @throws Rejection `notFound` unless it is a file */
 async function findFile({ folders }: OutputBlobs, outputs: Outputs | null, path: string): Promise<FileNode> {
-  if (outputs === null) throw new Rejection('notFound', 'the job has no outputs');
+  if (outputs === null)
+    throw new Rejection('notFound', 'the job has no outputs; they are declared with --output and stored when it ends');
   let folder: BlobName = parseName(outputs.rootDigest);
   const names = path.split('/');
   const last = names.pop();

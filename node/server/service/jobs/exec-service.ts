@@ -74,6 +74,6 @@ function expectWithinLimits(identity: Identity, { limits, plan }: Job): void {
 
 function currentAttempt(job: Job): LiveAttempt {
   if ('current' in job) return job.current;
-  if (isFinal(job)) throw new Rejection('alreadyFinal', `the job has ended: it is ${job.state}`);
+  if (isFinal(job)) throw new Rejection('alreadyFinal', `the job has already ended (${job.state})`);
   throw new Rejection('wrongState', `the job has not started yet: it is ${job.state}`);
 }

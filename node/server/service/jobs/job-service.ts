@@ -282,7 +282,7 @@ export class JobService {
     await this.#replica.barrier();
     const job = await this.#jobs.get(id);
     const hasChildren = mode === 'any' && this.#replica.state.relations.childrenOf(id).size > 0;
-    if (isFinal(job) && !hasChildren) throw new Rejection('alreadyFinal', `the job is already ${job.state}`);
+    if (isFinal(job) && !hasChildren) throw new Rejection('alreadyFinal', `the job has already ended (${job.state})`);
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'cancel', job: id, mode }]));
     return toJobView(await this.#jobs.get(id));
   }

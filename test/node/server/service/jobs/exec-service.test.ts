@@ -88,7 +88,7 @@ describe('a command in a running job', () => {
   it('is refused before the job runs and after it', async () => {
     await expect(setUp({ ...JOB, state: 'queued' }).exec()).rejects.toMatchObject({ code: 'wrongState' });
     await expect(setUp({ ...JOB, state: 'failed', finalAt: 3 }).exec()).rejects.toEqual(
-      new Rejection('alreadyFinal', 'the job has ended: it is failed'),
+      new Rejection('alreadyFinal', 'the job has already ended (failed)'),
     );
   });
 
