@@ -28,7 +28,8 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   forbidden: {
     meaning: 'The scopes, projects or limits of the token do not allow the request.',
-    remedy: 'stay within what the token allows (check --project), or use another token: quorate token create',
+    remedy:
+      'stay within what the token allows (check --project), or create another: quorate token create --scope SCOPE',
   },
   notFound: { meaning: 'The path, job or other object does not exist.', remedy: null },
   gone: {
