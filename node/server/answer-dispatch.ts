@@ -1,5 +1,6 @@
 import { unreachable } from '../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../src/base/ids.ts';
+import type { NodeWarnings } from '../platform/node-warnings.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
 import type { DispatchAnswer, DispatchRequest } from './p2p/dispatch-messages.ts';
 import type { InputWaits } from '../worker/files/input-waits.ts';
@@ -16,11 +17,12 @@ export interface DispatchDependencies {
   readonly upgrades: Pick<UpgradeService, 'prepareHere'>;
   readonly comparison: StateComparison;
   readonly rootJobs: boolean;
+  readonly warnings: Pick<NodeWarnings, 'list'>;
 }
 
 /** Handles a request of another member on the `dispatch` stream. */
 export async function answerDispatch(
-  { replica, duties, blobs, waits, upgrades, comparison, rootJobs }: DispatchDependencies,
+  { replica, duties, blobs, waits, upgrades, comparison, rootJobs, warnings }: DispatchDependencies,
   from: NodeId,
   request: DispatchRequest,
 ): Promise<DispatchAnswer> {
@@ -38,6 +40,7 @@ export async function answerDispatch(
         appliedIndex: replica.applier.applied,
         date: Date.now(),
         rootJobs,
+        warnings: warnings.list(),
       };
     case 'getBulkAddresses':
       return await blobs.bulkAddresses();

@@ -1,10 +1,12 @@
 import type { PrivateKey } from '@libp2p/interface';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
+import { NodeWarnings } from '../platform/node-warnings.ts';
 import type { NodeConfig } from './config/config.ts';
 import { findCluster, type Founding, introduce } from './cluster/founding.ts';
 import { type KnownMembers } from './cluster/membership.ts';
 import { createRegistry } from './observability/registry.ts';
+import { registerWarningMetrics } from './observability/warning-metrics.ts';
 import { createPeerNetwork } from './p2p/host.ts';
 import { loadNodeKey } from '../platform/libp2p/identity.ts';
 import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
@@ -24,6 +26,7 @@ import { Reactions } from './reactions.ts';
 export interface Foundation {
   readonly config: NodeConfig;
   readonly logger: Logger;
+  readonly warnings: NodeWarnings;
   readonly folder: DataFolder;
   readonly room: LogRoom;
   readonly founding: Founding;
@@ -54,6 +57,8 @@ export async function openFoundation(
   const metrics = createRegistry();
   shutdown.defer(() => metrics.stop());
   const { registry } = metrics;
+  const warnings = new NodeWarnings(logger);
+  registerWarningMetrics(registry, warnings);
   const { clusterKey, clusterId } = founding;
   const privateKey = await loadNodeKey(folder);
   const network = shutdown.adopt(
@@ -66,5 +71,6 @@ export async function openFoundation(
   const introduced = await introduce(folder, founding, network);
   const reactions = new Reactions(onFatal);
   const clock = new ClusterClock(SYSTEM_RUNTIME);
-  return { config, logger, folder, room, founding, registry, clock, privateKey, network, introduced, reactions };
+  const observability = { logger, warnings, registry };
+  return { config, ...observability, folder, room, founding, clock, privateKey, network, introduced, reactions };
 }

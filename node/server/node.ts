@@ -123,9 +123,9 @@ async function compose(
 }
 
 function answerPeers(foundation: Foundation, replica: Replica, services: Services): void {
-  const { network, config } = foundation;
+  const { network, config, warnings } = foundation;
   const { membership, reader, execHere } = services;
-  const answering = { ...services, replica, rootJobs: hasRootJobs(config) };
+  const answering = { ...services, replica, warnings, rootJobs: hasRootJobs(config) };
   network.handle('dispatch', async (from, body) =>
     encodeDispatchAnswer(await answerDispatch(answering, from, decodeDispatchRequest(body))),
   );

@@ -95,7 +95,7 @@ export async function createServices(
     readonly supervisor: ExecHereDependencies['supervisor'];
   },
 ): Promise<Services> {
-  const { network, config, logger, folder, registry, reactions, founding, clock } = foundation;
+  const { network, config, logger, folder, registry, reactions, founding, clock, warnings } = foundation;
   const self = network.self;
   const watch = new JobWatch();
   const feed = new EventFeed(replica.applier.applied);
@@ -152,7 +152,7 @@ export async function createServices(
   );
   const backups = new BackupService({ self, replica, version: VERSION });
   const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
-  const administration = { members, backups, upgrade, access };
+  const administration = { members, backups, upgrade, access, warnings };
   const core: Core = {
     jobTokenAccess: new JobTokenAccess({ replica, jobs }),
     projectAccess: new ProjectAccess({ replica, jobs }),

@@ -51,6 +51,11 @@ const position = z.object({
   date: z.number().optional(),
   /** Whether its jobs run as root because its operator configured no user. Absent in answers of older versions. */
   rootJobs: z.boolean().optional(),
+  /** Absent in answers of older versions. */
+  warnings: z
+    .array(z.object({ code: text, detail: z.string() }))
+    .readonly()
+    .default([]),
 });
 
 const reportedMember = z.object({

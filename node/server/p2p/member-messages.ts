@@ -1,5 +1,6 @@
 import type { Index, Term } from '../../../raft/types.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import type { NodeWarning } from '../../platform/node-warnings.ts';
 
 /** What the leader knows about the other members. */
 export interface MemberReport {
@@ -60,4 +61,6 @@ export interface MemberPosition {
    * it.
    */
   readonly rootJobs: boolean;
+  /** Empty also if its version does not report them. */
+  readonly warnings: readonly NodeWarning[];
 }

@@ -49,6 +49,14 @@ export const adviceView = warningView.extend({ code: z.enum(['rootJobs']) });
 /** How the cluster could be set up more safely. Clients of version 0.1 do not expect these codes among the warnings. */
 export type AdviceView = Wire<typeof adviceView>;
 
+export const nodeWarningView = z.object({
+  code: z.string().describe('For example `limitsNotEnforced`. Later versions add codes.'),
+  detail: z.string(),
+  member: z.string().describe('The member that reports it.'),
+});
+/** Something that a member does not do, or does less safely, than it was configured to. */
+export type NodeWarningView = Wire<typeof nodeWarningView>;
+
 export const clusterView = z
   .object({
     clusterId: z.string(),
@@ -76,6 +84,10 @@ export const clusterView = z
     faultTolerance: z.int().describe('How many more voters may fail before the cluster stops accepting changes.'),
     warnings: z.array(warningView),
     advice: z.array(adviceView).optional().describe('Recommendations for a safer configuration.'),
+    nodeWarnings: z
+      .array(nodeWarningView)
+      .optional()
+      .describe('What is weaker than configured on the members that responded. Versions before 0.3 do not report it.'),
     settings: z.object({
       voters: z.int().describe('The desired number of voters.'),
       replaceDeadAfter: z.string().describe('A duration, `automatic` or `never`.'),

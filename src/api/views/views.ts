@@ -3,7 +3,7 @@ import type { JobView } from './job-view.ts';
 
 /** The types of the answers of the HTTP API, collected from beside their schemas. Times are RFC 3339 in UTC. */
 
-export type { AdviceView, ClusterView, MemberView, Readiness, WarningView } from './cluster-view.ts';
+export type { AdviceView, ClusterView, MemberView, NodeWarningView, Readiness, WarningView } from './cluster-view.ts';
 export type { ExplanationView } from './explanation-view.ts';
 export type { Page } from '../fields/fields.ts';
 export type { GroupView } from './group-view.ts';

@@ -5,6 +5,7 @@ import { RpcMetrics } from '../../../node/platform/libp2p/rpc-channel.ts';
 import { TrafficMeter } from '../../../node/platform/libp2p/traffic.ts';
 import { registerBlobMetrics } from '../../../node/server/blobs/blob-metrics.ts';
 import { registerLogMetrics } from '../../../node/server/logs/log-archiver.ts';
+import { registerWarningMetrics } from '../../../node/server/observability/warning-metrics.ts';
 import { createSupervisorMetrics } from '../../../node/worker/supervisor/supervisor-metrics.ts';
 import { createHttpMetrics } from '../../../node/server/http/requests/http-metrics.ts';
 import { createComparisonCounter } from '../../../node/server/leader/state-comparer.ts';
@@ -57,6 +58,7 @@ export function registeredMetrics(): readonly Metric[] {
   registerBlobMetrics(registry, { figures: notCollected });
   registerLogMetrics(registry, { figures: { waiting: 0, archived: 0 } });
   registerScheduleMetrics(registry, notCollected);
+  registerWarningMetrics(registry, { list: notCollected });
   createSupervisorMetrics(registry);
   createHttpMetrics(registry, {
     requestsInFlight: notCollected,

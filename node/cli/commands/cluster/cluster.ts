@@ -78,7 +78,7 @@ const OPTIONAL = ['ADDRESSES', 'COMMITTED', 'APPLIED', 'VERSION', 'HTTP', 'SEEN'
 
 /** @param columns of the terminal; null for no limit */
 function describeCluster(view: ClusterView, columns: number | null): string {
-  const { settings, members, warnings, advice = [], upgrade = null } = view;
+  const { settings, members, warnings, advice = [], nodeWarnings = [], upgrade = null } = view;
   const voting = members.filter(({ role }) => role === 'voter').length;
   const head = fields([
     ['cluster', view.clusterId],
@@ -99,7 +99,8 @@ function describeCluster(view: ClusterView, columns: number | null): string {
     columns,
     OPTIONAL,
   );
-  const warningLines = [...warnings, ...advice]
+  const ofNodes = nodeWarnings.map(({ code, detail, member }) => ({ code, detail: `${member}: ${detail}` }));
+  const warningLines = [...warnings, ...ofNodes, ...advice]
     .map(({ code, detail }) => `warning: ${plain(detail)} (${code})`)
     .join('\n');
   return [head, rows, ...(warningLines === '' ? [] : [warningLines])].join('\n\n');

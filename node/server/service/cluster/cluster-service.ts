@@ -2,6 +2,7 @@ import type { Identity } from '../../../../src/access/auth.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import type { ClusterView } from '../../../../src/api/views/cluster-view.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import type { NodeWarnings } from '../../../platform/node-warnings.ts';
 import type { AccessNotes } from '../../identity/access-notes.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -17,6 +18,7 @@ export interface ClusterServiceDependencies {
   readonly inquiry: MemberInquiry;
   /** As in `MemberPosition`, for this node. */
   readonly rootJobs: boolean;
+  readonly warnings: Pick<NodeWarnings, 'list'>;
   readonly members: Pick<MemberService, 'setRole' | 'remove' | 'transfer'>;
   readonly backups: Pick<BackupService, 'make'>;
   readonly upgrade: (identity: Identity) => Promise<void>;
@@ -35,8 +37,8 @@ export class ClusterService {
 
   /** `stale` asks no other member: what only others know is null then. */
   async view(consistency: Consistency): Promise<ClusterView> {
-    const { self, replica, network, inquiry, rootJobs } = this.#parts;
-    const local = { self, replica, rootJobs, connected: network.connected() };
+    const { self, replica, network, inquiry, rootJobs, warnings } = this.#parts;
+    const local = { self, replica, rootJobs, warnings: warnings.list(), connected: network.connected() };
     const times = () => ({ now: Date.now(), monotonic: performance.now() });
     if (consistency === 'stale') {
       const report = replica.isLeader ? await inquiry.report().catch(() => null) : null;

@@ -1,4 +1,4 @@
-import type { AdviceView, ClusterView, MemberView } from '../../../../src/api/views/views.ts';
+import type { AdviceView, ClusterView, MemberView, NodeWarningView } from '../../../../src/api/views/views.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { isAllHeldByParents } from '../../../../src/scheduling/parents.ts';
 import { LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
@@ -7,6 +7,7 @@ import { upgradePolicyOf } from '../../../../src/state/cluster/upgrade-policy.ts
 import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import { formatDuration } from '../../../../src/base/units.ts';
+import type { NodeWarning } from '../../../platform/node-warnings.ts';
 import type { MemberPosition, MemberReport } from '../../p2p/member-messages.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { clockWarnings } from './clock-warnings.ts';
@@ -22,6 +23,8 @@ export interface ClusterSources {
   readonly positions: ReadonlyMap<NodeId, MemberPosition>;
   /** As in `MemberPosition`, for this node. */
   readonly rootJobs: boolean;
+  /** Those of this node. */
+  readonly warnings: readonly NodeWarning[];
   /** Milliseconds since 1970. */
   readonly now: number;
   /** Milliseconds of the monotonic clock at the same moment. */
@@ -51,6 +54,7 @@ export function describeCluster(sources: ClusterSources): ClusterView {
     faultTolerance: faultTolerance(picture),
     warnings: [...clusterWarnings(picture), ...clockWarnings(clocksOf(sources), state.cluster?.clock ?? 0)],
     advice: rootJobsAdvice(sources),
+    nodeWarnings: nodeWarningsOf(sources),
     settings: {
       voters: policy.voters,
       replaceDeadAfter: durationText(policy.replaceDead),
@@ -74,6 +78,7 @@ export function withoutSelf(view: ClusterView): ClusterView {
     faultTolerance: Math.max(0, Math.ceil(voters / 2) - 1),
     warnings: [],
     advice: [],
+    nodeWarnings: [],
   };
 }
 
@@ -83,6 +88,13 @@ function clocksOf({ self, positions, now, monotonic }: ClusterSources): Readonly
     clock === null ? [] : [[id, clock + monotonic] as const],
   );
   return new Map([[self, now], ...others]);
+}
+
+/** Sorted by member, so that the order does not depend on who responded first. */
+function nodeWarningsOf({ self, warnings, positions }: ClusterSources): NodeWarningView[] {
+  return [[self, { warnings }] as const, ...positions]
+    .toSorted(([one], [other]) => (one < other ? -1 : 1))
+    .flatMap(([member, reported]) => reported.warnings.map((warning) => ({ ...warning, member })));
 }
 
 /** None for a cluster of one member, such as that of a developer: its log already has a warning. */

@@ -9,7 +9,7 @@ async function compared(voters: readonly string[], clocks: Readonly<Record<strin
   const found: unknown[] = [];
   const answers = Object.entries(clocks).map(([id, clock]): [NodeId, MemberPosition] => [
     id as NodeId,
-    { commitIndex: 1, appliedIndex: 1, clock, rootJobs: false },
+    { commitIndex: 1, appliedIndex: 1, clock, rootJobs: false, warnings: [] },
   ]);
   const comparison = new ClockComparison({
     self: 'a' as NodeId,

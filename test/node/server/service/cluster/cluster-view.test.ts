@@ -20,6 +20,8 @@ interface Some {
   readonly paused?: string;
   /** Members whose jobs run as root, of `a` and `b`. */
   readonly rootJobs?: string;
+  /** Members that report a warning about themselves, of `a` and `b`. */
+  readonly weak?: string;
 }
 
 /** As the leader `a` sees it. */
@@ -62,9 +64,10 @@ function view(some: Some) {
     }));
   const report = { term: 2, lastIndex: 10, commitIndex: 9, members, upgradeInMs: null, stateDifference };
   const [here, there] = ['a', 'b'].map((id) => some.rootJobs?.includes(id) === true);
-  const position = { commitIndex: 7, appliedIndex: 6, clock: NOW, rootJobs: there === true };
+  const warningsOf = (id: string) => (some.weak?.includes(id) === true ? [{ code: 'new', detail: `of ${id}` }] : []);
+  const position = { commitIndex: 7, appliedIndex: 6, clock: NOW, rootJobs: there === true, warnings: warningsOf('b') };
   const positions = new Map(voters === 'a' ? [] : [['b' as NodeId, position]]);
-  const own = { self: 'a' as NodeId, replica, rootJobs: here === true };
+  const own = { self: 'a' as NodeId, replica, rootJobs: here === true, warnings: warningsOf('a') };
   return describeCluster({ ...own, connected: [], report, positions, now: NOW, monotonic: 0 });
 }
 
@@ -119,6 +122,16 @@ it('advises against jobs that run as root, but not in a cluster of one', () => {
   const [both] = view({ ...some, rootJobs: 'ab' }).advice ?? [];
   expect(both).toMatchObject({ member: null, detail: expect.stringContaining('as root on a, b and can read') });
   expect(view({ voters: 'a', alive: 'a', rootJobs: 'a' }).advice).toEqual([]);
+});
+
+it('lists what each member reports about itself, also in a cluster of one and with unknown codes', () => {
+  const own = { member: 'a', code: 'new', detail: 'of a' };
+  expect(view({ voters: 'abc', alive: 'abc', weak: 'ab' })).toMatchObject({
+    warnings: [],
+    advice: [],
+    nodeWarnings: [own, { member: 'b', code: 'new', detail: 'of b' }],
+  });
+  expect(view({ voters: 'a', alive: 'a', weak: 'a' }).nodeWarnings).toEqual([own]);
 });
 
 describe('a member', () => {

@@ -1,0 +1,52 @@
+import type { Logger } from 'pino';
+
+/** The ways in which a node can be weaker than its operator intended. docs/operations/running-a-cluster.md lists them. */
+export const NODE_WARNING_CODES = ['limitsNotEnforced', 'isolationMissing'] as const;
+export type NodeWarningCode = (typeof NODE_WARNING_CODES)[number];
+
+/** The code is a string because it may come from a member of a later version. */
+export interface NodeWarning {
+  readonly code: string;
+  readonly detail: string;
+}
+
+/** A detail may quote the output of another program. It is sent to other members, so its length is limited. */
+const DETAIL_LENGTH = 1_000;
+
+/**
+ * What is currently weaker on this node than it was configured. Every part reports here, and not only to the log:
+ * `quorate cluster status` on any member shows these warnings. They are not stored, so a part reports again after a
+ * restart.
+ */
+export class NodeWarnings {
+  readonly #logger: Pick<Logger, 'info' | 'warn'>;
+  readonly #current = new Map<string, NodeWarning>();
+
+  constructor(logger: Pick<Logger, 'info' | 'warn'>) {
+    this.#logger = logger;
+  }
+
+  /**
+   * Replaces the warning with this code and subject, and logs the change if it is one.
+   * @param detail what is weaker, why, and what to do; null if the condition is over. Everyone who may read the status
+   *   of the cluster sees it.
+   * @param subject distinguishes warnings with one code. It is one of a fixed set, such as the name of a setting.
+   */
+  set(code: NodeWarningCode, detail: string | null, subject = ''): void {
+    const key = `${code} ${subject}`;
+    const previous = this.#current.get(key);
+    if (detail === null) {
+      if (this.#current.delete(key)) this.#logger.info(previous, 'a warning about this node is resolved');
+      return;
+    }
+    const warning = { code, detail: detail.length > DETAIL_LENGTH ? `${detail.slice(0, DETAIL_LENGTH - 1)}…` : detail };
+    if (warning.detail === previous?.detail) return;
+    this.#current.set(key, warning);
+    this.#logger.warn(warning, 'this node needs attention');
+  }
+
+  /** Sorted by code and subject. */
+  list(): readonly NodeWarning[] {
+    return [...this.#current].toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([, warning]) => warning);
+  }
+}
