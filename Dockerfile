@@ -21,6 +21,8 @@ RUN ln -s /opt/quorate/scripts/quorate /usr/local/bin/quorate
 # By number, so that Kubernetes can see that it is not root.
 USER 10001:10001
 ENV QUORATE_DATA=/data QUORATE_HTTP=0.0.0.0:8750 QUORATE_P2P=0.0.0.0:8751 QUORATE_GRPC=0.0.0.0:8752
+# The output of a container is a log.
+ENV QUORATE_NO_PRINT_TOKENS=true
 VOLUME /data
 # HTTP, libp2p, gRPC, and libp2p for blobs.
 EXPOSE 8750 8751 8752 8753

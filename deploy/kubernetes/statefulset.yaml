@@ -90,6 +90,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: JOIN_TOKEN
               valueFrom: { secretKeyRef: { name: quorate-join, key: token, optional: true } }
+            # The tokens of a new cluster are in /data/admin.token and /data/join.token, and not in the log of the pod.
+            - { name: QUORATE_NO_PRINT_TOKENS, value: 'true' }
             - { name: QUORATE_ADVERTISE, value: '$(POD_NAME).quorate-peers:8751' }
             # Requests with another Host header are refused. Change cluster.local if your cluster has another domain.
             - name: QUORATE_ALLOW_HOST

@@ -34,6 +34,8 @@ export interface NodeConfig {
   readonly exec: 'allowed' | 'disabled';
   readonly blobs: BlobConfig;
   readonly onStop: 'keepJobs' | 'killJobs';
+  /** What is printed of the tokens of a new cluster: only their `files` if the output goes to a log. */
+  readonly firstTokens: 'values' | 'files';
   readonly logLevel: LogLevel;
   readonly timing: TimingConfig;
 }

@@ -69,6 +69,7 @@ export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig
     blobs: { spaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes, copies: settings.blobCopies ?? DEFAULT_COPIES },
     exec: settings.exec === false ? 'disabled' : 'allowed',
     onStop: (settings.killJobs ?? mode === 'dev') ? 'killJobs' : 'keepJobs',
+    firstTokens: settings.printTokens === false ? 'files' : 'values',
     logLevel: settings.logLevel ?? request.defaultLogLevel,
     timing: timingOf(settings),
   };

@@ -119,6 +119,8 @@ export const settingsSchema = z
     cacheProperty: z.array(z.string().min(1)).max(64),
     allowClientEnv: z.array(z.string().min(1)).max(1024),
     killJobs: flag,
+    /** Whether the start that creates a cluster prints its tokens. */
+    printTokens: flag,
     bulk: address,
     blobSpace: size,
     blobCopies: z.coerce.number<string | number>(COPIES).int(COPIES).min(1, COPIES).max(LIMITS.blobCopies, COPIES),
@@ -166,6 +168,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   cacheProperty: '--cache-property',
   allowClientEnv: '--allow-client-env',
   killJobs: '--kill-jobs',
+  printTokens: '--no-print-tokens',
   bulk: '--bulk',
   blobSpace: '--blob-space',
   blobCopies: '--blob-copies',

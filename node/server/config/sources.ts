@@ -93,6 +93,7 @@ function fromText(name: SettingName, text: string): unknown {
       return splitLabels(splitList(text), variableOf(name));
     case 'runner':
     case 'exec':
+    case 'printTokens':
       return NEGATED[text] ?? text;
     default:
       return text;

@@ -1,12 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
+import { environmentOfImage } from '../../support/packages/kubernetes-manifest.ts';
 import { killAllOf, processesOf } from '../../support/processes.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -28,9 +29,9 @@ afterEach(async () => {
 const env = () => ({ TMPDIR: temp.path, XDG_STATE_HOME: join(temp.path, 'state') });
 
 /** A node as a user starts it; `welcome` is what it prints when it is up. */
-async function start(args: readonly string[]) {
+async function start(args: readonly string[], variables: Readonly<Record<string, string>> = {}) {
   const child = spawn(QUORATE, [...args, ...ANY_PORT], {
-    env: cleanEnvironment(env()),
+    env: cleanEnvironment({ ...env(), ...variables }),
     cwd: temp.path,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -127,6 +128,17 @@ describe('quorate up', () => {
     expect(again.welcome).toContain(`QUORATE_URL=${again.url} quorate run -- echo hi`);
     again.signal('SIGTERM');
     await again.exit;
+  });
+
+  it.each([[[]], [['--json']]])('prints only the files with the tokens in the image: %j', async (flags) => {
+    const data = join(temp.path, 'data');
+    const node = await start(['up', '--bootstrap', '--data', data, '--kill-jobs', ...flags], environmentOfImage());
+    node.signal('SIGTERM');
+    await node.exit;
+    for (const file of ['admin.token', 'join.token']) {
+      expect(node.welcome).toContain(join(data, file));
+      expect(node.welcome + node.log()).not.toContain((await readFile(join(data, file), 'utf8')).trim());
+    }
   });
 
   it('exits immediately on a second signal, even if the stop hangs', async () => {

@@ -53,8 +53,8 @@ export function environmentOf(
   return env;
 }
 
-function environmentOfImage(): Readonly<Record<string, string>> {
+export function environmentOfImage(): Readonly<Record<string, string>> {
   const text = readFileSync(join(ROOT, 'Dockerfile'), 'utf8');
-  const words = /^ENV (.*)$/m.exec(text)?.[1]?.split(' ') ?? [];
+  const words = [...text.matchAll(/^ENV (.*)$/gm)].flatMap(([, line = '']) => line.split(' '));
   return Object.fromEntries(words.map((word) => word.split('=')));
 }

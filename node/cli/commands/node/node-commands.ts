@@ -14,6 +14,8 @@ const NODE_FLAGS = defineFlags({
   '--grpc-tls-key <FILE>': 'private key for --grpc-tls-cert',
   '--join <TOKEN>': { help: 'join a cluster with this join token, or read the token from @FILE', repeatable: true },
   '--bootstrap': 'create a new cluster in an empty data folder',
+  '--no-print-tokens':
+    'print the files with the tokens of a new cluster instead of the tokens, for output that is logged',
   '--no-runner': 'do not run jobs on this machine',
   '--cpu <N>': 'CPUs available to jobs (default: all)',
   '--memory <SIZE>': 'memory available to jobs (default: all)',

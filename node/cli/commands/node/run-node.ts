@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -81,7 +82,12 @@ export async function runNode(
   }
 }
 
-/** What --json prints. Only the start that creates the cluster prints the tokens. */
-function upView({ nodeId, clusterId, http, p2p, created }: RunningNode, { dataDir }: NodeConfig): object {
-  return { nodeId, clusterId, http, p2p, dataDir, ...created };
+/** What --json prints. Only the start that creates the cluster prints the tokens or their files. */
+function upView({ nodeId, clusterId, http, p2p, created }: RunningNode, config: NodeConfig): object {
+  const tokens = created !== null && config.firstTokens === 'files' ? tokenFiles(config) : created;
+  return { nodeId, clusterId, http, p2p, dataDir: config.dataDir, ...tokens };
+}
+
+export function tokenFiles({ dataDir }: NodeConfig) {
+  return { adminTokenFile: join(dataDir, 'admin.token'), joinTokenFile: join(dataDir, 'join.token') };
 }

@@ -1,10 +1,10 @@
-import { join } from 'node:path';
+import { quote } from '../../../../src/base/quote.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
 import { defaultDataDir } from '../../../server/config/load-config.ts';
 import type { RunningNode } from '../../../server/node.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { UP } from './node-commands.ts';
-import { configFor, runNode } from './run-node.ts';
+import { configFor, runNode, tokenFiles } from './run-node.ts';
 
 export const up: Action<typeof UP> = async (context, _, options) => {
   const config = await configFor(context, options, { mode: 'up', defaultDataDir: defaultDataDir(context.env) });
@@ -21,18 +21,19 @@ Submit a job, with a token of the cluster in QUORATE_TOKEN:
 }
 
 function welcomeFirstNode(node: RunningNode, config: NodeConfig): string {
-  const { adminToken, joinToken } = node.created ?? { adminToken: '', joinToken: '' };
+  const { adminTokenFile, joinTokenFile } = tokenFiles(config);
+  const shown = config.firstTokens === 'values' ? node.created : null;
   return `Quorate is up: the first node of a new cluster, ${node.clusterId}
   API   ${node.http}
   data  ${config.dataDir}; a restart needs only --data
 
-The admin token has all permissions. It is shown only this once, and is stored in ${join(config.dataDir, 'admin.token')}:
+The admin token has all permissions. It is ${shown === null ? '' : 'shown only this once, and is '}stored in ${adminTokenFile}:
   export QUORATE_URL=${node.http}
-  export QUORATE_TOKEN=${adminToken}
+  export QUORATE_TOKEN=${shown?.adminToken ?? `$(cat ${quote(adminTokenFile)})`}
   quorate run -- echo hi
 
-On the next machine, within a day:
-  quorate up --join ${joinToken}${reachability(node)}`;
+On the next machine, within a day${shown === null ? `, with a copy of ${joinTokenFile}` : ''}:
+  quorate up --join ${shown?.joinToken ?? '@join.token'}${reachability(node)}`;
 }
 
 /** The token carries this node's addresses; with a loopback address, the next machine would connect to itself. */

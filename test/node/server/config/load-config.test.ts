@@ -81,6 +81,7 @@ describe('the configuration of a node', () => {
         jobUser: null,
       },
       onStop: 'keepJobs',
+      firstTokens: 'values',
       logLevel: 'info',
       timing: DEFAULT_TIMING,
     });
