@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { LIMITS } from '../base/limits.ts';
+import { commandWords } from '../base/fields.ts';
 import type { Problem } from './views/views.ts';
 
 /**
@@ -23,7 +23,7 @@ const terminalSize = { columns: side, rows: side };
 /** The first message of the client. */
 export const execStart = z.strictObject({
   type: z.literal('start'),
-  command: z.array(z.string()).min(1).max(LIMITS.commandArguments),
+  command: commandWords.min(1),
   /** Left out or null: the process gets three pipes. */
   terminal: z
     .strictObject({
@@ -31,7 +31,7 @@ export const execStart = z.strictObject({
       /** For the variable TERM. */
       type: z
         .string()
-        .regex(/^[\w.+-]{1,64}$/)
+        .regex(/^[\w.+-]{1,64}$/, 'must be the name of a terminal type, such as xterm')
         .default('xterm'),
     })
     .nullable()

@@ -3,7 +3,7 @@ import { Rejection } from './errors.ts';
 import { isGroupId, isJobId } from './ids.ts';
 import { LIMITS } from './limits.ts';
 
-/** Schemas for the fields of a job spec. */
+/** Schemas for the fields of a job spec, which every other entrance uses for the same kind of value. */
 
 /** A string that is validated by its parser. The message of the parser's error is reported. */
 export function readBy<Value>(read: (text: string) => Value, fault: (value: Value) => string | null = () => null) {
@@ -24,6 +24,12 @@ export function readBy<Value>(read: (text: string) => Value, fault: (value: Valu
  */
 export const wellFormed = z.string().refine((value) => value.isWellFormed(), 'must not contain an unpaired surrogate');
 export const text = wellFormed.refine((value) => !value.includes('\0'), 'must not contain NUL');
+
+/** A name for display, or a short value of any form. */
+export const shortText = text.max(LIMITS.nameLength);
+export const labelValue = wellFormed.max(LIMITS.nameLength);
+/** A program and its arguments. */
+export const commandWords = z.array(text).max(LIMITS.commandArguments);
 
 /**
  * What Kubernetes allows. Shells cannot read a variable such as `discovery.type`, but the programs that define it can.

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { Rejection } from '../base/errors.ts';
-import { environment, text } from '../base/fields.ts';
+import { environment, commandWords, shortText } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Constraint } from '../resources/constraint.ts';
 import { secretName } from '../access/secrets/secret.ts';
@@ -19,12 +19,13 @@ const imageName = z
   .string()
   .max(LIMITS.imageNameLength)
   .regex(IMAGE_NAME, 'must be the name of an image, as debian:12 or registry.example.com/team/app:1');
-const command = z.array(text).max(LIMITS.commandArguments);
 
 const imageSchema = z.strictObject({
   name: imageName.describe('For example `debian:12`, `registry.example.com/team/app@sha256:…`.'),
-  entrypoint: command.optional().describe("Replaces the image's entrypoint. Empty: `command` is the program itself."),
-  user: text.min(1).max(LIMITS.nameLength).optional().describe('A name or number, or `USER:GROUP`.'),
+  entrypoint: commandWords
+    .optional()
+    .describe("Replaces the image's entrypoint. Empty: `command` is the program itself."),
+  user: shortText.min(1).optional().describe('A name or number, or `USER:GROUP`.'),
   credentials: secretName
     .optional()
     .describe('The name of a secret of its project with `USER:PASSWORD` for the registry.'),
@@ -37,8 +38,8 @@ const serviceSchema = z.strictObject({
     .regex(/^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$/, 'must be a host name')
     .optional()
     .describe('The host name by which the job reaches the service. Default: derived from the name of the image.'),
-  entrypoint: command.optional(),
-  command: command.optional(),
+  entrypoint: commandWords.optional(),
+  command: commandWords.optional(),
   env: environment.optional(),
   credentials: imageSchema.shape.credentials,
 });

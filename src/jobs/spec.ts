@@ -3,7 +3,17 @@ import { LIMITS } from '../base/limits.ts';
 import { parseConstraint } from '../resources/constraint.ts';
 import { secretNames } from '../access/secrets/secret.ts';
 import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
-import { environment, groupReference, identifier, jobReference, readBy, text, wellFormed } from '../base/fields.ts';
+import {
+  environment,
+  groupReference,
+  identifier,
+  jobReference,
+  readBy,
+  wellFormed,
+  commandWords,
+  labelValue,
+  shortText,
+} from '../base/fields.ts';
 import { cachesSchema } from './caches.ts';
 import { inputsSchema, outputsSchema, relativePath } from './files.ts';
 import { isolationFields } from './isolation.ts';
@@ -18,7 +28,6 @@ function duration(minMs: number, maxMs: number) {
   return readBy(parseDuration, (ms) => (ms < minMs || ms > maxMs ? message : null));
 }
 
-const name = text.min(1).max(LIMITS.nameLength);
 const pause = duration(0, LIMITS.timeoutMaxMs);
 const timeLimit = duration(1, LIMITS.timeoutMaxMs);
 const sizeText = z.string().overwrite(expandSizeUnit).pipe(readBy(parseSize));
@@ -116,18 +125,15 @@ export const dependencySchema = z.strictObject({
 });
 
 export const labelsSchema = z
-  .record(identifier, wellFormed.max(LIMITS.nameLength))
+  .record(identifier, labelValue)
   .refine((labels) => Object.keys(labels).length <= LIMITS.labels, `at most ${LIMITS.labels} labels`);
 
 export const jobSpecSchema = z.strictObject({
-  command: z
-    .array(text)
-    .max(LIMITS.commandArguments)
-    .describe(
-      'The program and its arguments. They are not passed to a shell: write `["sh", "-c", "…"]` to use one. Only jobs with an `image` can leave it empty, which runs what the image defines.',
-    ),
+  command: commandWords.describe(
+    'The program and its arguments. They are not passed to a shell: write `["sh", "-c", "…"]` to use one. Only jobs with an `image` can leave it empty, which runs what the image defines.',
+  ),
   ...isolationFields,
-  name: name.optional().describe('A display name; need not be unique.'),
+  name: shortText.min(1).optional().describe('A display name; need not be unique.'),
   project: identifier
     .optional()
     .describe('The project that it runs for. Default: `default`. Projects share a queue fairly.'),

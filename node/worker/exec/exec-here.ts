@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
+import { commandWords } from '../../../src/base/fields.ts';
 import { count, jobId, text } from '../../platform/messages/message-shapes.ts';
 import { decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 import { refusal } from '../../runner/exec/refusal.ts';
@@ -15,7 +15,8 @@ const memberRequest = z.object({
   by: text,
   job: jobId,
   attempt: count,
-  command: z.array(z.string()).min(1).max(LIMITS.commandArguments),
+  /** Members of earlier versions pass on commands with NUL. */
+  command: commandWords.min(1),
   terminal: z.object({ columns: count, rows: count, type: text }).nullable(),
   role: z.literal('job').optional(),
 });

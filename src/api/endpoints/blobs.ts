@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { shortText } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import type { Wire } from '../fields/wire.ts';
@@ -54,10 +55,7 @@ export const findMissingBlobs = endpoint({
   summary: 'Find out which blobs are missing; the others count as recently used',
   body: jsonBody(
     z.strictObject({
-      names: z
-        .array(z.string().max(LIMITS.nameLength))
-        .max(LIMITS.blobNames)
-        .describe('Names of blobs, as `sha256:…`.'),
+      names: z.array(shortText).max(LIMITS.blobNames).describe('Names of blobs, as `sha256:…`.'),
     }),
     { types: 'orUntyped' },
   ),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { LIMITS } from '../../base/limits.ts';
 import { VOTER_COUNTS } from '../../state/cluster/voter-policy.ts';
-import { checkInput } from '../check-input.ts';
+import { checkInput } from '../../base/check-input.ts';
 import { issuer as issuerUrl } from '../views/identity-provider-view.ts';
 import { clusterView } from '../views/cluster-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
@@ -12,6 +12,7 @@ import { invitation } from '../views/token-view.ts';
 const DEFAULT_INVITATION_TTL_MS = 60 * 60 * 1000;
 
 const cluster = { 200: { description: 'The cluster.', schema: clusterView } };
+const DURATION = 'a duration such as "90s", "10m" or "1h"';
 const FORCE = 'Make the change even if no majority of the voters would be alive.';
 
 export const getStats = endpoint({
@@ -124,13 +125,13 @@ export const setVoterPolicy = endpoint({
     z.strictObject({
       voters: voters.optional(),
       replaceDeadAfter: z
-        .union([z.enum(['automatic', 'never']), durationMs])
+        .union([z.enum(['automatic', 'never']), durationMs], `must be "automatic", "never" or ${DURATION}`)
         .describe(
           'When a dead voter is replaced: a duration, `never`, or `automatic` (10m with more than three voters, otherwise never).',
         )
         .optional(),
       upgradeAfter: z
-        .union([z.literal('never'), durationMs])
+        .union([z.literal('never'), durationMs], `must be "never" or ${DURATION}`)
         .describe(
           'How long after the upgrade of the last member the level is raised automatically, or `never`. Initially 24h.',
         )

@@ -1,12 +1,11 @@
 import { z } from 'zod';
+import { identifier } from '../../base/fields.ts';
 import { JOB_STATES } from '../../jobs/job.ts';
-import { LIMITS } from '../../base/limits.ts';
 import { endpoint } from './endpoint.ts';
 import { EVENT_KINDS } from '../views/event-view.ts';
 import { groupId, jobId, labelsWanted, several } from '../fields/fields.ts';
 import { parsePosition } from '../views/to-event-view.ts';
 
-const name = z.string().max(LIMITS.nameLength).optional();
 const position = z
   .string()
   .refine((text) => parsePosition(text) !== null, 'must be the id of an event, or an index')
@@ -24,8 +23,8 @@ export const followEvents = endpoint({
     kind: several(z.enum(EVENT_KINDS)).optional().describe('Default: all kinds that the token may read.'),
     state: several(z.enum(JOB_STATES)).optional().describe('Only jobs that changed to one of these states.'),
     job: z.string().transform(jobId).optional(),
-    project: name,
-    queue: name,
+    project: identifier.optional(),
+    queue: identifier.optional(),
     group: z.string().transform(groupId).optional(),
     parent: z.string().transform(jobId).optional(),
     label: labelsWanted,

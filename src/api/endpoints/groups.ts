@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
 import type { GroupId } from '../../base/ids.ts';
-import { identifier } from '../../base/fields.ts';
+import { identifier, shortText } from '../../base/fields.ts';
 import type { Group } from '../../jobs/group.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
@@ -15,7 +15,7 @@ import { submission } from './jobs.ts';
 const group = { 200: { description: 'The group.', schema: groupView } };
 
 export const groupBody = z.strictObject({
-  name: z.string().min(1).max(LIMITS.nameLength).optional(),
+  name: shortText.min(1).optional(),
   project: identifier.optional(),
   labels: labelsSchema.optional(),
   maxRunning: z

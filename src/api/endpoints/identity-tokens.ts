@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { LIMITS } from '../../base/limits.ts';
+import { shortText } from '../../base/fields.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { time } from '../fields/fields.ts';
 
@@ -12,10 +12,8 @@ export const createIdentityToken = endpoint({
   summary: 'Create a signed token with which the calling job proves its identity to another system',
   body: jsonBody(
     z.strictObject({
-      audience: z
-        .string()
+      audience: shortText
         .min(1)
-        .max(LIMITS.nameLength)
         .regex(/^\P{Cc}+$/u, 'must not contain control characters')
         .describe('The system that the token is intended for. Other systems must reject it.'),
     }),

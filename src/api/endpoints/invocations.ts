@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { endpoint } from './endpoint.ts';
@@ -8,8 +9,13 @@ import { invocationView, startOf, toInvocationView } from '../views/invocation-v
 
 /** Builds, as reported by the tools that run them. */
 
-const params = z.strictObject({ id: z.string().regex(INVOCATION_ID) });
-const cursor = z.string().max(256).optional().describe('The `nextCursor` of the previous page.');
+const params = z.strictObject({ id: z.string().regex(INVOCATION_ID, 'must be the invocation id of a build') });
+const cursor = z
+  .string()
+  .max(LIMITS.nameLength)
+  .regex(/^\d+\.[!-~]+$/, 'must be the `nextCursor` of the previous page')
+  .optional()
+  .describe('The `nextCursor` of the previous page.');
 
 export const listInvocations = endpoint({
   method: 'GET',

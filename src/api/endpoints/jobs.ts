@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { identifier, shortText } from '../../base/fields.ts';
 import { batchLineSchema } from '../../jobs/batch-line.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
 import { JOB_STATES } from '../../jobs/job.ts';
@@ -53,13 +54,13 @@ export const submitJob = endpoint({
 
 const jobQuery = z.strictObject({
   state: z.enum(JOB_STATES).optional(),
-  queue: z.string().max(LIMITS.nameLength).optional(),
-  project: z.string().max(LIMITS.nameLength).optional(),
-  name: z.string().max(LIMITS.nameLength).optional(),
+  queue: identifier.optional(),
+  project: identifier.optional(),
+  name: shortText.min(1).optional(),
   label: labelsWanted,
   group: z.string().transform(groupId).optional(),
   parent: z.string().transform(jobId).optional(),
-  schedule: z.string().max(LIMITS.nameLength).optional(),
+  schedule: identifier.optional(),
   ...pageQuery,
   consistency,
 });

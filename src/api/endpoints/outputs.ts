@@ -1,9 +1,11 @@
 import { z } from 'zod';
+import { text } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint } from './endpoint.ts';
 import { anyId, consistency, jobId, jobParams, numberIn } from '../fields/fields.ts';
 import { outputsView } from '../views/outputs-view.ts';
 
+const filePath = text.min(1).max(LIMITS.treePathBytes);
 const attempt = numberIn(z.int().min(1)).optional().describe('The number of the attempt. Default: the last one.');
 
 export const listOutputs = endpoint({
@@ -13,14 +15,19 @@ export const listOutputs = endpoint({
   own: 'job',
   summary: 'List the output files of a job, or download them as an archive',
   params: jobParams,
-  query: z.strictObject({
-    attempt,
-    path: z.string().min(1).max(LIMITS.treePathBytes).optional().describe('Only the file with this path.'),
-    format: z.enum(['json', 'tar']).default('json').describe('`tar`: all files in one archive.'),
-    limit: numberIn(z.int().min(1).max(LIMITS.listMax)).default(LIMITS.listMax),
-    cursor: numberIn(z.int().nonnegative()).default(0).describe('The `nextCursor` of the previous page.'),
-    consistency,
-  }),
+  query: z
+    .strictObject({
+      attempt,
+      path: filePath.optional().describe('Only the file with this path.'),
+      format: z.enum(['json', 'tar']).default('json').describe('`tar`: all files in one archive.'),
+      limit: numberIn(z.int().min(1).max(LIMITS.listMax)).default(LIMITS.listMax),
+      cursor: numberIn(z.int().nonnegative()).default(0).describe('The `nextCursor` of the previous page.'),
+      consistency,
+    })
+    .refine(({ path, format }) => path === undefined || format === 'json', {
+      path: ['path'],
+      message: 'cannot be combined with format=tar',
+    }),
   responses: { 200: { description: 'The output files, each folder before its contents.', schema: outputsView } },
 });
 
@@ -30,7 +37,7 @@ export const readOutput = endpoint({
   scope: 'jobs:read',
   own: 'job',
   summary: 'Download an output file of a job, or a range of it',
-  params: z.strictObject({ id: anyId.transform(jobId), '*': z.string().min(1).max(LIMITS.treePathBytes) }),
+  params: z.strictObject({ id: anyId.transform(jobId), '*': filePath }),
   query: z.strictObject({ attempt, consistency }),
   headers: z.object({ range: z.string().optional() }),
   responses: {

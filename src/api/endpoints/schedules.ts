@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
-import { identifier } from '../../base/fields.ts';
+import { identifier, shortText, text } from '../../base/fields.ts';
 import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { OVERLAPS, type ScheduleSettings } from '../../schedules/schedule.ts';
-import { checkInput } from '../check-input.ts';
+import { checkInput } from '../../base/check-input.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { durationMs, keyHeaders, nameParams, namesQuery, pageOf, readQuery } from '../fields/fields.ts';
 import { firingView, scheduleView } from '../views/schedule-view.ts';
@@ -20,15 +20,10 @@ const CATCH_UP_MIN_MS = 1000;
 const schedule = { 200: { description: 'The schedule.', schema: scheduleView } };
 
 const settings = {
-  cron: z
-    .string()
+  cron: text
     .min(1)
     .describe('A cron expression of five fields, six with seconds, or seven with a year; or a name such as "@daily".'),
-  timeZone: z
-    .string()
-    .max(LIMITS.nameLength)
-    .optional()
-    .describe(`An IANA name, such as "Europe/Stockholm". Default: ${DEFAULT_TIME_ZONE}.`),
+  timeZone: shortText.optional().describe(`An IANA name, such as "Europe/Stockholm". Default: ${DEFAULT_TIME_ZONE}.`),
   spec: jobSpecSchema.omit({ parent: true, detach: true, dependsOn: true, notBefore: true }),
   overlap: z
     .enum(OVERLAPS)

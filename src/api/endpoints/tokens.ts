@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { identifier } from '../../base/fields.ts';
+import { identifier, shortText, text } from '../../base/fields.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
@@ -33,7 +33,7 @@ export const createToken = endpoint({
   summary: "Create a token with a subset of the caller's permissions",
   body: jsonBody(
     z.strictObject({
-      name: z.string().min(1).max(LIMITS.nameLength).regex(PRINTABLE, 'must not contain control characters'),
+      name: shortText.min(1).regex(PRINTABLE, 'must not contain control characters'),
       scopes: z.array(scope).default([]).describe('Its permissions in the whole cluster.'),
       grants: z.array(grant).max(LIMITS.grants).default([]).describe('Its permissions in specific projects.'),
       ttl: lifetimeMs.optional().describe('How long the token is valid. Default: no expiry.'),
@@ -62,8 +62,7 @@ export const exchangeToken = endpoint({
   summary: 'Exchange an identity token of another system for a token of this cluster',
   body: jsonBody(
     z.strictObject({
-      token: z
-        .string()
+      token: text
         .max(LIMITS.identityTokenLength)
         .describe('A JSON Web Token from an identity provider that the cluster knows.'),
     }),
@@ -90,7 +89,7 @@ export const recoverToken = endpoint({
         .transform((id) => id as TokenId),
       hash: z.string().regex(/^[0-9a-f]{64}$/),
       at: z.int().nonnegative(),
-      signature: z.string().max(LIMITS.nameLength),
+      signature: shortText,
     }),
     { limit: 'publicBodyBytes' },
   ),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
 import { type GroupId, isGroupId, isJobId, type JobId, type NodeId } from '../../base/ids.ts';
-import { identifier } from '../../base/fields.ts';
+import { identifier, labelValue, shortText } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseDuration } from '../../base/units.ts';
 
@@ -95,17 +95,22 @@ export function several<Item extends z.ZodType<unknown, string>>(item: Item) {
     .pipe(z.array(item));
 }
 
-export const labelsWanted = several(z.string().regex(/^[^=]+=/, 'must be NAME=VALUE'))
-  .transform((labels): Readonly<Record<string, string>> => Object.fromEntries(labels.map(splitLabel)))
+const labelWanted = z
+  .string()
+  .regex(/^[^=]+=/, 'must be NAME=VALUE')
+  .transform((label) => [label.slice(0, label.indexOf('=')), label.slice(label.indexOf('=') + 1)])
+  .pipe(z.tuple([identifier, labelValue]));
+
+export const labelsWanted = several(labelWanted)
+  .refine(
+    (labels) => labels.every(([name, value]) => labels.every((other) => other[0] !== name || other[1] === value)),
+    'must not require two values of one label: nothing can match both',
+  )
+  .transform((labels): Readonly<Record<string, string>> => Object.fromEntries(labels))
   .optional()
   .describe('NAME=VALUE; may be repeated, and all must match.');
 
-function splitLabel(text: string): [string, string] {
-  const at = text.indexOf('=');
-  return [text.slice(0, at), text.slice(at + 1)];
-}
-
-export const anyId = z.string().min(1).max(LIMITS.nameLength);
+export const anyId = shortText.min(1);
 export const nameParams = z.strictObject({ name: identifier });
 export const nodeId = anyId.transform((id) => id as NodeId);
 export const nodeParams = z.strictObject({ id: nodeId });

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { wellFormed } from '../../base/fields.ts';
+import { shortText, text } from '../../base/fields.ts';
 import type { GitlabConnection } from '../../gitlab/connection.ts';
 import { jobSpecSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
@@ -22,20 +22,17 @@ const template = jobSpecSchema
   .describe('Fields for all jobs from this server. Jobs without an image run in a sandbox.');
 
 const common = {
-  url: wellFormed
+  url: shortText
     .min(1)
-    .max(LIMITS.nameLength)
     .refine(isServer, 'must be an http or https URL without a query')
     .describe('The URL of the server, such as `https://gitlab.example`.'),
   ca: z
-    .exactOptional(
-      wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
-    )
+    .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
     .describe('CA certificates that verify the server, in PEM format.'),
 };
 
-function isServer(text: string): boolean {
-  const url = URL.parse(text);
+function isServer(given: string): boolean {
+  const url = URL.parse(given);
   if (url === null || url.search !== '' || url.hash !== '' || url.username !== '') return false;
   return url.protocol === 'https:' || url.protocol === 'http:';
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { wellFormed } from '../../base/fields.ts';
+import { shortText, text } from '../../base/fields.ts';
 import { CLUSTER_ROLES, PROJECT_SCOPES, ROLES } from '../../access/grants.ts';
 import type { IdentityProvider } from '../../access/identities/identity-provider.ts';
 import { LIMITS } from '../../base/limits.ts';
@@ -11,21 +11,21 @@ import type { Wire } from '../fields/wire.ts';
 const DEFAULT_TTL_MS = 60 * 60 * 1000;
 const LOOPBACK = new Set(['127.0.0.1', '[::1]', 'localhost']);
 
-const short = wellFormed.min(1).max(LIMITS.nameLength);
+const short = shortText.min(1);
 
 /** The URL of an issuer of identity tokens. */
 export const issuer = short.refine(isIssuer, 'must be an https URL without a query');
 
 /** Keys that are fetched without TLS could be forged. */
-function isIssuer(text: string): boolean {
-  const url = URL.parse(text);
+function isIssuer(given: string): boolean {
+  const url = URL.parse(given);
   if (url === null || url.search !== '' || url.hash !== '' || url.username !== '') return false;
   return url.protocol === 'https:' || (url.protocol === 'http:' && LOOPBACK.has(url.hostname));
 }
 
 const jwk = z
   .object({ kty: z.enum(['RSA', 'EC', 'OKP'], 'must be a public key: RSA, EC or OKP') })
-  .catchall(z.union([z.string(), z.array(z.string()), z.boolean(), z.number()]))
+  .catchall(z.union([text, z.array(text), z.boolean(), z.number()]))
   .refine((key) => !('d' in key), 'must be a public key, not a private key');
 
 export const keySet = z.strictObject({ keys: z.array(jwk).min(1) });
@@ -78,9 +78,7 @@ const common = {
   audience: short.describe('The `aud` of the tokens that are meant for this cluster.'),
   keys: z.exactOptional(keySet).describe('Its public keys. Default: fetched from the provider.'),
   ca: z
-    .exactOptional(
-      wellFormed.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
-    )
+    .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
     .describe('CA certificates that verify the server, in PEM format.'),
 };
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { SCOPES } from '../../access/auth.ts';
-import { identifier } from '../../base/fields.ts';
+import { identifier, labelValue } from '../../base/fields.ts';
 import { type JobLimits, PROJECT_SCOPES } from '../../access/grants.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { LIMITS } from '../../base/limits.ts';
@@ -65,7 +65,7 @@ export const grant = z.strictObject({
 export const runnerTerms = z.strictObject({
   protocol: z.literal('gitlab').describe('The protocol of gitlab-runner.'),
   labels: z
-    .record(identifier, z.string().max(LIMITS.nameLength))
+    .record(identifier, labelValue)
     .refine((labels) => Object.keys(labels).length <= LIMITS.labels, `at most ${LIMITS.labels} labels`)
     .refine(
       (labels) => !Object.hasOwn(labels, EXECUTOR_LABEL),

@@ -1,5 +1,6 @@
+import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { checkInput } from '../../../../src/api/check-input.ts';
+import { checkInput } from '../../../../src/base/check-input.ts';
 import { groupId, jobId } from '../../../../src/api/fields/fields.ts';
 import { allows } from '../../../../src/access/auth.ts';
 import type { Identity, Principal } from '../../../../src/access/auth.ts';
@@ -249,7 +250,7 @@ async function inputOf(
   const { raw } = exchange;
   return {
     params: route.params === undefined ? undefined : checkInput(route.params, exchange.params),
-    query: checkQuery(route, exchange.query),
+    query: checkQuery(route, exchange),
     body: await bodyOf(route, raw),
     identity,
     headers: raw.headers,
@@ -259,11 +260,21 @@ async function inputOf(
   };
 }
 
-function checkQuery(route: Route, query: unknown): unknown {
+function checkQuery(route: Route, { raw, query }: Exchange): unknown {
+  expectUtf8Query(raw.url ?? '');
   if (route.query !== undefined) return checkInput(route.query, query);
   const [unknownField] = Object.keys(query as object);
   if (unknownField === undefined) return undefined;
   throw new Rejection('unknownField', `there is no parameter ${unknownField}`, { field: unknownField });
+}
+
+/** The router leaves a value encoded if it cannot decode it, which would silently make it another value. */
+function expectUtf8Query(url: string): void {
+  if (!url.includes('%')) return;
+  for (const [escapes] of url.matchAll(/(?:%[0-9a-f]{2})+/gi)) {
+    if (isUtf8(Buffer.from(escapes.replaceAll('%', ''), 'hex'))) continue;
+    throw new Rejection('invalidRequest', `the query is not percent-encoded UTF-8: ${escapes}`);
+  }
 }
 
 async function bodyOf(route: Route, raw: IncomingMessage): Promise<unknown> {

@@ -1,5 +1,5 @@
 import type { WebSocket } from 'ws';
-import { checkInput } from '../../../../src/api/check-input.ts';
+import { checkInput } from '../../../../src/base/check-input.ts';
 import { execInJob } from '../../../../src/api/endpoints/exec.ts';
 import {
   EXEC_ALIVE_MS,

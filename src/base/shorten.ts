@@ -1,0 +1,9 @@
+import { LIMITS } from './limits.ts';
+
+/**
+ * Makes a valid name or label from text that only describes something, such as the target of a build. What identifies
+ * something, or is passed on to a job, is never shortened: it is refused.
+ */
+export function shorten(text: string): string {
+  return text.slice(0, LIMITS.nameLength).replaceAll('\0', '\uFFFD').toWellFormed();
+}
