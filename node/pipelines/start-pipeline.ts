@@ -6,7 +6,6 @@ import { relative } from 'node:path';
 import { LIMITS } from '../../src/base/limits.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { formatName } from '../../src/content/cas/digest.ts';
-import { DEFAULT_NAME } from '../../src/jobs/plan.ts';
 import { treeOf } from '../blobs/trees/tree-of-folder.ts';
 import { sendMissing } from '../client/upload-folder.ts';
 import type { Plan } from './plan/plan.ts';
@@ -51,7 +50,6 @@ async function createRun(
   { plan, played, settings }: RunRequest,
   signal: AbortSignal,
 ): Promise<StoredRun> {
-  const { project = DEFAULT_NAME } = settings.template;
   const packed = packPrivate(source.variables.files);
   const record: RunRecord = {
     plan,
@@ -62,9 +60,10 @@ async function createRun(
     changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,
     ...(await uploadSources(client, source, plan, signal)),
   };
-  const [digest] = await Promise.all([
-    storeRecord(client, project, record),
-    keep(client, project, record.sources, 'tree'),
+  // The cluster chooses the project if the settings name none.
+  const [digest, { project }] = await Promise.all([
+    storeRecord(client, settings.template.project, record),
+    keep(client, settings.template.project, record.sources, 'tree'),
   ]);
   signal.throwIfAborted();
   try {

@@ -72,6 +72,8 @@ export interface Identity {
   readonly scopes: readonly Scope[];
   /** In some projects. Absent: none. */
   readonly grants?: readonly Grant[];
+  /** Only for the token of a job: the project of that job. */
+  readonly project?: string;
 }
 
 export function allows(scopes: readonly Scope[], needed: Scope): boolean {

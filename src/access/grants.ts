@@ -92,8 +92,8 @@ export function allowsSomewhere({ scopes, grants = [] }: Rights, needed: Scope):
   return allows(scopes, needed) || grants.some((grant) => hasScope(grant, needed));
 }
 
-/** The project of a caller who names none: the only one that its token names, apart from patterns. */
-export function defaultProject({ grants = [] }: Rights): string | null {
+/** The only project that a token names, apart from patterns. */
+export function onlyNamedProject({ grants = [] }: Rights): string | null {
   const names = new Set(grants.flatMap(({ projects }) => projects).filter((name) => !name.endsWith('/*')));
   const [name = null] = names;
   return names.size === 1 ? name : null;

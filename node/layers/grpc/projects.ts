@@ -1,6 +1,6 @@
 import { allows, type Identity, type Scope } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { allowsIn, defaultProject } from '../../../src/access/grants.ts';
+import { allowsIn, onlyNamedProject } from '../../../src/access/grants.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { Call } from './call.ts';
@@ -129,7 +129,7 @@ async function checkRequest(
 
 /** @returns the name of the project @throws Rejection `forbidden` */
 function expectProject(identity: Identity, scope: Scope, instance: string): string {
-  const project = instance === '' ? (defaultProject(identity) ?? DEFAULT_NAME) : instance;
+  const project = instance === '' ? (onlyNamedProject(identity) ?? DEFAULT_NAME) : instance;
   if (allowsIn(identity, scope, project)) return project;
   const next = instance === '' ? ': specify another one as the instance name (--remote_instance_name)' : '';
   throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${project}${next}`);

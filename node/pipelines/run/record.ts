@@ -1,4 +1,5 @@
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import type { ContentNameView } from '../../../src/api/views/content-name-view.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
@@ -73,8 +74,8 @@ export async function keep(
   project: string | undefined,
   digest: string,
   content: 'blob' | 'tree',
-): Promise<void> {
-  await names.set({ space: SPACE, project, name: digest, digest, content, ttl: RETENTION });
+): Promise<ContentNameView> {
+  return await names.set({ space: SPACE, project, name: digest, digest, content, ttl: RETENTION });
 }
 
 /** @throws Rejection `wrongVersion` */

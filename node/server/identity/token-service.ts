@@ -188,8 +188,9 @@ export class TokenService {
 /** A job of a token that is limited to projects has rights in its own project only. */
 export function jobIdentity(attempt: JobAttempt, { limits, plan }: Pick<Job, 'limits' | 'plan'>): Identity {
   const principal = jobPrincipal(attempt);
-  if (limits === undefined) return { principal, scopes: JOB_SCOPES };
-  return { principal, scopes: [], grants: [{ projects: [plan.project], scopes: JOB_SCOPES, ...limits }] };
+  const { project } = plan;
+  if (limits === undefined) return { principal, project, scopes: JOB_SCOPES };
+  return { principal, project, scopes: [], grants: [{ projects: [project], scopes: JOB_SCOPES, ...limits }] };
 }
 
 const LOCAL: Identity['principal'] = { id: 'local', token: null, kind: 'local' };

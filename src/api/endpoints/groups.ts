@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
 import type { GroupId } from '../../base/ids.ts';
-import { identifier, shortText } from '../../base/fields.ts';
+import { shortText } from '../../base/fields.ts';
 import type { Group } from '../../jobs/group.ts';
-import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { consistency, groupParams, keyHeaders, pageOf, pageQuery, readQuery, waitQuery } from '../fields/fields.ts';
+import { projectField } from '../fields/project-field.ts';
 import { groupView, toGroupView } from '../views/group-view.ts';
 import { submission } from './jobs.ts';
 
@@ -16,7 +16,7 @@ const group = { 200: { description: 'The group.', schema: groupView } };
 
 export const groupBody = z.strictObject({
   name: shortText.min(1).optional(),
-  project: identifier.optional(),
+  project: projectField,
   labels: labelsSchema.optional(),
   maxRunning: z
     .int()
@@ -43,7 +43,7 @@ export const createGroup = endpoint({
     200: { description: 'The group that was created earlier with this idempotency key.', schema: groupView },
   },
   command({ body }, { newId, idempotencyOf }) {
-    const { name = null, project = DEFAULT_NAME, labels = {}, maxRunning = null, failFast = false } = body;
+    const { name = null, project, labels = {}, maxRunning = null, failFast = false } = body;
     const spec = { name, project, labels, maxRunning, onFailure: failFast ? 'cancel' : 'continue' } as const;
     return { kind: 'createGroup', id: newId() as GroupId, spec, idempotency: idempotencyOf(spec) };
   },

@@ -1,13 +1,11 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
 import { identifier } from '../../base/fields.ts';
-import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { secretKey, secretName, secretValue } from '../../access/secrets/secret.ts';
+import { projectField as project } from '../fields/project-field.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { consistency, pageOf } from '../fields/fields.ts';
 import { secretView, toSecretView } from '../views/secret-view.ts';
-
-const project = identifier.default(DEFAULT_NAME);
 
 /** No response contains a value. */
 export const listSecrets = endpoint({

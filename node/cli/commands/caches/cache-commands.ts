@@ -1,7 +1,7 @@
 import { defineCommand } from '../../flags/define-command.ts';
 
 const operands = { '<KEY>': 'cache key: any single line of text; put it after -- if it starts with -' };
-const flags = { '--project <NAME>': 'project that owns the cache (default: "default")' };
+const flags = { '--project <NAME>': 'project that owns the cache (default: that of your token)' };
 
 export const CACHE = defineCommand({
   name: 'cache',

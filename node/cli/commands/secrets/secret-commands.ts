@@ -1,7 +1,7 @@
 import { defineCommand } from '../../flags/define-command.ts';
 
 const operands = { '<NAME>': 'name of the environment variable' };
-const flags = { '--project <NAME>': 'project whose jobs may use the secret (default: "default")' };
+const flags = { '--project <NAME>': 'project whose jobs may use the secret (default: that of your token)' };
 
 export const SECRET = defineCommand({
   name: 'secret',

@@ -85,7 +85,7 @@ Exit codes: 0 passed, 1 tests failed, 3 tests could not run because workers fail
 const HISTORY_FLAGS = defineFlags({
   ...DIRECTORY_FLAG,
   ...SUITE_FLAGS,
-  '--project <NAME>': 'project of the cluster that stores the history (default: "default")',
+  '--project <NAME>': 'project of the cluster that stores the history (default: that of your token)',
   '--local': 'use the history on this machine even if a cluster is available',
 });
 

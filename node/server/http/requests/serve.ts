@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { groupId, jobId } from '../../../../src/api/fields/fields.ts';
+import { fillProjectField } from '../../../../src/api/fields/project-field.ts';
 import { allows } from '../../../../src/access/auth.ts';
 import type { Identity, Principal } from '../../../../src/access/auth.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
@@ -251,7 +252,7 @@ async function inputOf(
   return {
     params: route.params === undefined ? undefined : checkInput(route.params, exchange.params),
     query: checkQuery(route, exchange),
-    body: await bodyOf(route, raw),
+    body: await bodyOf(route, raw, identity),
     identity,
     headers: raw.headers,
     requestId: exchange.requestId,
@@ -277,7 +278,7 @@ function expectUtf8Query(url: string): void {
   }
 }
 
-async function bodyOf(route: Route, raw: IncomingMessage): Promise<unknown> {
+async function bodyOf(route: Route, raw: IncomingMessage, identity: Identity): Promise<unknown> {
   const rule = route.body;
   if (rule === undefined) {
     // An unauthenticated client must not make the node wait for a body that it does not need.
@@ -286,7 +287,7 @@ async function bodyOf(route: Route, raw: IncomingMessage): Promise<unknown> {
   }
   checkMediaType(rule, raw);
   if (rule.kind === 'stream') return undefined;
-  const value = parseJson(await readText(raw, rule.maxBytes));
+  const value = fillProjectField(rule.schema, parseJson(await readText(raw, rule.maxBytes)), identity);
   return rule.check === undefined ? checkInput(rule.schema, value) : rule.check(value);
 }
 

@@ -12,6 +12,7 @@ import type { Refusal } from '../../../../src/base/refusal.ts';
 import { type FinalState, isFinal, type Job, type JobState, type Placement } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { withDefaultProject } from '../../../../src/projects/default-project.ts';
 import type { LoadOf } from '../../../../src/scheduling/measured-load.ts';
 import { placeOne } from '../../../../src/scheduling/place.ts';
 import type { Command, CommandResult, BatchKey, Idempotency } from '../../../../src/state/proposal.ts';
@@ -95,7 +96,7 @@ export class JobService {
     const items = given.map((item) => ({
       ...item,
       id: item.id ?? (uuidv7() as JobId),
-      spec: parent === undefined ? item.spec : { parent, ...item.spec },
+      spec: withDefaultProject(identity, parent === undefined ? item.spec : { parent, ...item.spec }),
     }));
     for (const { id } of items) this.#inFlight.add(id);
     try {

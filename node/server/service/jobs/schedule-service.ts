@@ -13,6 +13,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { Schedule, ScheduleSettings } from '../../../../src/schedules/schedule.ts';
 import type { Command, CommandResult, Idempotency } from '../../../../src/state/proposal.ts';
+import { withDefaultProject } from '../../../../src/projects/default-project.ts';
 import { projectOfSpec } from '../../../../src/state/access/projects.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { CronLines } from '../../cron/cron-line.ts';
@@ -54,7 +55,8 @@ export class ScheduleService {
     const { lines, room, now } = this.#parts;
     room.expectRoom();
     lines.expectToFire(settings.cron, settings.timeZone, now());
-    const result = await this.#propose(identity, { kind: 'createSchedule', name, settings });
+    const spec = withDefaultProject(identity, settings.spec);
+    const result = await this.#propose(identity, { kind: 'createSchedule', name, settings: { ...settings, spec } });
     return { schedule: this.#view(name, NEXT_TIMES), existed: result.ok && result.existed === true };
   }
 
@@ -86,7 +88,8 @@ export class ScheduleService {
       const { cron, timeZone } = { ...this.#find(name), ...change };
       lines.expectToFire(cron, timeZone, now());
     }
-    await this.#propose(identity, { kind: 'setSchedule', name, change });
+    const spec = change.spec && { spec: withDefaultProject(identity, change.spec) };
+    await this.#propose(identity, { kind: 'setSchedule', name, change: { ...change, ...spec } });
     return this.#view(name, NEXT_TIMES);
   }
 
