@@ -241,6 +241,10 @@ export const LIMITS = {
   listCharacters: 4 * 1024 * 1024,
   /** API tokens of the cluster, and also its join tokens. */
   tokens: 10_000,
+  /** How often the token of an open request is checked again. The request ends within 15 s after its token. */
+  tokenCheckMs: 5000,
+  /** How long a token may stay valid after it was rotated. */
+  tokenGraceMaxMs: 30 * 24 * 60 * 60 * 1000,
   /** Grants of one token. */
   grants: 32,
   /** Projects, or queues, that one grant names. */
