@@ -323,6 +323,10 @@ export const LIMITS = {
   logBytes: 1024 * 1024 * 1024,
   /** Attempts of one machine that run, or whose end the cluster has not recorded yet. */
   runnerAttempts: 20_000,
+  /** How long a node that has ended its jobs waits until the cluster has recorded that. Then it exits. */
+  stopReportMs: 10_000,
+  /** How long `quorate drain --wait` waits for the jobs of a runner without `--timeout`. */
+  drainWaitMs: 60 * 60 * 1000,
   /** Commands and shells that clients run in the jobs of one machine at the same time. */
   execProcesses: 256,
   /** How long the client of such a command may ignore pings, as while it is suspended. Then the command ends. */
