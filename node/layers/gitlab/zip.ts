@@ -1,19 +1,24 @@
+import { isUtf8 } from 'node:buffer';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { lstat, mkdir, readdir, readlink, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { crc32 } from 'node:zlib';
 import * as yauzl from 'yauzl';
 import * as yazl from 'yazl';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { shorten } from '../../../src/base/shorten.ts';
+import { checkTarget } from '../../../src/content/cas/directory.ts';
+import { checkPath } from '../../../src/content/cas/tree.ts';
+import { namesOfPath } from '../../../src/jobs/caches.ts';
 
 const S_IFMT = 0o170000;
 const S_IFLNK = 0o120000;
 const S_IFREG = 0o100000;
 const S_IFDIR = 0o040000;
-const LINK_TARGET_MAX_BYTES = 4096;
 
 /** Contents are read on demand. `size` is the uncompressed size in bytes, and `path` has no trailing slash. */
 export type ZipEntry = { readonly path: string; readonly size: number } & (
@@ -32,6 +37,7 @@ export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, 
   const fail = (error: unknown): void => void output.destroy(error as Error);
   async function addAll(): Promise<void> {
     for await (const entry of entries) {
+      expectWritable(entry);
       const { path, size } = entry;
       if (entry.kind === 'directory') {
         zip.addEmptyDirectory(path, { ...time, mode: S_IFDIR | 0o755 });
@@ -50,14 +56,26 @@ export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, 
   return output;
 }
 
+/** yazl would silently turn a backslash into a slash. @throws Rejection `invalidRequest` */
+function expectWritable({ path }: ZipEntry): void {
+  if (!/\\|^[A-Za-z]:/.test(path)) return;
+  const reason = 'its name has a backslash, or begins like a drive of Windows';
+  throw new Rejection('invalidRequest', `${path} cannot be put into a zip archive: ${reason}`);
+}
+
 export interface ZipReader extends Disposable {
-  /** Can be iterated once. Absolute paths, paths with `..` and contents of another size than declared are errors. */
+  /**
+   * Can be iterated once. Paths and targets of links are valid in a tree, and contents have the size and the checksum
+   * that the archive declares; otherwise reading them fails as `openZip` does.
+   */
   readonly entries: AsyncIterable<ZipEntry>;
 }
 
-/** @throws Rejection `tooLarge` for too many entries; an Error without a code for a malformed archive; a system error */
+/** @throws Rejection `invalidRequest` for a malformed archive, `tooLarge` beyond the limits of trees; a system error */
 export async function openZip(file: string): Promise<ZipReader> {
-  const zip = await yauzl.openPromise(file, { lazyEntries: true, autoClose: false });
+  // yauzl would change names that are not UTF-8 or have a backslash.
+  const options = { lazyEntries: true, autoClose: false, decodeStrings: false };
+  const zip = await yauzl.openPromise(file, options).catch(throwMalformed);
   if (zip.entryCount > LIMITS.treeEntries) {
     zip.close();
     throw new Rejection('tooLarge', `the archive has more than ${LIMITS.treeEntries} files (treeEntries)`);
@@ -66,23 +84,87 @@ export async function openZip(file: string): Promise<ZipReader> {
 }
 
 async function* readEntries(zip: yauzl.ZipFile): AsyncGenerator<ZipEntry, void> {
-  for await (const entry of zip.eachEntry()) {
-    const { fileName: path, uncompressedSize: size } = entry;
-    const mode = entry.externalFileAttributes >>> 16;
-    const open = (): Promise<Readable> => zip.openReadStreamPromise(entry);
-    const target = async (): Promise<string> => {
-      if (size <= LINK_TARGET_MAX_BYTES) return (await buffer(await open())).toString('utf8');
-      throw new Rejection('invalidRequest', `the target of the symbolic link ${path} is too long`);
-    };
-    if (path.endsWith('/')) yield { kind: 'directory', path: path.replace(/\/+$/, ''), size };
-    else if ((mode & S_IFMT) === S_IFLNK) yield { kind: 'symlink', path, size, target };
-    else yield { kind: 'file', path, size, permissions: mode & ~S_IFMT, open };
+  try {
+    for await (const entry of zip.eachEntry()) {
+      const read = readEntry(zip, entry);
+      if (read !== null) yield read;
+    }
+  } catch (error) {
+    throwMalformed(error);
   }
 }
 
-/** Archives a folder of inputs. These have no modification times, so they get the earliest that the format has. */
-export function zipFolder(folder: string): Readable {
-  return writeZip(walk(folder, ''), { mtime: new Date(1980, 0, 1) });
+/** Null for the root itself, `./`. */
+function readEntry(zip: yauzl.ZipFile, entry: yauzl.Entry): ZipEntry | null {
+  const name = decodeExactly(entry.fileNameRaw, 'the name');
+  if (name.startsWith('/')) throw malformed(`${JSON.stringify(name)} is an absolute path`);
+  const path = namesOfPath(name).join('/');
+  if (path === '' && name.endsWith('/')) return null;
+  checkPath(path);
+  const size = entry.uncompressedSize;
+  const mode = entry.externalFileAttributes >>> 16;
+  const content = (): Readable => Readable.from(readContent(zip, entry, path), { objectMode: false });
+  if (name.endsWith('/')) return { kind: 'directory', path, size };
+  switch (mode & S_IFMT) {
+    case S_IFDIR:
+      return { kind: 'directory', path, size };
+    case S_IFLNK:
+      return { kind: 'symlink', path, size, target: () => readTarget(path, size, content).catch(throwMalformed) };
+    // Archives from Windows have no modes.
+    case 0:
+    case S_IFREG:
+      return { kind: 'file', path, size, permissions: mode & ~S_IFMT, open: async () => content() };
+    default:
+      throw malformed(`${path} is neither a file nor a folder nor a symbolic link`);
+  }
+}
+
+async function* readContent(zip: yauzl.ZipFile, entry: yauzl.Entry, path: string): AsyncGenerator<Buffer, void> {
+  let checksum = 0;
+  try {
+    for await (const bytes of (await zip.openReadStreamPromise(entry)) as AsyncIterable<Buffer>) {
+      checksum = crc32(bytes, checksum);
+      yield bytes;
+    }
+  } catch (error) {
+    throwMalformed(error);
+  }
+  if (checksum !== entry.crc32) throw malformed(`the content of ${path} does not match its checksum`);
+}
+
+async function readTarget(path: string, size: number, content: () => Readable): Promise<string> {
+  if (size > LIMITS.treeTargetBytes) throw malformed(`the target of the symbolic link ${path} is too long`);
+  const target = decodeExactly(await buffer(content()), 'the target');
+  checkTarget(path, target);
+  return target;
+}
+
+function decodeExactly(bytes: Buffer, what: string): string {
+  const text = bytes.toString('utf8');
+  if (isUtf8(bytes)) return text;
+  throw malformed(`${what} ${JSON.stringify(shorten(text))} is not UTF-8`);
+}
+
+/** Everything is the fault of the archive, except the errors of the disk. */
+function throwMalformed(error: unknown): never {
+  if (!(error instanceof Error) || 'syscall' in error) throw error;
+  throw error instanceof Rejection && error.code !== 'invalidTree' ? error : malformed(error.message);
+}
+
+function malformed(reason: string): Rejection {
+  return new Rejection('invalidRequest', `the archive is malformed: ${reason}`);
+}
+
+/**
+ * Prepares an archive of a folder of inputs. These have no modification times, so they get the earliest that the format
+ * has.
+ * @returns a function that writes it
+ * @throws Rejection `invalidRequest` for a name that an archive cannot have; a system error
+ */
+export async function zipFolder(folder: string): Promise<() => Readable> {
+  const entries = await Array.fromAsync(walk(folder, ''));
+  entries.forEach(expectWritable);
+  return () => writeZip(entries, { mtime: new Date(1980, 0, 1) });
 }
 
 async function* walk(folder: string, prefix: string): AsyncGenerator<ZipEntry, void> {
@@ -112,7 +194,7 @@ export interface UnzipLimit {
 
 /**
  * Extracts an archive into an empty folder. Symbolic links are created last, so that nothing is written through them.
- * @throws Rejection `invalidRequest` for a malformed archive, `tooLarge` for too many entries; a system error
+ * @throws as `openZip`
  */
 export async function unzip(archive: string, folder: string, { maxBytes, tooLarge }: UnzipLimit): Promise<void> {
   const links: { readonly path: string; readonly target: string }[] = [];
@@ -133,14 +215,16 @@ export async function unzip(archive: string, folder: string, { maxBytes, tooLarg
     }
     for (const { path, target } of links) await symlink(target, path);
   } catch (error) {
-    throw asMalformed(error) ?? error;
+    throw causedByPath(error) ?? error;
   }
 }
 
-/** Null if the archive is not at fault. The errors of yauzl have no code, unlike those of the disk. */
-function asMalformed(error: unknown): Rejection | null {
-  if (!(error instanceof Error) || error instanceof Rejection || error instanceof Fault) return null;
-  if (!('code' in error)) return new Rejection('invalidRequest', `the archive is malformed: ${error.message}`);
-  const isDuplicate = error.code === 'EEXIST' || error.code === 'ENOTDIR';
-  return isDuplicate ? new Rejection('invalidRequest', 'the archive is malformed: it contains a path twice') : null;
+/** Null if the archive is not at fault. */
+function causedByPath(error: unknown): Rejection | null {
+  const { code } = error as NodeJS.ErrnoException;
+  if (code === 'EEXIST' || code === 'ENOTDIR') return malformed('it contains a path twice');
+  // The path of the folder comes in addition to that in the archive.
+  return code === 'ENAMETOOLONG'
+    ? new Rejection('tooLarge', 'a path in the archive is too long to be extracted')
+    : null;
 }

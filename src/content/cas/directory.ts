@@ -99,6 +99,13 @@ export function checkName(name: string): void {
   throw invalid(`${JSON.stringify(name.slice(0, 80))} is not a valid file name`);
 }
 
+/** @throws Rejection `invalidTree` if no symbolic link can have this target */
+export function checkTarget(link: string, target: string): void {
+  const isText = target !== '' && !target.includes('\0') && target.isWellFormed();
+  if (isText && utf8.encode(target).length <= LIMITS.treeTargetBytes) return;
+  throw invalid(`the symbolic link ${link} has an invalid target`);
+}
+
 /** Compares by code points, which is also the order of the UTF-8 bytes. */
 export function compareNames(one: string, other: string): number {
   const length = Math.min(one.length, other.length);
@@ -174,9 +181,7 @@ function readSymlink(bytes: Uint8Array): SymlinkNode {
     return true;
   });
   checkName(name);
-  if (target === '' || target.includes('\0') || utf8.encode(target).length > LIMITS.treeTargetBytes) {
-    throw invalid(`the symbolic link ${name} has an invalid target`);
-  }
+  checkTarget(name, target);
   return { name, target };
 }
 

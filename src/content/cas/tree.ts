@@ -4,6 +4,7 @@ import { LIMITS, type LimitName } from '../../base/limits.ts';
 import { type BlobName, type Digest, formatName } from './digest.ts';
 import {
   checkName,
+  checkTarget,
   decodeDirectory,
   type Directory,
   type DirectoryNode,
@@ -176,11 +177,21 @@ function joinPath(parent: string, name: string): string {
   return path;
 }
 
+/** @throws Rejection `invalidTree` or `tooLarge` if no entry of a tree can have this path */
+export function checkPath(path: string): void {
+  for (const name of namesIn(path)) checkName(name);
+}
+
+function namesIn(path: string): string[] {
+  expectWithin('treePathBytes', utf8.encode(path).length);
+  const names = path.split('/');
+  expectWithin('treeDepth', names.length);
+  return names;
+}
+
 function place(root: Folder, entry: TreeEntry): void {
-  if (utf8.encode(entry.path).length > LIMITS.treePathBytes) expectWithin('treePathBytes', Infinity);
-  const names = entry.path.split('/');
+  const names = namesIn(entry.path);
   const name = names.pop() ?? '';
-  expectWithin('treeDepth', names.length + 1);
   let folder = root;
   for (const part of names) folder = folderIn(folder, part);
   if (entry.kind === 'directory') {
@@ -190,8 +201,12 @@ function place(root: Folder, entry: TreeEntry): void {
   checkName(name);
   if (folder.taken.has(name)) throw invalid(`${entry.path} occurs twice`);
   folder.taken.add(name);
-  if (entry.kind === 'symlink') folder.symlinks.push({ name, target: entry.target });
-  else folder.files.push({ name, digest: entry.digest, executable: entry.executable, mode: entry.mode });
+  if (entry.kind === 'symlink') {
+    checkTarget(entry.path, entry.target);
+    folder.symlinks.push({ name, target: entry.target });
+  } else {
+    folder.files.push({ name, digest: entry.digest, executable: entry.executable, mode: entry.mode });
+  }
 }
 
 function folderIn(parent: Folder, name: string): Folder {

@@ -109,8 +109,8 @@ function throwTrouble(cause: unknown): never {
 
 /** Reads each file twice, because the store needs its hash first. */
 async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadOptions): Promise<readonly TreeEntry[]> {
-  using zip = await openZip(file).catch(refuseArchive);
-  const found = await entriesOf(zip, budget).catch(refuseArchive);
+  using zip = await openZip(file);
+  const found = await entriesOf(zip, budget);
   const store = async (entry: ZipEntry): Promise<TreeEntry> => {
     const path = `${FOLDERS.dependencies}/${entry.path}`;
     if (entry.kind === 'directory') return { kind: 'directory', path };
@@ -130,9 +130,4 @@ async function entriesOf(zip: ZipReader, budget: DownloadBudget): Promise<readon
     budget.unpack(entry.size);
     return entry;
   });
-}
-
-function refuseArchive(cause: unknown): never {
-  if (cause instanceof Rejection) throw cause;
-  throw new Rejection('invalidRequest', `the artifacts are not a zip archive: ${(cause as Error).message}`);
 }

@@ -2,6 +2,7 @@ import { createWriteStream } from 'node:fs';
 import { mkdir, rename } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
+import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { Busboy, type BusboyFileStream, type BusboyHeaders, type BusboyInstance } from '@fastify/busboy';
 import type { JobAttempt } from '../../../../src/access/auth.ts';
@@ -25,15 +26,17 @@ export async function sendInputs(
   if (job.spec.inputs === undefined) throw new RunnerAnswer(404, 'Not Found: the job has no inputs');
   const { files } = core.hosted;
   const folder = await files.makeFolder();
+  let write: () => Readable;
   try {
     await files.placeInputs(job, join(folder, 'inputs'), signal);
+    write = await zipFolder(join(folder, 'inputs'));
   } catch (error) {
     await files.remove(folder);
     throw error;
   }
   async function* pieces(): AsyncGenerator<Uint8Array, void> {
     try {
-      yield* zipFolder(join(folder, 'inputs'));
+      yield* write();
     } finally {
       await files.remove(folder);
     }

@@ -128,7 +128,7 @@ describe('an archive', () => {
     await writeFile(join(from, 'run'), '#!/bin/sh\n');
     await chmod(join(from, 'run'), 0o555);
     await symlink('run', join(from, 'link'));
-    await writeFile(join(folder, 'zip'), await buffer(zipFolder(from)));
+    await writeFile(join(folder, 'zip'), await buffer((await zipFolder(from))()));
     await unzip(join(folder, 'zip'), to, LIMITS);
     expect((await readdir(to)).toSorted()).toEqual(['empty', 'link', 'run']);
     expect([(await lstat(join(to, 'run'))).mode & 0o111, await readlink(join(to, 'link'))]).toEqual([0o111, 'run']);
