@@ -7,6 +7,7 @@ import type { Logger } from 'pino';
 import { sleep } from '../../src/async/sleep.ts';
 import { assert, Fault } from '../../src/base/errors.ts';
 import type { Incarnation } from '../../src/base/ids.ts';
+import { STOPPED_RUNNER } from './attempts/job-process.ts';
 import { openJobGroups } from './cgroups/open-job-groups.ts';
 import { closeInheritedDescriptors } from './system/close-inherited.ts';
 import { chooseLauncher } from './launch/choose-launcher.ts';
@@ -166,7 +167,7 @@ function runUntilEnd(
 }
 
 async function stopJobs(runner: Runner, why: EndOfProcess, graceMs: number): Promise<void> {
-  runner.stopAll(why === 'folderTaken' ? 'its runner lost its folder' : 'its runner was stopped');
+  runner.stopAll(why === 'folderTaken' ? { outcome: 'lost', reason: 'its runner lost its folder' } : STOPPED_RUNNER);
   const deadline = performance.now() + graceMs + KILL_MARGIN_MS;
   while (runner.live > 0 && performance.now() < deadline) await sleep(10);
 }

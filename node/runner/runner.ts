@@ -8,6 +8,7 @@ import { isAttemptKey, type AttemptKey } from '../platform/attempts/attempt-layo
 import { DeviceQueue } from './attempts/device-queue.ts';
 import { DiskWatch, type DiskWatchDependencies, type DiskWatchOptions } from './attempts/disk-watch.ts';
 import { roomNow } from '../platform/fs/disk-room.ts';
+import type { EndCause } from './attempts/job-process.ts';
 import { type ExecConnection, ExecProcesses } from './exec/exec-processes.ts';
 import type { ExecRequest } from './protocol/exec-messages.ts';
 import type { OpenTerminal } from './exec/open-terminal.ts';
@@ -134,7 +135,7 @@ export class Runner {
   tick(): void {
     ifExpired(this.#dependencies.lease, () => {
       const reason = 'its runner had no contact with the cluster until its lease expired';
-      this.#loseAll(reason, LEASE_GRACE_MS);
+      this.#endAll({ outcome: 'lost', reason }, LEASE_GRACE_MS);
     });
     this.#attempts.check();
     this.#dependencies.processes.check();
@@ -142,15 +143,15 @@ export class Runner {
     this.#dependencies.retention.removeOld(Date.now());
   }
 
-  /** Ends all jobs as lost and accepts no new ones. */
-  stopAll(reason: string): void {
+  /** Ends all jobs and accepts no new ones. */
+  stopAll(cause: EndCause): void {
     this.#stopping = true;
-    this.#loseAll(reason, this.#options.graceMs);
+    this.#endAll(cause, this.#options.graceMs);
   }
 
-  #loseAll(reason: string, graceMs: number): void {
-    this.#devices.stopWaiting({ outcome: 'lost', reason });
-    this.#attempts.stopAll({ outcome: 'lost', reason }, graceMs);
+  #endAll(cause: EndCause, graceMs: number): void {
+    this.#devices.stopWaiting(cause);
+    this.#attempts.stopAll(cause, graceMs);
   }
 
   #welcome(): void {

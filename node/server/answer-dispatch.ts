@@ -28,9 +28,9 @@ export async function answerDispatch(
 ): Promise<DispatchAnswer> {
   switch (request.kind) {
     case 'renewLease': {
-      const { runner, incarnation, jobs } = request;
+      const { runner, incarnation, jobs, lostAfterMs } = request;
       const isHosted = replica.state.runners.get(runner)?.hosted !== undefined;
-      return duties.leases.renew(isHosted ? runner : from, incarnation, jobs);
+      return duties.leases.renew(isHosted ? runner : from, incarnation, jobs, lostAfterMs);
     }
     case 'reportMembers':
       return duties.memberReport();

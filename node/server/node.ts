@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
+import { whyJobsEnd } from '../worker/machine/why-jobs-end.ts';
 import { answerDispatch } from './answer-dispatch.ts';
 import { formatAddress } from '../platform/net/address.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -35,6 +36,7 @@ export interface RunningNode {
   readonly created: CreatedTokens | null;
   /** Settles when the node has stopped; rejects when it had to stop by itself. */
   readonly stopped: Promise<void>;
+  /** Jobs that cannot outlive this process are ended in either mode. */
   stop(mode: 'keepJobs' | 'killJobs'): Promise<void>;
 }
 
@@ -77,7 +79,8 @@ async function compose(
   replica.start();
   services.membership.refresh();
   const created = await foundIfNew(foundation, replica);
-  readiness.runner = await startRunner(foundation, replica, services, http.localUrl, shutdown);
+  const runner = await startRunner(foundation, replica, services, http.localUrl, shutdown);
+  readiness.runner = runner?.host ?? null;
   shutdown.defer(
     await layers.startWork({
       self: foundation.network.self,
@@ -115,7 +118,12 @@ async function compose(
     created,
     stopped: ended.promise,
     stop: async (mode) => {
-      await handOver(replica);
+      const [why] = await Promise.all([
+        mode === 'keepJobs' && runner !== null ? whyJobsEnd() : null,
+        handOver(replica),
+      ]);
+      if (why !== null) logger.info({ why }, 'the jobs of this machine cannot outlive the node, so they are ended');
+      if (why !== null || mode === 'killJobs') await runner?.endJobs();
       await stop(mode);
       ended.resolve();
     },

@@ -6,14 +6,18 @@ import { parseName } from '../../src/content/cas/digest.ts';
 import { nameOfImage, prefixesOf } from '../../src/content/images/repository.ts';
 import { CACHE_SPACE, IMAGE_SPACE, nameKey } from '../../src/content/names/content-name.ts';
 import { findName } from '../../src/content/names/find-name.ts';
+import { ZERO } from '../../src/resources/resources.ts';
 import { followOn } from '../../src/scheduling/follow-on.ts';
 import { endOf } from '../../src/state/commands/ended.ts';
+import { OWN_LEASES } from '../../src/state/commands/register-runner.ts';
+import { STOPPED_RUNNERS } from '../../src/state/commands/stop-runner.ts';
 import { memoryRuleOf } from '../../src/state/placement/memory-rule.ts';
 import type { Command } from '../../src/state/proposal.ts';
 import { levelOf } from '../../src/state/tables/cluster-level.ts';
 import { jobsOnRunner } from '../../src/state/tables/queries.ts';
 import { type ClusterState, isLive } from '../../src/state/tables/state.ts';
 import type { Assignments, CacheNames, EndedEvent, ImageNames, Lease, ReportSink } from '../worker/control/control.ts';
+import type { TimingConfig } from './config/config.ts';
 import type { Renewal } from './p2p/dispatch-messages.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { renewAtLeader } from './p2p/renew-at-leader.ts';
@@ -24,6 +28,8 @@ import type { StateAccess } from './replica/state-access.ts';
 /** The parts of `Control` for the worker of a member, which reads the replica and proposes to it. */
 
 const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
+
+type LeaseTiming = Pick<TimingConfig, 'lostAfterMs'>;
 
 export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runner: NodeId): Assignments {
   return {
@@ -42,15 +48,28 @@ export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runne
   };
 }
 
-export function reportsTo(replica: Pick<Replica, 'state' | 'propose'>, runner: NodeId): ReportSink {
+export function reportsTo(
+  replica: Pick<Replica, 'state' | 'propose'>,
+  runner: NodeId,
+  { lostAfterMs }: LeaseTiming,
+): ReportSink {
   const propose = (commands: readonly Command[]) => replica.propose(SYSTEM, commands);
   return {
     async register({ ended, ...offer }) {
+      const lease = levelOf(replica.state) >= OWN_LEASES && { lostAfterMs };
       const [result] = await propose([
-        { kind: 'registerRunner', runner, ...offer, ...(ended.length > 0 && { ended }) },
+        { kind: 'registerRunner', runner, ...offer, ...lease, ...(ended.length > 0 && { ended }) },
       ]);
       assert(result !== undefined, 'each command has a result');
       return result;
+    },
+    async stop(incarnation) {
+      const known = replica.state.runners.get(runner);
+      if (levelOf(replica.state) >= STOPPED_RUNNERS) await propose([{ kind: 'stopRunner', runner, incarnation }]);
+      else if (known?.incarnation === incarnation && known.state !== 'lost') {
+        // At lower levels, a runner without resources is the nearest equivalent.
+        await propose([{ kind: 'registerRunner', runner, incarnation, total: ZERO, labels: known.labels }]);
+      }
     },
     started: (starts) =>
       propose(starts.map(({ job, attempt, incarnation, at }) => ({ kind: 'started', job, attempt, incarnation, at }))),
@@ -79,12 +98,15 @@ export interface LeaseDependencies {
   readonly renewHere: (incarnation: Incarnation) => Renewal;
 }
 
-export function leaseAtLeader({ replica, renewHere, ...access }: LeaseDependencies): Lease {
+export function leaseAtLeader(
+  { replica, renewHere, ...access }: LeaseDependencies,
+  { lostAfterMs }: LeaseTiming,
+): Lease {
   const { self } = access;
   return {
     async renew(incarnation, timeoutMs) {
       const leader = { ...access, leader: replica.leader, renewHere: () => renewHere(incarnation) };
-      const answer = await renewAtLeader(leader, { runner: self, incarnation }, { timeoutMs });
+      const answer = await renewAtLeader(leader, { runner: self, incarnation, lostAfterMs }, { timeoutMs });
       return answer === 'notLeader' ? 'unreachable' : answer;
     },
     // A removed node is not alone, because the others may give its jobs to another runner.

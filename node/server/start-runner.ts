@@ -11,6 +11,15 @@ import type { Replica } from './replica/replica.ts';
 import { revealSecret } from './secrets/reveal-secret.ts';
 import type { Services } from './services.ts';
 
+/** How long a machine that goes away waits until the logs of its jobs are archived. */
+const ARCHIVE_MS = 3_000;
+
+export interface StartedRunner {
+  readonly host: RunnerHost;
+  /** Ends the jobs as planned, reports them, and archives their logs. It waits for a limited time. */
+  endJobs(): Promise<void>;
+}
+
 /**
  * Starts the worker of this member, with its runner process. Returns null if the configuration has no runner.
  * @param url where jobs reach the API
@@ -21,7 +30,7 @@ export async function startRunner(
   services: Services,
   url: string,
   shutdown: AsyncDisposableStack,
-): Promise<RunnerHost | null> {
+): Promise<StartedRunner | null> {
   const { config, logger, registry, reactions } = foundation;
   await removeTemporaryImages(imagesFolder(config.dataDir)).catch((err: unknown) => {
     logger.warn({ err }, 'temporary files of images could not be removed; they may contain credentials');
@@ -42,11 +51,17 @@ export async function startRunner(
   );
   reactions.connectRunner({ host, archiver });
   await host.start();
-  return host;
+  return {
+    host,
+    async endJobs() {
+      await host.endJobs();
+      if (replica.leader !== null) await archiver.flush(ARCHIVE_MS);
+    },
+  };
 }
 
 function controlOf(
-  { network, logger, reactions }: Foundation,
+  { config, network, logger, reactions }: Foundation,
   replica: Replica,
   { core, duties, jobTokens, mirror, sealer }: Services,
   url: string,
@@ -55,8 +70,17 @@ function controlOf(
   return {
     self,
     assignments: assignmentsOf(replica, self),
-    reports: reportsTo(replica, self),
-    lease: leaseAtLeader({ self, replica, network, logger, renewHere: (own) => duties.leases.renew(self, own) }),
+    reports: reportsTo(replica, self, config.timing),
+    lease: leaseAtLeader(
+      {
+        self,
+        replica,
+        network,
+        logger,
+        renewHere: (own) => duties.leases.renew(self, own, [], config.timing.lostAfterMs),
+      },
+      config.timing,
+    ),
     secrets: {
       reveal: (secret) => revealSecret({ state: replica.state, sealer }, secret),
       apiEnvironment: (attempt) => ({ QUORATE_URL: url, QUORATE_TOKEN: jobTokens.format(attempt) }),

@@ -97,7 +97,7 @@ export interface AttemptEnd {
   /**
    * `machine`: it could not start the attempt, or not store its files, for a reason that concerns all jobs.
    * `preparation`: something that not all jobs need, such as an image, could not be prepared, so the attempt was not
-   * started. `stoppedRunner`: its hosted runner was stopped as planned. Absent: none of them is known.
+   * started. `stoppedRunner`: its runner was stopped as planned. Absent: none of them is known.
    */
   readonly causedBy?: 'machine' | 'preparation' | 'stoppedRunner';
 }

@@ -15,14 +15,15 @@ export interface Capacity {
 interface Readiness {
   readonly state: 'ready' | 'draining' | 'lost';
   readonly paused?: object;
+  readonly stopped?: object;
 }
 
 /** The requirements of a job. */
 export type Wanted = Pick<JobPlan, 'demand' | 'constraints'>;
 
 /** Whether a runner gets jobs at all. */
-export function takesJobs({ state, paused }: Readiness): boolean {
-  return state === 'ready' && paused === undefined;
+export function takesJobs({ state, paused, stopped }: Readiness): boolean {
+  return state === 'ready' && paused === undefined && stopped === undefined;
 }
 
 /** Whether a runner accepts such jobs, ignoring its current load. */

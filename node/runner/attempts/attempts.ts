@@ -322,7 +322,8 @@ export class Attempts {
 
   #stopUnknown(key: AttemptKey, cause: EndCause): void {
     const layout = attemptLayout(this.#options.folder, key);
-    const end = { ...machineFailed(cause.reason ?? 'it was stopped before it started'), outcome: cause.outcome };
+    const { reason, ...rest } = cause;
+    const end = { ...machineFailed(reason ?? 'it was stopped before it started'), ...rest };
     try {
       if (this.#dependencies.retention.keeps(attemptName(key))) return this.#refuse(key, end);
       if (createFolder(layout, NO_SPARES, 'wanted') === 'forgotten') return this.#refuse(key, end);

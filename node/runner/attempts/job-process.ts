@@ -10,7 +10,15 @@ import { systemCode } from '../launch/launch-failure.ts';
 export interface EndCause {
   readonly outcome: Extract<Outcome, 'timedOut' | 'cancelled' | 'lost' | 'failed'>;
   readonly reason: string | null;
+  readonly causedBy?: 'stoppedRunner';
 }
+
+/** The runner process ends as planned, which does not count against its jobs. */
+export const STOPPED_RUNNER: EndCause = {
+  outcome: 'lost',
+  reason: 'its runner was stopped',
+  causedBy: 'stoppedRunner',
+};
 
 export type ProcessResult =
   | {

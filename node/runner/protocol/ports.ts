@@ -96,6 +96,8 @@ export interface RunnerSupervisor {
   start(assignment: Assignment): void;
   /** Sends TERM, and KILL after the grace period. The end is reported as an event, also for an unknown attempt. */
   stop(attempt: AttemptKey, why: 'cancelled' | 'lost'): void;
+  /** Whether the runner process was given this attempt and has not reported its end. */
+  mayHaveStarted(attempt: AttemptKey): boolean;
   /** Call this when the end is committed: the runner drops the outcome. Logs are kept. */
   forget(attempt: AttemptKey): void;
   /**
@@ -114,7 +116,10 @@ export interface RunnerSupervisor {
   readonly level: number;
   /** Each end is reported at least once, until `forget` is called. */
   onEvent(listener: (event: RunnerEvent) => void): void;
-  /** `keep`: jobs and the runner process continue, and the next node process takes them over. */
+  /**
+   * `keep`: jobs and the runner process continue, and the next node process takes them over. `killJobs`: jobs get their
+   * grace period, and their ends are reported as events before this resolves.
+   */
   close(mode: 'keep' | 'killJobs'): Promise<void>;
 }
 

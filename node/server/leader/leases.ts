@@ -1,7 +1,9 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { Command } from '../../../src/state/proposal.ts';
+import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { Replica } from '../replica/replica.ts';
 import { AttemptLeases } from './attempt-leases.ts';
 import { LEADER_TIMES } from './limits.ts';
@@ -11,13 +13,16 @@ const REVIEW_LATE_AFTER_MS = 2 * LEADER_TIMES.reviewMs;
 
 interface Lease {
   readonly incarnation: Incarnation;
+  readonly registeredAt: Timestamp;
   readonly renewedAt: number;
+  readonly lostAfterMs: number;
 }
 
 /**
  * The leader's side of the runners' leases. Renewals are not written to the log, so a new leader gives every runner the
  * full time again. A runner without a response stops its jobs after `leaseMs`, before the leader declares it lost after
- * `lostAfterMs`.
+ * `lostAfterMs`. Both are settings of the runner's member, which the state has from level 3 on. Below that, the leader
+ * uses its own setting until the first renewal.
  */
 export class Leases {
   readonly #replica: Pick<Replica, 'propose' | 'state'>;
@@ -50,12 +55,18 @@ export class Leases {
    * Renews a runner's lease. After a suspension, nothing is renewed until a review is on time again, because consensus
    * needs that time to detect that this leader was replaced.
    * @param jobs of a hosted runner, whose attempts have leases too
+   * @param lostAfterMs as configured at the runner's member; undefined if its version does not report it
    */
-  renew(runner: NodeId, incarnation: Incarnation, jobs: readonly JobId[] = []): 'renewed' | 'notLeader' | 'unknown' {
+  renew(
+    runner: NodeId,
+    incarnation: Incarnation,
+    jobs: readonly JobId[] = [],
+    lostAfterMs?: number,
+  ): 'renewed' | 'notLeader' | 'unknown' {
     if (this.#state === 'off' || this.#lastReview === 'late' || this.#isLate(performance.now())) return 'notLeader';
     const record = this.#replica.state.runners.get(runner);
     if (record === undefined || record.incarnation !== incarnation || record.state === 'lost') return 'unknown';
-    this.#leases.set(runner, { incarnation, renewedAt: performance.now() });
+    this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));
     this.#attempts.renew(jobs, performance.now());
     return 'renewed';
   }
@@ -74,13 +85,24 @@ export class Leases {
     for (const record of this.#replica.state.runners.values()) {
       if (record.state === 'lost') continue;
       const lease = this.#leases.get(record.id);
-      if (lease === undefined || lease.incarnation !== record.incarnation) {
-        this.#leases.set(record.id, { incarnation: record.incarnation, renewedAt: now });
-      } else if (now - lease.renewedAt > (record.hosted?.silenceMs ?? this.#lostAfterMs)) {
+      if (lease?.incarnation !== record.incarnation) {
+        this.#grant(record, this.#lostAfterOf(record));
+      } else if (lease.registeredAt !== record.registeredAt) {
+        // A registration begins a lease too, and the runner process may still have the previous, longer one.
+        this.#grant(record, Math.max(lease.lostAfterMs, this.#lostAfterOf(record)));
+      } else if (now - lease.renewedAt > lease.lostAfterMs) {
         await this.#lose(record.id, record.incarnation);
       }
     }
     await this.#endSilent(this.#attempts.review(this.#replica.state, now));
+  }
+
+  #grant({ id, incarnation, registeredAt }: RunnerRecord, lostAfterMs: number): void {
+    this.#leases.set(id, { incarnation, registeredAt, renewedAt: performance.now(), lostAfterMs });
+  }
+
+  #lostAfterOf({ hosted, lostAfterMs }: RunnerRecord): number {
+    return hosted?.silenceMs ?? lostAfterMs ?? this.#lostAfterMs;
   }
 
   #isLate(now: number): boolean {

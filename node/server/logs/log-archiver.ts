@@ -2,7 +2,7 @@ import { mkdir, readdir } from 'node:fs/promises';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { sleepOrAbort } from '../../../src/async/sleep.ts';
+import { sleepOrAbort, sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LOGS_PER_PACK } from '../../../src/state/commands/archive-logs.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
@@ -16,6 +16,8 @@ import {
 } from '../../platform/attempts/attempt-layout.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
 import type { LogPacks } from '../../blobs/api/log-packs.ts';
+
+const FLUSH_POLL_MS = 10;
 
 export interface LogArchiverDependencies {
   readonly packs: LogPacks;
@@ -57,6 +59,8 @@ export class LogArchiver {
   readonly #small: Lane;
   readonly #large: Lane;
   readonly #stopped = new AbortController();
+  /** Ends the time in which logs are gathered. */
+  readonly #flushing = new AbortController();
   /** Whether more attempts ended than may wait. */
   #missed = false;
   #archived = 0;
@@ -81,6 +85,14 @@ export class LogArchiver {
 
   stop(): void {
     this.#stopped.abort();
+    this.#flushing.abort();
+  }
+
+  /** For a node that stops: archives the waiting logs without delay, and waits for at most this time. */
+  async flush(timeoutMs: number): Promise<void> {
+    this.#flushing.abort();
+    const deadline = performance.now() + timeoutMs;
+    while (this.figures.waiting > 0 && performance.now() < deadline) await sleep(FLUSH_POLL_MS);
   }
 
   /** Must be called once the end of the attempt is committed. */
@@ -100,7 +112,8 @@ export class LogArchiver {
 
   async #work(lane: Lane): Promise<void> {
     while (lane.waiting.size > 0 && !this.#stopped.signal.aborted) {
-      if (lane.waiting.size < lane.batchSize) await this.#pause(this.#limits.gatherMs);
+      if (lane.waiting.size < lane.batchSize)
+        await sleepOrAbort(this.#limits.gatherMs, { signal: this.#flushing.signal, ref: false });
       const attempts = [...lane.waiting.values().take(lane.batchSize)];
       try {
         const done = await this.#archive(attempts);

@@ -16,8 +16,14 @@ const tableDigests = z.record(text, text).readonly();
 
 /** Requests on the `dispatch` stream between members. */
 const request = z.discriminatedUnion('kind', [
-  /** To the leader, from a node that runs jobs or serves a hosted runner. `jobs`: those that the latter reported on. */
-  z.object({ kind: z.literal('renewLease'), runner: nodeId, incarnation, jobs: z.array(jobId).optional() }),
+  /** To the leader, from a node that runs jobs or serves a hosted runner, with the fields of `RenewalRequest`. */
+  z.object({
+    kind: z.literal('renewLease'),
+    runner: nodeId,
+    incarnation,
+    jobs: z.array(jobId).optional(),
+    lostAfterMs: count.optional(),
+  }),
   /** To the leader. */
   z.object({ kind: z.literal('reportMembers') }),
   /** To any member. */

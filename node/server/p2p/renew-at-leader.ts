@@ -8,6 +8,8 @@ export interface RenewalRequest {
   readonly incarnation: Incarnation;
   /** At a hosted runner: those that it has reported about. */
   readonly jobs?: readonly JobId[];
+  /** At a member: the silence after which its jobs have stopped. */
+  readonly lostAfterMs?: number;
 }
 
 interface LeaderAccess {

@@ -9,6 +9,7 @@ import type { AttemptEnd, Job, LiveJob, UnfinishedJob } from '../../../src/jobs/
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
+import { STOPPED_RUNNER } from '../../runner/attempts/job-process.ts';
 import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { attemptOf, type Control, type EndedEvent } from '../control/control.ts';
 import {
@@ -25,6 +26,7 @@ import type { JobCommandLine } from '../files/job-command-line.ts';
 import type { JobFiles } from '../files/job-files.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 import { MachineCheck } from '../machine/machine-check.ts';
+import { PlannedEnd } from './planned-end.ts';
 import { Reports } from './reports.ts';
 import { type DeclaredResources, resourceObstacle } from '../machine/resource-obstacle.ts';
 import { isToStop, Starter } from './starter.ts';
@@ -37,6 +39,8 @@ interface Session {
   abilities: RunnerAbilities;
   /** Stays `no` while the machine cannot run jobs with the default isolation. */
   registered: 'no' | 'pending' | 'yes';
+  /** The level of the cluster when the last registration was sent. */
+  level: number;
 }
 
 const RETRY_PAUSE_MS = 500;
@@ -72,6 +76,7 @@ export class RunnerHost {
   readonly #startQueue: StartQueue;
   readonly #renewal: LeaseRenewal;
   readonly #machineCheck: MachineCheck;
+  readonly #plannedEnd: PlannedEnd;
   #session: Session | null = null;
   /** Attempts that the runner holds and has not reported since the connection was made. */
   readonly #unreported = new Set<string>();
@@ -79,6 +84,7 @@ export class RunnerHost {
   readonly #storing = new Map<string, JobId>();
   /** Resolves once the state includes everything from before the restart: the state on disk may be older. */
   #caughtUp: Promise<void> = Promise.resolve();
+  /** Nothing is started or registered any more; ends may still be reported. */
   #stopped = false;
 
   constructor(dependencies: RunnerHostDependencies, options: RunnerHostOptions) {
@@ -93,7 +99,7 @@ export class RunnerHost {
       incarnation: () => (this.#stopped ? null : (this.#session?.incarnation ?? null)),
       failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
     });
-    this.#startQueue = new StartQueue({ ...dependencies, begin: (job) => this.#starter.begin(job) });
+    this.#startQueue = new StartQueue({ ...dependencies, begin: (job) => this.#stopped || this.#starter.begin(job) });
     this.#renewal = new LeaseRenewal(dependencies, {
       leaseMs: options.leaseMs,
       renewed: (forMs) => supervisor.renew(forMs),
@@ -103,6 +109,14 @@ export class RunnerHost {
       canStore: async () => this.obstacle === null && (await dependencies.files.canStore()),
       incarnation: () => this.#session?.incarnation ?? null,
       succeeded: (incarnation) => void this.#tryToRegister(incarnation),
+    });
+    this.#plannedEnd = new PlannedEnd(dependencies, {
+      unreported: () => this.#uncommittedEnds(),
+      report: (event) => {
+        this.#startQueue.stopped(event.job);
+        this.#starter.stop(event);
+        this.#reports.ended(event, 'free');
+      },
     });
     supervisor.onEvent((event) => this.#machineCheck.handles(event) || this.#onEvent(event));
   }
@@ -140,6 +154,7 @@ export class RunnerHost {
       if (event.kind === 'job') this.#onJob(event.job, event.before);
       if (event.kind === 'runner' && event.id === this.#dependencies.self) this.#machineCheck.review();
     }
+    this.#followLevel();
   }
 
   /** Compares the state with the runner after the state was replaced or the runner was registered. */
@@ -161,8 +176,16 @@ export class RunnerHost {
     }
   }
 
+  /** Ends the jobs of a machine that goes away, and reports that. `stop` must follow. */
+  async endJobs(): Promise<void> {
+    this.#stopped = true;
+    this.#machineCheck.stop();
+    await this.#plannedEnd.run(this.#session?.incarnation ?? null);
+  }
+
   async stop(mode: 'keep' | 'killJobs'): Promise<void> {
     this.#stopped = true;
+    this.#plannedEnd.stop();
     this.#renewal.stop();
     this.#reports.stop();
     this.#startQueue.stop();
@@ -174,7 +197,7 @@ export class RunnerHost {
     const { supervisor, lease } = this.#dependencies;
     const connected = await supervisor.connect();
     const { incarnation, pid } = connected;
-    this.#session = { incarnation, pid, abilities: this.#abilitiesOf(connected), registered: 'no' };
+    this.#session = { incarnation, pid, abilities: this.#abilitiesOf(connected), registered: 'no', level: 0 };
     this.#unreported.clear();
     this.#startQueue.clear();
     this.#starter.connected(connected.held);
@@ -186,7 +209,7 @@ export class RunnerHost {
 
   async #register(held: readonly AttemptKey[] = []): Promise<void> {
     const session = this.#session;
-    if (session === null || session.registered === 'pending') return;
+    if (session === null || session.registered === 'pending' || this.#stopped) return;
     if (session.registered === 'no') {
       this.#logObstacle();
       // A runner that holds attempts registers despite an obstacle, without resources, because they need a lease.
@@ -202,10 +225,18 @@ export class RunnerHost {
         session.registered = 'yes';
         this.#renewal.start(session.incarnation);
         this.reconcile(held);
+        this.#followLevel();
         return;
       }
       await sleep(RETRY_PAUSE_MS);
     }
+  }
+
+  /** A registration says more at a higher level, so it is repeated. */
+  #followLevel(): void {
+    const session = this.#session;
+    if (session?.registered !== 'yes' || session.level >= this.#dependencies.assignments.level()) return;
+    void this.#tryToRegister(session.incarnation);
   }
 
   /** While the machine is being probed, the runner process holds the job until the result is known. */
@@ -281,14 +312,16 @@ export class RunnerHost {
   }
 
   async #tryToRegister(incarnation: Incarnation): Promise<boolean> {
-    const { reports, logger } = this.#dependencies;
+    const { assignments, reports, logger } = this.#dependencies;
+    const session = this.#session;
+    if (session === null || this.#stopped) return false;
+    session.level = assignments.level();
     // Other machines can run the jobs meanwhile. Attempts that run here are not affected.
     const total = this.obstacle === null ? this.#options.total : ZERO;
     const labels = { ...this.#options.labels, ...isolationLabels(this.#session?.abilities.isolations ?? []) };
     const sentAt = performance.now();
-    const ended = [...this.#storing.values(), ...this.#reports.uncommitted];
     try {
-      const result = await reports.register({ incarnation, total, labels, ended });
+      const result = await reports.register({ incarnation, total, labels, ended: this.#uncommittedEnds() });
       if (!result.ok) {
         logger.error({ code: result.code, detail: result.message }, 'the runner was refused');
         return false;
@@ -297,8 +330,13 @@ export class RunnerHost {
       return true;
     } catch (error) {
       logger.info({ err: error }, 'the runner is not registered yet');
+      session.level = 0;
       return false;
     }
+  }
+
+  #uncommittedEnds(): readonly JobId[] {
+    return [...this.#storing.values(), ...this.#reports.uncommitted];
   }
 
   /** Limits the jobs that are placed here from now on, even if the first renewal fails. */
@@ -347,7 +385,7 @@ export class RunnerHost {
         if (this.#session !== null) this.#reports.started(event, this.#session.incarnation);
         break;
       case 'ended':
-        void this.#ended(event);
+        void this.#ended(this.#stopped ? asPlanned(event) : event);
         break;
       case 'offers':
         void this.#offer(this.#abilitiesOf(event));
@@ -367,8 +405,11 @@ export class RunnerHost {
     const room = this.#startQueue.ended(event);
     const job = this.#jobOf(event);
     const isEarly = job === undefined && this.#session?.registered !== 'yes';
-    if (isEarly || mayHaveOutputs(event, job)) {
+    // The runner process may have received a signal without this node, or before it.
+    const isPlanned = event.end.causedBy === 'stoppedRunner' && event.incarnation === this.#session?.incarnation;
+    if (isEarly || isPlanned || mayHaveOutputs(event, job)) {
       this.#storing.set(name, event.job);
+      if (isPlanned) await this.#plannedEnd.announce(event.incarnation);
       if (isEarly) await this.#caughtUp;
       this.#unreported.delete(name);
       const end = await this.#endWithOutputs(event);
@@ -407,6 +448,14 @@ export class RunnerHost {
       (err) => this.#dependencies.logger.error({ err }, 'could not start the runner process'),
     );
   }
+}
+
+/** A runner process of an earlier version does not say that its stop is the cause. */
+function asPlanned(event: EndedEvent): EndedEvent {
+  const { end } = event;
+  return end.outcome === 'lost' && end.reason === STOPPED_RUNNER.reason
+    ? { ...event, end: { ...end, ...STOPPED_RUNNER } }
+    : event;
 }
 
 /** An attempt that has ended in the state, or whose job is final, is no longer live, and its end will be refused. */

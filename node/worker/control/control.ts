@@ -72,6 +72,8 @@ export type ReportResult = { readonly ok: true } | Refusal;
  */
 export interface ReportSink {
   register(registration: Registration): Promise<ReportResult>;
+  /** The cluster assigns no further jobs to this runner process. */
+  stop(incarnation: Incarnation): Promise<void>;
   started(starts: readonly AttemptStart[]): Promise<readonly ReportResult[]>;
   /**
    * The cluster may assign the next jobs in the same step.

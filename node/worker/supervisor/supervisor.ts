@@ -130,6 +130,10 @@ class Supervisor implements RunnerSupervisor {
     this.#link?.send({ kind: 'stop', key, why });
   }
 
+  mayHaveStarted(attempt: AttemptKey): boolean {
+    return this.#live.has(attemptName(attempt));
+  }
+
   forget({ job, attempt }: AttemptKey): void {
     const key = { job, attempt };
     this.#metrics.forget(key);

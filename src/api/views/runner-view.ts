@@ -22,6 +22,10 @@ export const runnerView = z
       .describe(
         'Present while the runner is paused: its machine could not start a job or store its files, so it gets no jobs until a self-test succeeds.',
       ),
+    stopped: z
+      .object({ since: time })
+      .optional()
+      .describe('Present from a planned stop of the runner until its node starts it again. It gets no jobs meanwhile.'),
     hosted: z
       .object({ name: z.string(), token: z.string(), maxJobs: count, resources: z.enum(['counted', 'uncounted']) })
       .optional()
@@ -47,6 +51,7 @@ export function toRunnerView(state: ClusterState, runner: RunnerRecord, load: Ru
     labels: runner.labels,
     state: runner.state,
     ...(runner.paused && { paused: { since: toTime(runner.paused.since), reason: runner.paused.reason } }),
+    ...(runner.stopped && { stopped: { since: toTime(runner.stopped.since) } }),
     ...(runner.hosted && { hosted: toHostedView(runner.hosted) }),
     running: [...jobsOnRunner(state, runner.id)],
     load,

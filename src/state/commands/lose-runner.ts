@@ -1,7 +1,7 @@
 import type { Incarnation, NodeId } from '../../base/ids.ts';
 import { isId } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { loseAttempts } from '../jobs/lost-attempts.ts';
+import { loseAttempts, releaseStaleAttempts } from '../jobs/lost-attempts.ts';
 import { staleRunner, unknownRunner } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -24,6 +24,7 @@ export const loseRunner: CommandDefinition<LoseRunnerCommand> = {
     if (known.state === 'lost') return DONE;
     const hosted = known.hosted && { hosted: { ...known.hosted, lostAt: changes.now.at } };
     changes.putRunner({ ...known, state: 'lost', ...hosted });
+    if (known.stopped !== undefined) releaseStaleAttempts(changes, id);
     loseAttempts(changes, id, 'the runner was lost: it did not renew its lease');
     return DONE;
   },

@@ -18,7 +18,7 @@ import {
 } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { isLabels, isResources } from '../checks/field-checks.ts';
-import { loseAttempts } from '../jobs/lost-attempts.ts';
+import { loseAttempts, releaseStaleAttempts } from '../jobs/lost-attempts.ts';
 import { refuseRemoved, removeRunner } from '../cluster/members.ts';
 import type { RunnerRecord } from '../tables/records.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
@@ -34,7 +34,11 @@ export interface RegisterRunnerCommand {
   /** Jobs whose attempts have ended at an earlier start of it, and whose end is not reported yet: they are not lost. */
   readonly ended?: readonly JobId[];
   readonly hosted?: HostedRunner;
+  readonly lostAfterMs?: number;
 }
+
+/** From this level on, a member registers with its own `lostAfterMs`. */
+export const OWN_LEASES = 3;
 
 const OF_OTHER_KIND = refuse('conflict', 'a member and a hosted runner cannot have the same id');
 
@@ -59,8 +63,9 @@ export const registerRunner: CommandDefinition<RegisterRunnerCommand> = {
     labels: isLabels,
     ended: optional((ended) => Array.isArray(ended) && ended.every(isId)),
     hosted: optional(isHosted),
+    lostAfterMs: optional(isPositive),
   }),
-  levelOfFields: ({ hosted }) => (hosted === undefined ? 1 : 2),
+  levelOfFields: ({ hosted, lostAfterMs }) => (lostAfterMs !== undefined ? OWN_LEASES : hosted === undefined ? 1 : 2),
   scope: null,
   system: 'may',
   apply: register,
@@ -69,7 +74,7 @@ export const registerRunner: CommandDefinition<RegisterRunnerCommand> = {
 /** What an earlier process of this runner held is lost with it; a draining runner stays so when it comes back. */
 function register(changes: ChangeSet, command: RegisterRunnerCommand): CommandResult {
   const { state, now } = changes;
-  const { runner: id, incarnation, total, labels, hosted } = command;
+  const { runner: id, incarnation, total, labels, hosted, lostAfterMs } = command;
   const refusal = refuseRemoved(state, id);
   if (refusal !== null) return refusal;
   const known = state.runners.get(id);
@@ -84,8 +89,10 @@ function register(changes: ChangeSet, command: RegisterRunnerCommand): CommandRe
     ...(returned && { returned }),
     ...(ended.length > 0 && { ended }),
     ...(hosted && { hosted: withoutLoss(hosted) }),
+    ...(lostAfterMs !== undefined && { lostAfterMs }),
   });
   if (known !== undefined && known.incarnation !== incarnation) {
+    if (known.stopped !== undefined) releaseStaleAttempts(changes, id);
     loseAttempts(changes, id, storedText(changes.state, 'the runner process was restarted'));
   }
   return DONE;

@@ -38,6 +38,7 @@ export { deleteProject } from './delete-project.ts';
 export { registerRunner } from './register-runner.ts';
 export { loseRunner } from './lose-runner.ts';
 export { leaveRunner } from './leave-runner.ts';
+export { stopRunner } from './stop-runner.ts';
 export { drainRunner } from './drain-runner.ts';
 export { announceNode } from './announce-node.ts';
 export { setDesiredRole } from './set-desired-role.ts';

@@ -37,13 +37,25 @@ export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: stri
 
 /** Ends all attempts at a hosted runner that leaves as planned. Their jobs are queued again at once. */
 export function releaseAttempts(changes: ChangeSet, runner: NodeId): void {
-  const loss = {
-    reason: 'its runner left the cluster',
-    runnersLost: null,
-    lostWith: 'leavingRunner',
-    waitMs: 0,
-  } as const;
-  for (const job of attemptsAt(changes.state, runner)) changes.putJob(job, loseJob(job, loss, changes.now));
+  release(changes, attemptsAt(changes.state, runner), 'its runner left the cluster');
+}
+
+/**
+ * Ends the attempts that a stopped runner did not report, without penalty. Jobs that may run only once are left out,
+ * because their attempts may have started without the cluster knowing it.
+ */
+export function releaseStaleAttempts(changes: ChangeSet, runner: NodeId): void {
+  const repeatable = staleAttempts(changes.state, runner).filter(({ plan }) => plan.retry.lostMax > 0);
+  release(changes, repeatable.slice(0, LOST_PER_COMMAND), 'its runner was stopped');
+}
+
+function release(changes: ChangeSet, jobs: readonly LiveJob[], reason: string): void {
+  const loss = { reason, runnersLost: null, lostWith: 'leavingRunner', waitMs: 0 } as const;
+  for (const { id } of jobs) {
+    // To lose an attempt changes its successor.
+    const job = changes.state.jobs.get(id);
+    if (job !== undefined && isLive(job)) changes.putJob(job, loseJob(job, loss, changes.now));
+  }
 }
 
 /** Attempts that are no longer valid at a runner, in the order of job ids, which is the same at every replica. */

@@ -63,6 +63,7 @@ export function acceptingAllocation(state: ClusterState, plan: JobPlan, placemen
   const { record } = allocation;
   if (record.state === 'draining') return refuse('wrongState', 'the runner is draining');
   if (record.paused !== undefined) return refuse('wrongState', `the runner is paused: ${record.paused.reason}`);
+  if (record.stopped !== undefined) return refuse('wrongState', 'the runner was stopped');
   if (!accepts(record, plan)) return refuse('conflict', 'the runner does not meet the constraints');
   return allocation;
 }

@@ -28,6 +28,10 @@ export interface RunnerRecord {
    * again. Absent: it gets jobs.
    */
   readonly paused?: { readonly since: Timestamp; readonly reason: string };
+  /** Its process ends or has ended as planned, so it gets no jobs until it is registered again. */
+  readonly stopped?: { readonly since: Timestamp };
+  /** The silence after which its jobs have stopped, as its member is configured. Absent: hosted, or below level 3. */
+  readonly lostAfterMs?: number;
   /** Absent: it is the runner of a member. */
   readonly hosted?: HostedRunner;
 }

@@ -74,6 +74,7 @@ describe('the audit log', () => {
         "restartWaits",
         "setClock",
         "started",
+        "stopRunner",
         "submitGitlabJob",
         "useName",
       ]

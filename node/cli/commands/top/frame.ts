@@ -121,12 +121,13 @@ function runnersBlock({ runners }: Snapshot, columns: number, sort: Sort): Block
   const sorted = runners.toSorted(
     (a, b) => (sort === 'busiest' ? b.running.length - a.running.length : 0) || byText(a.id, b.id),
   );
-  const styles = { ready: 'plain', paused: 'red', draining: 'yellow', lost: 'red' } as const;
+  const styles = { ready: 'plain', paused: 'red', stopped: 'yellow', draining: 'yellow', lost: 'red' } as const;
   return block(RUNNER_HEADING, sorted.map(runnerCells), columns, (i) => styles[stateOf(sorted[i])]);
 }
 
-function stateOf(runner: RunnerView | undefined): RunnerView['state'] | 'paused' {
+function stateOf(runner: RunnerView | undefined): RunnerView['state'] | 'paused' | 'stopped' {
   if (runner === undefined) return 'ready';
+  if (runner.stopped !== undefined) return 'stopped';
   return runner.state === 'ready' && runner.paused !== undefined ? 'paused' : runner.state;
 }
 

@@ -4,6 +4,7 @@ import { Leases } from '../../../../node/server/leader/leases.ts';
 import { LEADER_TIMES } from '../../../../node/server/leader/limits.ts';
 import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import type { RunnerRecord } from '../../../../src/state/tables/records.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const RUNNER = 'r' as NodeId;
@@ -14,9 +15,9 @@ const LOST_AFTER_MS = 1_000;
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-function register(state: ClusterState, incarnation: Incarnation): void {
+function register(state: ClusterState, incarnation: Incarnation, more: Partial<RunnerRecord> = {}): void {
   const total = { cpuMilli: 1000, memoryBytes: 0, gpu: 0, diskBytes: 0, custom: {} };
-  state.runners.set(RUNNER, { id: RUNNER, incarnation, total, labels: {}, state: 'ready', registeredAt: 0 });
+  state.runners.set(RUNNER, { id: RUNNER, incarnation, total, labels: {}, state: 'ready', registeredAt: 0, ...more });
 }
 
 function setUp() {
@@ -67,6 +68,37 @@ describe('Leases', () => {
     await pass(0);
     await pass(LOST_AFTER_MS - 1);
     expect(proposed).toEqual([]);
+  });
+
+  it.each(['registration', 'renewal'])(
+    'waits as long as the %s of a runner with a longer lease says',
+    async (source) => {
+      const { leases, state, proposed, pass } = setUp();
+      const lostAfterMs = 8 * LOST_AFTER_MS;
+      if (source === 'registration') register(state, FIRST, { lostAfterMs });
+      leases.start();
+      await pass(0);
+      if (source === 'renewal') leases.renew(RUNNER, FIRST, [], lostAfterMs);
+      await pass(lostAfterMs);
+      expect(proposed).toEqual([]);
+      await pass(1);
+      expect(proposed).toHaveLength(1);
+    },
+  );
+
+  it('begins a lease with each registration, and shortens it only with a renewal', async () => {
+    const { leases, state, proposed, pass } = setUp();
+    register(state, FIRST, { lostAfterMs: 8 * LOST_AFTER_MS });
+    leases.start();
+    await pass(0);
+    await pass(7 * LOST_AFTER_MS);
+    register(state, FIRST, { lostAfterMs: LOST_AFTER_MS, registeredAt: 1 });
+    await pass(0);
+    await pass(7 * LOST_AFTER_MS);
+    await pass(0);
+    expect([leases.renew(RUNNER, FIRST), proposed]).toEqual(['renewed', []]);
+    await pass(LOST_AFTER_MS + 1);
+    expect(proposed).toHaveLength(1);
   });
 
   it('gives a new incarnation the full time', async () => {

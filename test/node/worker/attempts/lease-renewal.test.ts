@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it } from 'vitest';
+import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import {
   decodeDispatchRequest,
   type Renewal,
@@ -41,13 +42,16 @@ function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among other
       };
     },
   } as unknown as Replica;
-  const lease = leaseAtLeader({
-    self: SELF,
-    replica,
-    network,
-    logger: pino({ level: 'silent' }),
-    renewHere: () => (situation.answer instanceof Fault ? 'notLeader' : situation.answer),
-  });
+  const lease = leaseAtLeader(
+    {
+      self: SELF,
+      replica,
+      network,
+      logger: pino({ level: 'silent' }),
+      renewHere: () => (situation.answer instanceof Fault ? 'notLeader' : situation.answer),
+    },
+    DEFAULT_TIMING,
+  );
   const renewal = new LeaseRenewal(
     { lease },
     {

@@ -2,6 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
+import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import { assignmentsOf, reportsTo } from '../../../../node/server/replica-control.ts';
 import { Reports } from '../../../../node/worker/attempts/reports.ts';
 import type { RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
@@ -57,7 +58,7 @@ function setUp() {
   };
   const reports = new Reports({
     assignments: assignmentsOf(replica, RUNNER),
-    reports: reportsTo(replica, RUNNER),
+    reports: reportsTo(replica, RUNNER, DEFAULT_TIMING),
     settled,
     logger: pino({ level: 'silent' }),
   });

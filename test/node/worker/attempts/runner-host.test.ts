@@ -1,5 +1,7 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { STOPPED_RUNNER } from '../../../../node/runner/attempts/job-process.ts';
+import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import { assignmentsOf, leaseAtLeader, reportsTo } from '../../../../node/server/replica-control.ts';
 import { RunnerHost, type RunnerHostDependencies } from '../../../../node/worker/attempts/runner-host.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
@@ -7,6 +9,7 @@ import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { RunnerEvent, RunnerSupervisor } from '../../../../node/runner/protocol/ports.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
@@ -67,6 +70,8 @@ function setUp(
     jobUser = null as string | null,
     level = 2,
     held = left.map(({ job, attempt }) => ({ job, attempt })),
+    close = async (): Promise<void> => undefined,
+    commit = async (commands: readonly Command[]): Promise<readonly unknown[]> => commands.map(() => ({ ok: true })),
   } = {},
 ) {
   const proposed: Command[] = [];
@@ -87,7 +92,8 @@ function setUp(
     forget: () => undefined,
     renew: (ms: number | null) => void granted.push(ms),
     onEvent: (to: typeof listener) => (listener = to),
-    close: async () => undefined,
+    mayHaveStarted: ({ job }: { readonly job: JobId }) => asked.includes(`start ${job}`),
+    close: async (mode: string) => (mode === 'killJobs' ? close() : undefined),
   } as unknown as RunnerSupervisor;
   const configuration = { voters, outgoing: [], learners: [], learnersNext: [] };
   const replica = {
@@ -98,7 +104,7 @@ function setUp(
     propose: async (_by: unknown, commands: readonly Command[]) => {
       proposed.push(...commands);
       if (registrationMs > 0) await new Promise((resolve) => setTimeout(resolve, registrationMs));
-      return commands.map(() => ({ ok: true }));
+      return commit(commands);
     },
   } as unknown as Replica;
   const logger = pino({ level: 'silent' });
@@ -106,8 +112,11 @@ function setUp(
     {
       self: SELF,
       assignments: assignmentsOf(replica, SELF),
-      reports: reportsTo(replica, SELF),
-      lease: leaseAtLeader({ self: SELF, replica, network: {} as PeerNetwork, logger, renewHere: () => 'renewed' }),
+      reports: reportsTo(replica, SELF, DEFAULT_TIMING),
+      lease: leaseAtLeader(
+        { self: SELF, replica, network: {} as PeerNetwork, logger, renewHere: () => 'renewed' },
+        DEFAULT_TIMING,
+      ),
       supervisor,
       files,
       images: NO_IMAGES,
@@ -352,5 +361,91 @@ describe('RunnerHost', () => {
     await expect.poll(() => host.isRegistered).toBe(true);
     expect(asked).toEqual([]);
     expect(proposed.map(({ kind }) => kind)).toEqual(['ended', 'registerRunner', 'handBack']);
+  });
+});
+
+describe('RunnerHost of a machine that goes away', () => {
+  const incarnation = 'i1' as Incarnation;
+  const placement = { runner: SELF, incarnation };
+  const ONCE = { retry: 'never' } as const;
+  const stopped = (n: number, end: object = STOPPED_RUNNER) => ({
+    ...LEFT,
+    job: jobId(n),
+    incarnation,
+    end: { ...LEFT.end, ...end },
+  });
+
+  /** A registered runner whose proposals are applied. */
+  async function running(level: number, options: Parameters<typeof setUp>[2] = {}) {
+    const cluster = TestReplica.founded();
+    cluster.system({ kind: 'raiseLevel', level });
+    const apply = (commands: readonly Command[], as: 'system' | 'local' = 'system') => {
+      const results = cluster[as](...commands);
+      parts.host.changed(cluster.last.events);
+      return results;
+    };
+    const parts = setUp([SELF], [], { state: cluster.state, commit: async (all) => apply(all), level, ...options });
+    await parts.host.start();
+    await vi.waitUntil(() => parts.host.isRegistered, { interval: 1 });
+    return { ...parts, cluster, apply };
+  }
+
+  it.each([
+    [3, STOPPED_RUNNER],
+    [2, { outcome: 'lost', reason: 'its runner was stopped' }],
+  ])('queues its jobs again at level %i, and is not given them again', async (level, end) => {
+    const { host, cluster, apply, emit } = await running(level, { close: async () => emit(stopped(1, end)) });
+    apply([submit(1, { placement })], 'local');
+    await host.endJobs();
+    expect(cluster.job(1)).toMatchObject({ state: 'queued', past: [{ causedBy: 'stoppedRunner', exitCode: 0 }] });
+    expect(cluster.system(assign(1, 2, SELF, incarnation))).toMatchObject([{ ok: false }]);
+  });
+
+  it('does the same if only its runner process is stopped', async () => {
+    const { cluster, apply, emit } = await running(3);
+    apply([submit(1, { placement })], 'local');
+    emit(stopped(1));
+    await expect.poll(() => cluster.job(1).past).toHaveLength(1);
+    expect(cluster.system(assign(1, 2, SELF, incarnation))).toMatchObject([{ ok: false }]);
+  });
+
+  it('queues a job that may run only once again only if it cannot have started', async () => {
+    const { host, cluster, apply, asked } = await running(3);
+    const resources = { cpu: 0.5 };
+    apply([submit(1, { spec: { ...ONCE, resources }, placement })], 'local');
+    cluster.local(submit(2, { spec: { ...ONCE, resources }, placement }));
+    const late = cluster.last.events;
+    const ending = host.endJobs();
+    host.changed(late);
+    await ending;
+    expect(asked.filter((text) => text.startsWith('start'))).toEqual([`start ${jobId(1)}`]);
+    expect([cluster.job(1).state, cluster.job(2).state]).toEqual(['lost', 'queued']);
+  });
+
+  it('ends its jobs without a leader, and waits for one only for a limited time', async () => {
+    const seen: string[] = [];
+    const { host, cluster, apply, emit } = await running(3, {
+      commit: async (commands) => {
+        if (commands[0]?.kind === 'registerRunner') return commands.map(() => ({ ok: true }));
+        throw new Fault('noLeader', 'no leader');
+      },
+      close: async () => (seen.push('closed'), emit(stopped(1))),
+    });
+    apply([register(SELF, incarnation)]);
+    apply([submit(1, { placement })], 'local');
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    void host.endJobs().then(() => seen.push('done'));
+    await vi.advanceTimersByTimeAsync(LIMITS.stopReportMs - 100);
+    expect(seen).toEqual(['closed']);
+    await vi.advanceTimersByTimeAsync(200);
+    expect([seen, cluster.job(1).state]).toEqual([['closed', 'done'], 'assigned']);
+  });
+
+  it('registers the time after which it is lost as soon as the level allows it', async () => {
+    const { cluster, apply } = await running(2);
+    expect(cluster.state.runners.get(SELF)?.lostAfterMs).toBeUndefined();
+    apply([{ kind: 'raiseLevel', level: 3 }]);
+    await expect.poll(() => cluster.state.runners.get(SELF)?.lostAfterMs).toBe(DEFAULT_TIMING.lostAfterMs);
   });
 });

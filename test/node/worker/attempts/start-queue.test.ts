@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import { assignmentsOf, reportsTo } from '../../../../node/server/replica-control.ts';
 import { StartQueue } from '../../../../node/worker/attempts/start-queue.ts';
 import { SYSTEM } from '../../../../src/access/auth.ts';
@@ -49,7 +50,7 @@ class Bed {
     };
     return new StartQueue({
       assignments: assignmentsOf(access, R1),
-      reports: reportsTo(access, R1),
+      reports: reportsTo(access, R1, DEFAULT_TIMING),
       logger: pino({ level: 'silent' }),
       begin: ({ id }) => void this.begun.push(id),
     });

@@ -18,6 +18,11 @@ export const CLUSTER_STEPS = {
       return [{ kind: 'loseRunner', runner, incarnation: draw.m % 5 === 0 ? ('none' as Incarnation) : incarnation }];
     },
   },
+  stop: {
+    by: 'cluster',
+    weight: 1,
+    commands: (world, draw) => [{ kind: 'stopRunner', ...world.runner(draw) }],
+  },
   hosted: { by: 'cluster', weight: 2, commands: changeHosted },
   drain: {
     by: 'client',

@@ -1,0 +1,65 @@
+import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** Programs that start one command as the first process of a container, and exit with it. */
+const CONTAINER_INITS = /^(tini(-static)?|dumb-init|docker-init|podman-init|catatonit)$/;
+const SYSTEMCTL_MS = 2_000;
+
+/** What this process can see of the system around it. */
+export interface Surroundings {
+  readonly pid: number;
+  /** The folder that contains `proc` and `run`. */
+  readonly root: string;
+  /** Returns the standard output, which is empty if there is none in time. */
+  readonly systemctl: (...args: readonly string[]) => Promise<string>;
+}
+
+/** Why the jobs of this machine cannot outlive this process, which is stopping now. Null if nothing shows that. */
+export async function whyJobsEnd(
+  surroundings: Surroundings = { pid: process.pid, root: '/', systemctl },
+): Promise<string | null> {
+  if (endsContainer(surroundings)) return 'the container ends with the node';
+  // See sd_booted(3).
+  if (!existsSync(join(surroundings.root, 'run/systemd/system'))) return null;
+  const [system, unit] = await Promise.all([surroundings.systemctl('is-system-running'), killingUnit(surroundings)]);
+  if (system.trim() === 'stopping') return 'the machine is shutting down';
+  return unit === null ? null : `systemd ends all processes of ${unit}`;
+}
+
+/** The kernel kills all processes of a PID namespace when its first one exits. */
+function endsContainer({ pid, root }: Surroundings): boolean {
+  if (pid === 1) return true;
+  // The further children of an init are orphans that it has adopted.
+  const [command] = read(root, 'proc/1/task/1/children').split(' ');
+  return command === String(pid) && CONTAINER_INITS.test(read(root, 'proc/1/comm'));
+}
+
+/** The systemd unit of this process, if it is ending and kills its whole control group. */
+async function killingUnit(surroundings: Surroundings): Promise<string | null> {
+  const path = /^\d+:(?:name=systemd)?:(\/.*)$/m.exec(read(surroundings.root, 'proc/self/cgroup'))?.[1] ?? '';
+  const units = path.split('/').filter((name) => /\.(service|scope)$/.test(name));
+  const unit = units.at(-1);
+  if (unit === undefined) return null;
+  const manager = units.length > 1 && units[0]?.startsWith('user@') === true ? '--user' : '--system';
+  const shown = await surroundings.systemctl(manager, 'show', '--property=KillMode,MainPID,ActiveState', '--', unit);
+  const has = (...properties: readonly string[]) => shown.split('\n').some((line) => properties.includes(line));
+  const isEnding = has('ActiveState=deactivating', `MainPID=${surroundings.pid}`);
+  return isEnding && has('KillMode=control-group', 'KillMode=mixed') ? unit : null;
+}
+
+/** The exit code is ignored: `is-system-running` answers with 1 while the system stops. */
+function systemctl(...args: readonly string[]): Promise<string> {
+  return new Promise((resolve) => {
+    execFile('systemctl', args, { timeout: SYSTEMCTL_MS, killSignal: 'SIGKILL' }, (_error, stdout) => resolve(stdout));
+  });
+}
+
+/** Other systems than Linux do not have these files. */
+function read(root: string, path: string): string {
+  try {
+    return readFileSync(join(root, path), 'utf8').trim();
+  } catch {
+    return '';
+  }
+}
