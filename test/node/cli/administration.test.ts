@@ -51,6 +51,18 @@ describe('quorate runners, cluster, token, blob', () => {
     expect(cli.api.requests[1]).toMatchObject({ method: 'POST', path: '/v1/runners/r1/drain' });
   });
 
+  it.each([
+    [{ running: [] }, '1m', 0, /^$/],
+    [{}, '1ms', 1, /still has 1 job after 1ms \(timedOut\)/],
+    [{ state: 'ready', running: [] }, '1m', 1, /no longer draining/],
+    [{ state: 'lost', running: [] }, '1m', 1, /was lost with its jobs/],
+  ])('waits for a draining runner that becomes %j', async (later, timeout, code, message) => {
+    cli.api.handler = ({ method }, response) =>
+      answerJson(response, method === 'GET' ? { items: [{ ...runner, ...later }] } : runner);
+    const result = await cli.quorate(['drain', 'r1', '--wait', '--timeout', timeout]);
+    expect(result).toMatchObject({ code, stderr: expect.stringMatching(message) as string });
+  });
+
   it('shows the members and the leader', async () => {
     cli.api.handler = (_request, response) => answerJson(response, cluster);
     const { stdout } = await cli.quorate(['cluster']);

@@ -10,7 +10,15 @@ export const RUNNERS = defineCommand({
   description: 'list the machines that run jobs, and their free resources',
 });
 
-export const DRAIN = defineCommand({ name: 'drain', description: 'stop assigning jobs to a runner', operands: runner });
+export const DRAIN = defineCommand({
+  name: 'drain',
+  description: 'stop assigning jobs to a runner',
+  operands: runner,
+  flags: {
+    '--wait': 'wait until its jobs have ended',
+    '--timeout <DURATION>': 'with --wait: stop waiting after this time and exit with 1 (default: 1h)',
+  },
+});
 
 export const UNDRAIN = defineCommand({
   name: 'undrain',

@@ -1,20 +1,74 @@
 import type { RunnerView } from '../../../../src/api/views/views.ts';
+import { sleep } from '../../../../src/async/sleep.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { formatDuration } from '../../../../src/base/units.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { ApiError, UnreachableError } from '../../../../src/client/http/client-error.ts';
 import { formatCount, formatSize } from '../../../client/format.ts';
+import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
+import { durationOf } from '../../flags/duration-flag.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatLabels } from '../../terminal/format-values.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { listResult } from '../../terminal/list-result.ts';
+import { printReport } from '../../terminal/report-error.ts';
 import type { Result } from '../../terminal/result.ts';
 import type { DRAIN, RUNNERS, UNDRAIN } from './cluster-commands.ts';
 
 const HEADING = ['ID', 'STATE', 'JOBS', 'CPU FREE', 'MEMORY FREE', 'LOAD', 'LABELS'];
 const OPTIONAL = ['LABELS', 'LOAD', 'MEMORY FREE', 'CPU FREE'];
+const POLL_MS = 250;
+const ANSWER_MS = 5_000;
 
 export const runners: Action<typeof RUNNERS> = async (context, _, options) =>
   listResult(await connect(context, options).runners.list(), { heading: HEADING, rowOf, optional: OPTIONAL });
 
-export const drain: Action<typeof DRAIN> = async (context, { id }, options) =>
-  runnerResult(await connect(context, options).runners.drain(id));
+export const drain: Action<typeof DRAIN> = async (context, { id }, { wait, timeout, ...options }) => {
+  if (wait !== true && timeout !== undefined) throw new UsageError('--timeout requires --wait');
+  const client = connect(context, options);
+  if (wait !== true) return runnerResult(await client.runners.drain(id));
+  const timeoutMs = timeout === undefined ? LIMITS.drainWaitMs : durationOf('--timeout', timeout);
+  const endsAt = performance.now() + timeoutMs;
+  const report = (what: string, code: string, exitCode: number): Promise<number> =>
+    printReport(context.stderr, { what, code, next: `quorate drain --wait ${id}`, exitCode }, context.format);
+  const work = async (signal: AbortSignal): Promise<number> => {
+    const runner = await waitForJobs(client, await client.runners.drain(id, { signal }), { endsAt, signal });
+    await context.print(runnerResult(runner));
+    if (runner.state === 'ready') return report(`the runner ${id} is no longer draining`, 'wrongState', EXIT.failed);
+    if (runner.state === 'lost') return report(`the runner ${id} was lost with its jobs`, 'wrongState', EXIT.failed);
+    if (runner.running.length === 0) return EXIT.done;
+    const jobs = formatCount(runner.running.length, 'job');
+    return report(`the runner ${id} still has ${jobs} after ${formatDuration(timeoutMs)}`, 'timedOut', EXIT.failed);
+  };
+  return untilInterrupted(context, work, (exitCode) =>
+    report(`stopped waiting for the runner ${id}, which continues to drain`, 'interrupted', exitCode),
+  );
+};
+
+/** Returns the runner once it has no jobs or is not draining, or as it was last seen before the deadline. */
+async function waitForJobs(
+  client: QuorateClient,
+  first: RunnerView,
+  { endsAt, signal }: { readonly endsAt: number; readonly signal: AbortSignal },
+): Promise<RunnerView> {
+  let runner = first;
+  while (runner.state === 'draining' && runner.running.length > 0 && performance.now() < endsAt) {
+    await sleep(Math.min(POLL_MS, endsAt - performance.now()), { signal });
+    const patience = AbortSignal.timeout(ANSWER_MS);
+    try {
+      const all = await client.runners.list({ signal: AbortSignal.any([signal, patience]) });
+      // A runner that was removed has lost its attempts.
+      runner = all.find(({ id }) => id === first.id) ?? { ...runner, state: 'lost', running: [] };
+    } catch (error) {
+      // Nodes are often restarted while others drain.
+      const isTemporary = error instanceof UnreachableError || (error instanceof ApiError && error.retryable);
+      if (!patience.aborted && !isTemporary) throw error;
+    }
+  }
+  return runner;
+}
 
 export const undrain: Action<typeof UNDRAIN> = async (context, { id }, options) =>
   runnerResult(await connect(context, options).runners.undrain(id));
@@ -23,11 +77,17 @@ function runnerResult(runner: RunnerView): Result {
   return { value: runner, text: `${runner.id} ${runner.state}, ${formatCount(runner.running.length, 'job')} running` };
 }
 
-function rowOf({ id, state, paused, running, free, total, load, labels, hosted }: RunnerView): readonly string[] {
+function stateOf({ state, paused, stopped }: RunnerView): string {
+  if (stopped !== undefined) return state === 'draining' ? 'draining, stopped' : 'stopped';
+  return state === 'ready' && paused !== undefined ? `paused: ${paused.reason}` : state;
+}
+
+function rowOf(runner: RunnerView): readonly string[] {
+  const { id, running, free, total, load, labels, hosted } = runner;
   const isCounted = hosted?.resources !== 'uncounted';
   return [
     hosted === undefined ? id : `${id} (${hosted.name})`,
-    state === 'ready' && paused !== undefined ? `paused: ${paused.reason}` : state,
+    stateOf(runner),
     String(running.length),
     isCounted ? `${free.cpu} of ${total.cpu}` : '',
     isCounted ? `${formatSize(free.memory)} of ${formatSize(total.memory)}` : '',
