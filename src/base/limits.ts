@@ -31,6 +31,8 @@ export const LIMITS = {
   blobUploads: 1000,
   /** How long such an upload is kept without new data. */
   blobUploadIdleMs: 60 * 60 * 1000,
+  /** Unfinished uploads of blobs over gRPC on one node. */
+  grpcUploads: 4096,
   /** All blobs of one node, unless `--blob-space` is set. */
   blobSpaceBytes: 64 * 1024 * 1024 * 1024,
   /** Nodes that store each blob (`--blob-copies`). */
@@ -283,6 +285,8 @@ export const LIMITS = {
   auditActivity: 250_000,
   /** Entries of the audit log about refused requests. */
   auditRefused: 100_000,
+  /** Entries of each chain of the audit log that are kept beyond its limit: the newest of each project. */
+  auditReserve: 10_000,
   /** Nodes that can join with one join token. */
   joinTokenUses: 1000,
   /** The longest lifetime of a join token. */

@@ -3,6 +3,7 @@ import { isFinal } from '../jobs/job.ts';
 import { expectKnownLevel, levelOf } from './tables/cluster-level.ts';
 import { allocate, enterJob, holdsRunner, setExpiry, setScheduleDue } from './tables/derived.ts';
 import { dropMetDependencies } from './jobs/met-dependencies.ts';
+import { countRecord } from './tables/holdings.ts';
 import type { ClusterState } from './tables/state.ts';
 import type { Table } from './tables/table.ts';
 import type { StateRecord, StateTable } from './tables/tables.ts';
@@ -22,6 +23,7 @@ export function loadRecord(state: ClusterState, record: StateRecord): void {
     case 'job':
       if (isFinal(record.value)) break;
       state.jobs.set(record.value.id, record.value);
+      state.holdings.liveJobs.add(record.value.plan.project, 1);
       // Jobs that hold a runner are entered when all runners are loaded. They are few compared with those that wait.
       if (!holdsRunner(record.value)) enterJob(state, record.value);
       break;
@@ -41,6 +43,7 @@ function loadRow<Value>(
 ): void {
   assert(table !== undefined, 'a record is of a known table');
   const value = table.options.upgrade?.(stored) ?? stored;
+  countRecord(state.holdings, table.options.counts ?? [], table.get(key) ?? null, value);
   table.set(key, value);
   setExpiry(state, table, key, value);
 }

@@ -118,5 +118,7 @@ export function matchesPattern(pattern: string, value: string): boolean {
 export interface Exchange {
   /** The hash of the provider and the subject, which are the same for each login of a person or pipeline. */
   readonly identity: string;
+  /** Whose share of `exchangedTokens` it uses. Absent: it was stored below level 3. */
+  readonly project?: string;
   readonly until: Timestamp;
 }

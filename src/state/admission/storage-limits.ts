@@ -4,6 +4,7 @@ import { NOTHING_STORED, type StoredBytes } from '../../projects/stored-bytes.ts
 import { type Refusal, refuseOver } from '../../base/refusal.ts';
 import { findAbove, refuseTooManyJobs } from '../placement/project-limits.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { refuseOverShare } from './shared-limits.ts';
 
 type StorageState = Pick<ClusterState, 'projects' | 'storedBytes' | 'names'>;
 
@@ -32,10 +33,12 @@ export function refuseFullStorage(state: StorageState, project: string, growth: 
   });
 }
 
-/** Refuses a job that is submitted, or retried, while its project has too many already or has stored too much. */
-export function refuseMoreJobs(
-  state: StorageState & Parameters<typeof refuseTooManyJobs>[0],
-  spec: Pick<JobSpec, 'project'>,
-): Refusal | null {
-  return refuseTooManyJobs(state, spec) ?? refuseFullStorage(state, spec.project ?? DEFAULT_NAME, null);
+/** Refuses a job that is submitted, or retried, while there are too many already or its project has stored too much. */
+export function refuseMoreJobs(state: ClusterState, spec: Pick<JobSpec, 'project'>): Refusal | null {
+  const { project = DEFAULT_NAME } = spec;
+  return (
+    refuseOverShare(state, 'liveJobs', [project, 1]) ??
+    refuseTooManyJobs(state, spec) ??
+    refuseFullStorage(state, project, null)
+  );
 }

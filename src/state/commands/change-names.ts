@@ -1,3 +1,4 @@
+import type { Holding } from '../../base/shares.ts';
 import {
   CACHE_SPACE,
   type NamedContent,
@@ -8,6 +9,7 @@ import {
 import { LIMITS } from '../../base/limits.ts';
 import { permitNames } from '../../content/names/permit-names.ts';
 import { refuse, type Refusal } from '../../base/refusal.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import {
   type ChecksOf,
   isCount,
@@ -126,28 +128,17 @@ function checkStorage(state: ClusterState, set: readonly NewName[], deleted: rea
   return null;
 }
 
-function checkRoom(
-  { names }: ClusterState,
-  set: readonly NewName[],
-  deleted: readonly NameReference[],
-): Refusal | null {
+function checkRoom(state: ClusterState, set: readonly NewName[], deleted: readonly NameReference[]): Refusal | null {
   const replaced = new Set([...set, ...deleted].map(nameKey));
-  let count = names.size + new Set(set.map(nameKey)).size;
-  let parts = names.parts + set.reduce((sum, name) => sum + name.parts.length, 0);
-  for (const key of replaced) {
-    const known = names.get(key);
-    if (known === undefined) continue;
-    count -= 1;
-    parts -= known.parts.length;
-  }
-  if (set.length > 0 && count > LIMITS.contentNames) {
-    return refuse('tooManyRequests', `the cluster has ${LIMITS.contentNames} names for content (contentNames)`);
-  }
-  if (set.length > 0 && parts > LIMITS.allContentParts) {
-    return refuse(
-      'tooManyRequests',
-      `the names of the cluster list the maximum of ${LIMITS.allContentParts} blobs (allContentParts)`,
-    );
-  }
-  return null;
+  const removed = [...replaced].flatMap((key) => state.names.get(key) ?? []);
+  const added = new Map(set.map((name) => [nameKey(name), name]));
+  const names = [
+    ...added.values().map(({ project }): Holding => [project, 1]),
+    ...removed.map(({ project }): Holding => [project, -1]),
+  ];
+  const blobs = [
+    ...set.map(({ project, parts }): Holding => [project, parts.length]),
+    ...removed.map(({ project, parts }): Holding => [project, -parts.length]),
+  ];
+  return refuseOverShare(state, 'contentNames', ...names) ?? refuseOverShare(state, 'allContentParts', ...blobs);
 }

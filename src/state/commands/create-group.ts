@@ -2,6 +2,7 @@ import type { GroupId } from '../../base/ids.ts';
 import { createGroup as newGroup, type GroupSpec } from '../../jobs/group.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ChecksOf, isName, isNewGroupId, oneOf, optional, orNull, positiveUpTo, shape } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
@@ -55,10 +56,8 @@ function create(changes: ChangeSet, command: CreateGroupCommand, by: Caller): Co
   const known = knownRequest(changes.state, idempotency, by, 'group');
   if (known !== null) return known;
   if (groups.has(id)) return refuse('conflict', 'the id is already in use');
-  if (groups.size >= LIMITS.groups) {
-    return refuse('tooManyRequests', `the cluster has reached its limit of ${LIMITS.groups} groups (groups)`);
-  }
-  const refusal = noteRequest(changes, idempotency, by, { group: id });
+  const refusal =
+    refuseOverShare(changes.state, 'groups', [spec.project, 1]) ?? noteRequest(changes, idempotency, by, { group: id });
   if (refusal !== null) return refusal;
   const { name, project, labels, maxRunning, onFailure } = spec;
   changes.putGroup(newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now));

@@ -2,10 +2,10 @@ import { limitJob } from '../admission/limited-jobs.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { mayIn } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
-import { LIMITS } from '../../base/limits.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
 import { refuse } from '../../base/refusal.ts';
 import { createSchedule as newSchedule, type ScheduleSettings } from '../../schedules/schedule.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isId, shape } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { ownerOf, scheduleSettings } from '../jobs/schedules.ts';
@@ -39,11 +39,9 @@ export const createSchedule: CommandDefinition<CreateScheduleCommand> = {
         ? { ok: true, existed: true }
         : refuse('conflict', `a different schedule named ${name} already exists`, 'name');
     }
-    const refusal = refuseLogin(state, caller);
+    const refusal =
+      refuseLogin(state, caller) ?? refuseOverShare(state, 'schedules', [projectOfSpec(settings.spec), 1]);
     if (refusal !== null) return refusal;
-    if (state.schedules.size >= LIMITS.schedules) {
-      return refuse('tooManyRequests', `the cluster has ${LIMITS.schedules} schedules (schedules)`);
-    }
     changes.putSchedule(name, newSchedule(name, settingsOf(settings), ownerOf(caller), now));
     return DONE;
   },

@@ -1,10 +1,12 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
+import { holderOf } from '../../access/holder.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { type Claims, rightsOf } from '../../access/identities/identity-provider.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
+import { refuseOverShare, chargedTo } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { isCount, isId, isString, isTime, listOf, recordOf, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
@@ -68,10 +70,15 @@ export const exchangeToken: CommandDefinition<ExchangeTokenCommand> = {
     const token = makeToken(changes, command);
     if ('code' in token) return token;
     const identity = hashOf(command);
-    const refusal = refuseExchange(state, identity);
+    const project = holderOf(token);
+    const refusal = refuseOverShare(state, 'exchangedTokens', [project, 1]) ?? refuseSubject(state, identity);
     if (refusal !== null) return refusal;
     changes.put(tokens, id, { id, hash, ...token });
-    changes.put(exchanges, id, { identity, until: Math.max(usableUntil, token.expiresAt) });
+    changes.put(exchanges, id, {
+      identity,
+      until: Math.max(usableUntil, token.expiresAt),
+      ...chargedTo(state, project),
+    });
     return DONE;
   },
 };
@@ -81,9 +88,8 @@ function hashOf({ provider, subject }: ExchangeTokenCommand): string {
   return bytesToHex(sha256(utf8ToBytes(JSON.stringify([provider, subject]))));
 }
 
-function refuseExchange({ exchanges }: ClusterState, identity: string): Refusal | null {
-  const { exchangedTokens: all, exchangedTokensEach: each } = LIMITS;
-  if (exchanges.size >= all) return refuse('tooManyRequests', `${all} identity tokens are in use (exchangedTokens)`);
+function refuseSubject({ exchanges }: ClusterState, identity: string): Refusal | null {
+  const each = LIMITS.exchangedTokensEach;
   if (exchanges.size < each) return null;
   const own = exchanges.values().reduce((count, one) => count + (one.identity === identity ? 1 : 0), 0);
   if (own < each) return null;

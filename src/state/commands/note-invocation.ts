@@ -23,6 +23,8 @@ import {
 } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import type { Caller } from '../access/permissions.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { SHARES_LEVEL } from '../tables/holdings.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */
@@ -85,13 +87,15 @@ function note(
   return DONE;
 }
 
-/** Removes the least recently updated invocation. */
+/** Removes the least recently updated invocation of the project that has most. */
 function makeRoom(changes: ChangeSet): void {
-  const { invocations } = changes.state;
+  const { invocations, holdings } = changes.state;
   if (invocations.size < LIMITS.invocations) return;
+  const surplus = levelOf(changes.state) >= SHARES_LEVEL ? holdings.invocations.surplus(invocations.size - 1) : null;
   let oldest: Invocation | null = null;
   for (const invocation of invocations.values()) {
-    if (oldest === null || isBefore(invocation, oldest)) oldest = invocation;
+    if (oldest !== null && !isBefore(invocation, oldest)) continue;
+    if (surplus === null || surplus.has(invocation.project)) oldest = invocation;
   }
   if (oldest !== null) changes.put(invocations, oldest.id, null);
 }

@@ -3,6 +3,7 @@ import { refuseLogin } from '../access/login-tokens.ts';
 import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
 import { changeSchedule, type ScheduleSettings } from '../../schedules/schedule.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isId, partialShape } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { findSchedule, ownerOf, scheduleSettings } from '../jobs/schedules.ts';
@@ -34,6 +35,9 @@ export const setSchedule: CommandDefinition<SetScheduleCommand> = {
     const refusal = refuseLogin(changes.state, caller);
     // Everyone may pause a schedule or change its times. It continues as that of its owner.
     if (refusal !== null && change.spec !== undefined) return refusal;
+    const [from, to] = [projectOfSpec(schedule.spec), projectOfSpec(change.spec ?? schedule.spec)];
+    const full = refuseOverShare(changes.state, 'schedules', [from, -1], [to, 1]);
+    if (full !== null) return full;
     const owner = refusal === null ? ownerOf(caller) : schedule.owner;
     changes.putSchedule(name, changeSchedule(schedule, change, owner, changes.now));
     return DONE;

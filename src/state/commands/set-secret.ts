@@ -1,6 +1,6 @@
 import { LIMITS } from '../../base/limits.ts';
-import { refuse } from '../../base/refusal.ts';
 import { secretKey } from '../../access/secrets/secret.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -26,12 +26,11 @@ export const setSecret: CommandDefinition<SetSecretCommand> = {
   audit: ({ name }) => ({ action: 'setSecret', kind: 'secret', objects: [name] }),
   apply(changes, { project, name, sealed }) {
     const { now } = changes;
-    const { secrets, gitlab } = changes.state;
+    const { secrets } = changes.state;
     const key = secretKey({ project, name });
     const known = secrets.get(key);
-    if (known === undefined && secrets.size >= LIMITS.secrets + gitlab.countSecrets()) {
-      return refuse('tooManyRequests', `the cluster has ${LIMITS.secrets} secrets (secrets)`);
-    }
+    const refusal = known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : null;
+    if (refusal !== null) return refusal;
     const createdAt = known?.createdAt ?? now.at;
     changes.put(secrets, key, { project, name, sealed, createdAt, changedAt: now.at });
     return known === undefined ? DONE : { ok: true, existed: true };

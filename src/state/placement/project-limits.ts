@@ -1,6 +1,5 @@
 import { DEFAULT_NAME, type JobPlan } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { LIMITS } from '../../base/limits.ts';
 import { projectAbove, type ProjectLimits } from '../../projects/project-settings.ts';
 import { type LimitInTheWay, limitInTheWay, NO_USE } from '../../queue/use.ts';
 import { type Refusal, refuseOver } from '../../base/refusal.ts';
@@ -24,15 +23,11 @@ export function projectLimitInTheWay(
   });
 }
 
-/** Refuses a job that is submitted, or retried, while the cluster or its project has too many already. */
+/** Refuses a job that is submitted, or retried, while its project has too many already. */
 export function refuseTooManyJobs(
-  { jobs, projects, projectUse }: ProjectState & Pick<ClusterState, 'jobs'>,
+  { projects, projectUse }: ProjectState,
   { project = DEFAULT_NAME }: Pick<JobSpec, 'project'>,
 ): Refusal | null {
-  if (jobs.size >= LIMITS.liveJobs) {
-    const limit = { name: 'liveJobs', value: LIMITS.liveJobs };
-    return refuseOver('queueFull', limit, `the cluster holds ${limit.value} jobs that are not final (liveJobs)`);
-  }
   return findAbove({ projects }, project, (name, { queued: most }) => {
     if (most === null || (projectUse.accounts.get(name)?.queued ?? 0) < most) return null;
     const limit = { name: 'queued', value: most };

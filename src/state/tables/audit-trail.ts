@@ -10,8 +10,10 @@ import { hashOf } from '../../access/audit/hash.ts';
 import { AUDIT_LIMITS } from '../../access/audit/verify.ts';
 import { isLaterLine } from '../../base/ids.ts';
 import type { LiveJob } from '../../jobs/job.ts';
+import { holderOfAction, type ReservedEntry } from './audit-reserve.ts';
 import type { ChangeSet } from './change-set.ts';
 import { levelOf } from './cluster-level.ts';
+import { SHARES_LEVEL } from './holdings.ts';
 import { secretsOf } from './secrets.ts';
 
 /** The level from which on there is an audit log. */
@@ -91,9 +93,24 @@ export class AuditTrail {
       changes.putAudit(auditKey(chain, number), { ...content, hash });
       ends[chain] = { number, hash };
       const surplus = number - AUDIT_LIMITS[chain];
-      if (surplus > 0) changes.putAudit(auditKey(chain, surplus), null);
+      const oldest = surplus > 0 ? auditKey(chain, surplus) : null;
+      if (oldest !== null && !state.auditReserve.has(oldest)) changes.putAudit(oldest, null);
+      if (levelOf(state) >= SHARES_LEVEL)
+        reserve(changes, { chain, number, project: holderOfAction(state.tokens, action) });
     }
     state.cluster = { ...cluster, audit: ends };
+  }
+}
+
+/** Adds the newest entry of a chain to the reserve. Entries that leave it are removed if the limit has passed them. */
+function reserve(changes: ChangeSet, newest: ReservedEntry): void {
+  const { auditReserve } = changes.state;
+  const { chain } = newest;
+  changes.put(auditReserve, auditKey(chain, newest.number), newest);
+  for (const { number } of auditReserve.surplus(chain)) {
+    const key = auditKey(chain, number);
+    changes.put(auditReserve, key, null);
+    if (number <= newest.number - AUDIT_LIMITS[chain]) changes.putAudit(key, null);
   }
 }
 

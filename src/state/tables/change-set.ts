@@ -62,6 +62,8 @@ export class ChangeSet extends TableChanges {
     this.state.use.open(job.plan);
     if (before !== null && !isFinal(before)) leaveJob(this.state, before);
     const after = this.admit(before, job);
+    const growth = Number(!isFinal(after)) - Number(before !== null && !isFinal(before));
+    if (growth !== 0) this.state.holdings.liveJobs.add(after.plan.project, growth);
     if (isFinal(after)) {
       this.state.jobs.delete(after.id);
       if ((after.revivals ?? 0) > 0) this.put(this.state.revived, after.id, { index: this.now.index });

@@ -1,7 +1,15 @@
 import type { GitlabConnection, GitlabJob } from '../../gitlab/connection.ts';
+import type { Counting } from './holdings.ts';
 import { Table } from './table.ts';
 
 type GitlabRecord = GitlabConnection | GitlabJob;
+
+/** The secrets that exist only for jobs are subtracted: they must not keep users from creating their own. */
+const SECRETS_OF_JOBS: Counting<GitlabRecord> = {
+  limit: 'secrets',
+  projectOf: (record) => ('job' in record ? record.project : null),
+  amountOf: (record) => ('job' in record ? -record.secrets.length : 0),
+};
 
 /** Connections to GitLab servers, by name, and the jobs from there. Key of a job: see `gitlabJobKey`. */
 export class GitlabTable extends Table<'gitlab', string, GitlabRecord> {
@@ -11,20 +19,13 @@ export class GitlabTable extends Table<'gitlab', string, GitlabRecord> {
   readonly #jobs = new Map<string, GitlabJob>();
 
   constructor() {
-    super('gitlab', { letter: 'm' });
+    super('gitlab', { letter: 'm', counts: [SECRETS_OF_JOBS] });
     this.connections = this.#connections;
     this.jobs = this.#jobs;
   }
 
   jobsOf(name: string): readonly GitlabJob[] {
     return [...this.#jobs.values()].filter(({ connection }) => connection === name);
-  }
-
-  /** The secrets that exist only for its jobs. They must not keep users from creating their own. */
-  countSecrets(): number {
-    let count = 0;
-    for (const { secrets } of this.#jobs.values()) count += secrets.length;
-    return count;
   }
 
   override set(key: string, record: GitlabRecord): this {

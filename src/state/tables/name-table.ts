@@ -12,7 +12,6 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   readonly caches = new CachesByUse(this);
   readonly bytes = new NamedBytes();
   readonly #groups = new Map<string, Map<string, ContentName>>();
-  #parts = 0;
   /** How many names list a blob. */
   readonly #uses = new Map<string, number>();
 
@@ -21,12 +20,11 @@ export class NameTable extends Table<'contentName', string, ContentName> {
       letter: 'a',
       event: (key, name) => ({ kind: 'contentName', key, name }),
       expiresAt: expiryOfName,
+      counts: [
+        { limit: 'contentNames', projectOf: ({ project }) => project },
+        { limit: 'allContentParts', projectOf: ({ project }) => project, amountOf: ({ parts }) => parts.length },
+      ],
     });
-  }
-
-  /** The blobs that all names list besides their digest. */
-  get parts(): number {
-    return this.#parts;
   }
 
   /** Whether any name lists the blob besides its digest. */
@@ -65,7 +63,6 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   }
 
   override clear(): void {
-    this.#parts = 0;
     this.#uses.clear();
     this.#groups.clear();
     this.images.clear();
@@ -82,7 +79,6 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   }
 
   #count(parts: readonly string[], by: 1 | -1): void {
-    this.#parts += by * parts.length;
     for (const part of parts) {
       const uses = (this.#uses.get(part) ?? 0) + by;
       if (uses > 0) this.#uses.set(part, uses);

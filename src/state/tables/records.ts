@@ -103,7 +103,11 @@ export type IdempotencyRecord = (
   | ({ readonly job: JobId } & Hashed)
   | ({ readonly group: GroupId } & Hashed)
   | { readonly batch: JobId; readonly lines: readonly number[] }
-) & { readonly expiresAt: Timestamp };
+) & {
+  readonly expiresAt: Timestamp;
+  /** Whose share of `idempotencyKeys` it uses. Absent: it was stored below level 3. */
+  readonly project?: string;
+};
 
 interface Hashed {
   readonly bodyHash: string;

@@ -8,6 +8,7 @@ import { ProjectUse } from '../../queue/project-use.ts';
 import { QueueUse } from '../../queue/queue-use.ts';
 import { TurnOrder } from '../../queue/turn-order.ts';
 import { DueTimes } from './due-times.ts';
+import { noHoldings } from './holdings.ts';
 import type { ClusterRecord, RunnerRecord } from './records.ts';
 import { Relations } from './relations.ts';
 import { Table } from './table.ts';
@@ -47,6 +48,7 @@ export class ClusterState extends Tables {
   readonly queue = new JobQueue();
   readonly use = new QueueUse(this);
   readonly projectUse = new ProjectUse();
+  readonly holdings = noHoldings();
   readonly turns = new TurnOrder(this);
   readonly due = new DueTimes();
   readonly relations = new Relations(this.groups);

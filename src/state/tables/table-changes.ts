@@ -3,6 +3,7 @@ import { assert } from '../../base/errors.ts';
 import type { ChangeEvent } from './change-event.ts';
 import { levelOf } from './cluster-level.ts';
 import { setExpiry } from './derived.ts';
+import { countRecord } from './holdings.ts';
 import type { LogRecord } from './records.ts';
 import type { ClusterState } from './state.ts';
 import type { Table } from './table.ts';
@@ -23,7 +24,8 @@ export class TableChanges {
   /** Puts a record into its table, or removes it (null), and applies the options of the table. */
   put<Key extends string, Value>(table: Table<StateTable, Key, Value>, key: Key, value: Value | null): void {
     assert(table.level <= levelOf(this.state), 'a table is written only from its level on');
-    const { event, eventPer, newest } = table.options;
+    const { event, eventPer, newest, counts } = table.options;
+    if (counts !== undefined) countRecord(this.state.holdings, counts, table.get(key) ?? null, value);
     if (value === null) table.delete(key);
     else table.set(key, value);
     setExpiry(this.state, table, key, value);

@@ -2,6 +2,7 @@ import { assert } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/time.ts';
 import type { ChangeEvent } from './change-event.ts';
 import { LATEST_LEVEL } from './cluster-level.ts';
+import type { Counting } from './holdings.ts';
 
 /** What follows from a record of a table. All of it is derived when a record is put and when it is loaded. */
 export interface TableOptions<Key, Value> {
@@ -13,6 +14,8 @@ export interface TableOptions<Key, Value> {
   readonly eventPer?: 'change' | 'entry';
   /** How many of the records that were put last are kept. Each needs the log `index` at which it was put. */
   readonly newest?: number;
+  /** The limits that all projects share and that its records count towards. */
+  readonly counts?: readonly Counting<Value>[];
   /** Completes a record that an earlier version wrote without the fields of this one. */
   upgrade?(stored: Value): Value;
 }

@@ -1,16 +1,20 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
+import { holderOf } from '../../access/holder.ts';
 import { assert } from '../../base/errors.ts';
 import type { GroupId, NodeId, TokenId } from '../../base/ids.ts';
 import type { Exchange, IdentityProvider } from '../../access/identities/identity-provider.ts';
 import type { SigningKey } from '../../access/identities/signing-key.ts';
+import { NO_PROJECT } from '../../base/shares.ts';
 import type { Invocation } from '../../invocations/invocation.ts';
 import { expiryOf, type Group } from '../../jobs/group.ts';
 import type { Job } from '../../jobs/job.ts';
+import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import type { Secret } from '../../access/secrets/secret.ts';
+import { AuditReserve } from './audit-reserve.ts';
 import type {
   ClusterRecord,
   FollowUpRecord,
@@ -54,6 +58,7 @@ export class Tables {
   });
   readonly tokens = new Table<'token', TokenId, TokenRecord>('token', {
     letter: 't',
+    counts: [{ limit: 'tokens', projectOf: (token) => (token.provider === undefined ? holderOf(token) : null) }],
     event: (id, token) => ({ kind: 'token', id, token }),
     expiresAt: ({ expiresAt, provider }) =>
       expiresAt === null
@@ -67,6 +72,7 @@ export class Tables {
   /** Key: see `idempotencyKey`. */
   readonly idempotency = new Table<'idempotency', string, IdempotencyRecord>('idempotency', {
     letter: 'i',
+    counts: [{ limit: 'idempotencyKeys', projectOf: ({ project = NO_PROJECT }) => project }],
     expiresAt: ({ expiresAt }) => expiresAt,
   });
   /** Starts of nodes that have proposed something. Key: the origin of the proposals. */
@@ -77,6 +83,7 @@ export class Tables {
   readonly removed = new Table<'removed', string, RemovedRecord>('removed', { letter: 'x', newest: 10_000 });
   readonly groups = new Table<'group', GroupId, Group>('group', {
     letter: 'g',
+    counts: [{ limit: 'groups', projectOf: ({ project }) => project }],
     event: (id, group) => ({ kind: 'group', id, group }),
     eventPer: 'entry',
     expiresAt: expiryOf,
@@ -99,11 +106,15 @@ export class Tables {
   /** Key: the name. */
   readonly schedules = new Table<'schedule', string, Schedule>('schedule', {
     letter: 's',
+    counts: [{ limit: 'schedules', projectOf: ({ spec }) => spec.project ?? DEFAULT_NAME }],
     event: (name, schedule) => ({ kind: 'schedule', name, schedule }),
     eventPer: 'entry',
   });
   /** Key: the project, a blank and the name. */
-  readonly secrets = new Table<'secret', string, Secret>('secret', { letter: 'k' });
+  readonly secrets = new Table<'secret', string, Secret>('secret', {
+    letter: 'k',
+    counts: [{ limit: 'secrets', projectOf: ({ project }) => project }],
+  });
   /** Key: the name. */
   readonly identityProviders = new Table<'identityProvider', string, IdentityProvider>('identityProvider', {
     letter: 'd',
@@ -111,6 +122,7 @@ export class Tables {
   /** Identity tokens that were exchanged. Key: the id of the token that each was exchanged for. */
   readonly exchanges = new Table<'exchange', TokenId, Exchange>('exchange', {
     letter: 'y',
+    counts: [{ limit: 'exchangedTokens', projectOf: ({ project = NO_PROJECT }) => project }],
     expiresAt: ({ until }) => until,
   });
   /** The keys that other systems need to verify identities of jobs. Key: the id. */
@@ -118,12 +130,14 @@ export class Tables {
     letter: 'l',
     expiresAt: ({ until }) => until,
   });
+  readonly auditReserve = new AuditReserve();
   readonly gitlab = new GitlabTable();
   /** Key: see `nameKey`. */
   readonly names = new NameTable();
   /** Key: the id. */
   readonly invocations = new Table<'invocation', string, Invocation>('invocation', {
     letter: 'b',
+    counts: [{ limit: 'invocations', projectOf: ({ project }) => project }],
     expiresAt: ({ changedAt }) => changedAt + LIMITS.invocationTtlMs,
   });
 }

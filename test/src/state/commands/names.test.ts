@@ -32,7 +32,7 @@ describe('names for content', () => {
     expect([...replica.state.names.values()]).toEqual([
       expect.objectContaining({ project: 'team', digest: 'sha256:3', parts: [], owner: 'local', createdAt: START }),
     ]);
-    expect(replica.state.names.parts).toBe(0);
+    expect(replica.state.holdings.allContentParts.total).toBe(0);
     expect(replica.state.names.isPart('sha256:2')).toBe(false);
   });
 

@@ -1,0 +1,153 @@
+import { LIMITS } from './limits.ts';
+
+/** How much a project holds, or how much more it wants. */
+export type Holding = readonly [project: string, amount: number];
+
+/** The holder of what belongs to no project, such as the requests of administrators. No project has this name. */
+export const NO_PROJECT = '*';
+
+/** The reserve on top of a shared limit, as a part of it. */
+const RESERVE = 1 / 4;
+
+interface Account {
+  /** What the project itself holds. */
+  own: number;
+  /** The same with all projects below it. */
+  total: number;
+  /** Key: the next level of the name. */
+  readonly below: Map<string, Account>;
+}
+
+/**
+ * Counts what each project holds of something that all projects share, and divides its limit among them (ADR 66).
+ *
+ * Up to the limit, every project gets what it asks for. Above it there is a reserve, and a project may hold four fifths
+ * of what the others leave of both together: exactly the limit if it is alone. The same holds at each level of names with
+ * a smaller reserve, so that `team-a/1`, `team-a/2` and so on leave room for `team-b`, however many they are.
+ */
+export class Shares {
+  readonly #all = newAccount();
+
+  get total(): number {
+    return this.#all.total;
+  }
+
+  /** What the project itself holds. */
+  of(project: string): number {
+    let account: Account | undefined = this.#all;
+    for (const level of levelsOf(project)) account = account?.below.get(level);
+    return account?.own ?? 0;
+  }
+
+  /** @param amount negative for what the project no longer holds */
+  add(project: string, amount: number): void {
+    addBelow(this.#all, levelsOf(project), 0, amount);
+  }
+
+  /** Whether the projects may get all of these amounts at once. Negative ones are given back. */
+  hasRoom(limit: number, wanted: readonly Holding[]): boolean {
+    if (wanted.reduce((sum, [, amount]) => sum + amount, this.total) <= limit) return true;
+    const growth = new Map<string, number>();
+    for (const [project, amount] of wanted) growth.set(project, (growth.get(project) ?? 0) + amount);
+    for (const [project, amount] of growth) this.add(project, amount);
+    const fits = growth.entries().every(([project, amount]) => amount <= 0 || this.#isWithinShare(project, limit));
+    for (const [project, amount] of growth) this.add(project, -amount);
+    return fits;
+  }
+
+  /**
+   * For limits that remove instead of refusing: what the projects must lose so that the limit is kept. Those that hold
+   * most lose first, at each level of names. It takes time in proportion to the number of projects.
+   */
+  surplus(limit: number): Surplus {
+    const losses = new Map<string, number>();
+    divideLoss(this.#all, [], this.total - limit, losses);
+    return new Surplus(losses);
+  }
+
+  #isWithinShare(project: string, limit: number): boolean {
+    let account = this.#all;
+    let depth = 0;
+    let most = withReserve(limit, depth);
+    for (const level of levelsOf(project)) {
+      const next = account.below.get(level) ?? newAccount();
+      const left = most - (account.total - next.total);
+      most = Math.ceil((left * withReserve(limit, depth + 1)) / withReserve(limit, depth));
+      account = next;
+      depth += 1;
+    }
+    const left = most - (account.total - account.own);
+    return account.own <= Math.ceil((left * limit) / withReserve(limit, depth));
+  }
+}
+
+/** How many records each project must still lose. The caller offers them oldest first. */
+export class Surplus {
+  readonly #losses: Map<string, number>;
+
+  constructor(losses: Map<string, number>) {
+    this.#losses = losses;
+  }
+
+  get isRemoved(): boolean {
+    return this.#losses.size === 0;
+  }
+
+  has(project: string): boolean {
+    return this.#losses.has(levelsOf(project).join('/'));
+  }
+
+  /** Whether a record of the project must be removed. If so, it counts as removed. */
+  take(project: string): boolean {
+    const name = levelsOf(project).join('/');
+    const loss = this.#losses.get(name);
+    if (loss === undefined) return false;
+    if (loss > 1) this.#losses.set(name, loss - 1);
+    else this.#losses.delete(name);
+    return true;
+  }
+}
+
+/** The most that all projects hold together, or all within one name of `depth` levels. */
+export function withReserve(limit: number, depth = 0): number {
+  return limit + Math.ceil((limit * RESERVE) / (depth + 1));
+}
+
+function newAccount(): Account {
+  return { own: 0, total: 0, below: new Map() };
+}
+
+function levelsOf(project: string): readonly string[] {
+  // Malformed commands in the log may have anything in its place.
+  if (typeof project !== 'string') return [];
+  return project.split('/', LIMITS.projectLevels);
+}
+
+function addBelow(account: Account, levels: readonly string[], depth: number, amount: number): void {
+  account.total += amount;
+  const level = levels[depth];
+  if (level === undefined) {
+    account.own += amount;
+    return;
+  }
+  const next = account.below.get(level) ?? newAccount();
+  addBelow(next, levels, depth + 1, amount);
+  if (next.own === 0 && next.below.size === 0) account.below.delete(level);
+  else account.below.set(level, next);
+}
+
+/** Lowers the largest parts of an account to the same height. Names decide ties, so that all replicas agree. */
+function divideLoss(account: Account, path: readonly string[], loss: number, losses: Map<string, number>): void {
+  if (loss <= 0) return;
+  const parts = [
+    { level: '', held: account.own, next: null },
+    ...Array.from(account.below, ([level, next]) => ({ level, held: next.total, next })),
+  ].toSorted((a, b) => a.held - b.held || Number(a.level > b.level) - Number(a.level < b.level));
+  let kept = account.total - loss;
+  for (const [at, { level, held, next }] of parts.entries()) {
+    const keeps = Math.min(held, Math.ceil(kept / (parts.length - at)));
+    kept -= keeps;
+    if (next !== null) divideLoss(next, [...path, level], held - keeps, losses);
+    else if (held > keeps) losses.set(path.join('/'), held - keeps);
+  }
+}

@@ -1,0 +1,69 @@
+import { AUDIT_CHAINS, type AuditAction, type AuditChain, ofEachChain } from '../../access/audit/entry.ts';
+import { holderOf } from '../../access/holder.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { NO_PROJECT, Shares, withReserve } from '../../base/shares.ts';
+import { SHARES_LEVEL } from './holdings.ts';
+import type { TokenRecord } from './records.ts';
+import { Table } from './table.ts';
+
+/** An entry of the audit log that is kept even if the limit of its chain has passed it. */
+export interface ReservedEntry {
+  readonly chain: AuditChain;
+  readonly number: number;
+  /** Whose share it uses. */
+  readonly project: string;
+}
+
+/**
+ * The newest entries of each project in each chain, so that a project that causes many entries does not remove all those
+ * of the others (ADR 66). Key: that of the entry.
+ */
+export class AuditReserve extends Table<'auditReserve', string, ReservedEntry> {
+  readonly #chains = ofEachChain(() => new Map<string, ReservedEntry>());
+
+  constructor() {
+    super('auditReserve', { level: SHARES_LEVEL });
+  }
+
+  /** Oldest first. */
+  in(chain: AuditChain): readonly ReservedEntry[] {
+    return [...this.#chains[chain].values()].toSorted((a, b) => a.number - b.number);
+  }
+
+  /** The entries that must leave. That is decided for many at once, because it reads all of the chain. */
+  surplus(chain: AuditChain): readonly ReservedEntry[] {
+    if (this.#chains[chain].size <= withReserve(LIMITS.auditReserve)) return [];
+    const entries = this.in(chain);
+    const shares = new Shares();
+    for (const [project, own] of Map.groupBy(entries, (entry) => entry.project)) shares.add(project, own.length);
+    const surplus = shares.surplus(LIMITS.auditReserve);
+    return entries.filter(({ project }) => surplus.take(project));
+  }
+
+  override set(key: string, entry: ReservedEntry): this {
+    this.#chains[entry.chain].set(key, entry);
+    return super.set(key, entry);
+  }
+
+  override delete(key: string): boolean {
+    for (const chain of AUDIT_CHAINS) this.#chains[chain].delete(key);
+    return super.delete(key);
+  }
+
+  override clear(): void {
+    for (const chain of AUDIT_CHAINS) this.#chains[chain].clear();
+    super.clear();
+  }
+}
+
+/** The project of an action, or else that of the token that did it, or that a login has created. */
+export function holderOfAction(
+  tokens: ReadonlyMap<TokenId, TokenRecord>,
+  { project, token, action, objects }: AuditAction,
+): string {
+  if (project !== null) return project;
+  const id = action === 'exchangeToken' ? (objects[0] as TokenId | undefined) : token;
+  const rights = id === null || id === undefined ? undefined : tokens.get(id);
+  return rights === undefined ? NO_PROJECT : holderOf(rights);
+}

@@ -1,0 +1,57 @@
+import type { LimitName } from '../../base/limits.ts';
+import { Shares } from '../../base/shares.ts';
+
+/** The level from which limits have a reserve, and those that remove records take them from who holds most. */
+export const SHARES_LEVEL = 3;
+
+const SHARED = [
+  'liveJobs',
+  'idempotencyKeys',
+  'groups',
+  'schedules',
+  'secrets',
+  'contentNames',
+  'allContentParts',
+  'invocations',
+  'tokens',
+  'exchangedTokens',
+] as const satisfies readonly LimitName[];
+
+/** The limits of the replicated state that all projects share. */
+export type StateLimit = (typeof SHARED)[number];
+
+/** What each project holds of these limits. It is derived from the records. */
+export type Holdings = Readonly<Record<StateLimit, Shares>>;
+
+export function noHoldings(): Holdings {
+  return Object.fromEntries(SHARED.map((limit) => [limit, new Shares()])) as Holdings;
+}
+
+/** How the records of a table count towards a limit. */
+export interface Counting<Value> {
+  readonly limit: StateLimit;
+  /** Null: this record does not count. */
+  projectOf(value: Value): string | null;
+  /** Absent: 1. */
+  amountOf?(value: Value): number;
+}
+
+/** Counts the change of a record. Null: it did not exist, or is gone. */
+export function countRecord<Value>(
+  holdings: Holdings,
+  countings: readonly Counting<Value>[],
+  before: Value | null,
+  after: Value | null,
+): void {
+  for (const counting of countings) {
+    const [from, to] = [before, after].map((value) => (value === null ? null : counting.projectOf(value)));
+    const [freed, taken] = [amountOf(counting, before), amountOf(counting, after)];
+    if (from === to && freed === taken) continue;
+    if (typeof from === 'string') holdings[counting.limit].add(from, -freed);
+    if (typeof to === 'string') holdings[counting.limit].add(to, taken);
+  }
+}
+
+function amountOf<Value>(counting: Counting<Value>, value: Value | null): number {
+  return value === null ? 0 : (counting.amountOf?.(value) ?? 1);
+}
