@@ -13,6 +13,7 @@ import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import type { KeptJob } from '../storage/ports.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import { LEADER_TIMES } from './limits.ts';
+import { SurplusJobs } from './surplus-jobs.ts';
 
 export interface PurgerDependencies {
   readonly replica: Pick<Replica, 'propose' | 'state'> & { readonly applier: Pick<Applier, 'read' | 'applied'> };
@@ -27,11 +28,19 @@ export interface PurgerOptions {
   readonly batch: number;
 }
 
+/**
+ * The part by which the final jobs may exceed their limit. Finding the surplus may read all of them, so it is done for
+ * many at once.
+ */
+const TOLERANCE = 1 / 20;
+
 /** The state of one period of leadership. Work that began in an earlier period is ignored. */
 interface Tenure {
   /** The number of final jobs in the database, or null if they must be counted. */
   kept: number | null;
   countedAt: number;
+  /** Null: no pass is in progress. */
+  surplus: SurplusJobs | null;
   state: 'waiting' | 'purging';
   wakeAt: number;
   timer: NodeJS.Timeout | null;
@@ -54,7 +63,7 @@ export class Purger {
 
   start(): void {
     if (this.#tenure !== null) return;
-    this.#tenure = { kept: null, countedAt: 0, state: 'waiting', wakeAt: Infinity, timer: null };
+    this.#tenure = { kept: null, countedAt: 0, surplus: null, state: 'waiting', wakeAt: Infinity, timer: null };
     this.#wakeAt(this.#tenure, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs);
   }
 
@@ -77,7 +86,7 @@ export class Purger {
       } else if (event.before !== null && isFinalState(event.before)) count(tenure, -1);
     }
     if (wakeAt === Infinity) return;
-    if (tenure.kept !== null && tenure.kept > this.#options.finalJobs) wakeAt = 0;
+    if (this.#hasTooMany(tenure)) wakeAt = 0;
     this.#wakeAt(tenure, Math.max(wakeAt, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs));
   }
 
@@ -99,6 +108,7 @@ export class Purger {
     try {
       next = await this.#purge(tenure);
     } catch (error) {
+      tenure.surplus = null;
       if (tenure === this.#tenure) this.#parts.logger.warn({ err: error }, 'final jobs were not purged; trying again');
       next = this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs;
     }
@@ -111,18 +121,38 @@ export class Purger {
   /** @returns the time at which there is more to do */
   async #purge(tenure: Tenure): Promise<number> {
     const { replica } = this.#parts;
-    const { finalJobs, batch } = this.#options;
+    const { batch } = this.#options;
     if (this.#parts.clock.reached() - tenure.countedAt >= LEADER_TIMES.recountMs) tenure.kept = null;
     if (tenure.kept === null) {
       tenure.kept = await replica.applier.read((store) => store.countFinal());
       tenure.countedAt = this.#parts.clock.reached();
     }
     const first = await replica.applier.read((store) => store.firstToExpire(batch + 1));
+    const now = this.#parts.clock.reached();
+    const expired = first.filter(({ until }) => until <= now).slice(0, batch);
+    const surplus = await this.#surplus(tenure, expired.length);
     if (tenure !== this.#tenure) return Infinity;
-    const due = toPurge(first, { now: this.#parts.clock.reached(), surplus: tenure.kept - finalJobs }).slice(0, batch);
+    const due = [...expired, ...surplus.filter(({ until }) => until > now)];
     if (due.length > 0) throwIfRefused(await replica.propose(SYSTEM, [await this.#purgeCommand(due)]));
-    const next = due.length === batch ? 0 : (first[due.length]?.until ?? Infinity);
+    const hasMore = tenure.surplus !== null || (surplus.length > 0 && this.#hasTooMany(tenure));
+    const next = hasMore ? 0 : (first[expired.length]?.until ?? Infinity);
     return Math.max(next, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs);
+  }
+
+  #hasTooMany({ kept }: Tenure): boolean {
+    return kept !== null && kept > this.#options.finalJobs * (1 + TOLERANCE);
+  }
+
+  /** The next jobs above the limit. @param expired how many others are purged in the same batch */
+  async #surplus(tenure: Tenure, expired: number): Promise<readonly KeptJob[]> {
+    const { finalJobs, batch } = this.#options;
+    const kept = tenure.kept ?? 0;
+    if (expired === batch) return [];
+    if (this.#hasTooMany(tenure)) tenure.surplus ??= await SurplusJobs.count(this.#parts.replica, kept, finalJobs);
+    const most = Math.min(batch, kept - finalJobs) - expired;
+    const jobs = (await tenure.surplus?.next(most)) ?? [];
+    if (expired + jobs.length < batch) tenure.surplus = null;
+    return jobs;
   }
 
   /** Final jobs are on disk only, so the command says what they had stored. */
@@ -133,14 +163,6 @@ export class Purger {
     const records = await applier.read((store) => Promise.all(due.map(({ id }) => store.get('job', id))));
     return { kind: 'purge', jobs: due.map((job, at) => purgedJob(job, records[at] ?? null)), readAt };
   }
-}
-
-/** @param first the next jobs to purge, in order */
-function toPurge(
-  first: readonly KeptJob[],
-  { now, surplus }: { readonly now: number; readonly surplus: number },
-): readonly KeptJob[] {
-  return first.filter(({ until }, position) => until <= now || position < surplus);
 }
 
 function count(tenure: Tenure, change: 1 | -1): void {

@@ -70,10 +70,12 @@ export interface StateStore {
   jobsAmong(among: JobsAmong, before: string | null): AsyncIterable<Job>;
   /** The IDs of live jobs, in the same order and in batches. The jobs themselves are in memory. */
   liveJobIds(before: string | null): AsyncIterable<readonly JobId[]>;
-  /** Returns the final jobs whose retention time ends first, in that order. */
-  firstToExpire(limit: number): Promise<readonly KeptJob[]>;
+  /** Returns the final jobs whose retention time ends first, in that order, or those that follow `after`. */
+  firstToExpire(limit: number, after?: KeptJob | null): Promise<readonly KeptJob[]>;
   /** Counts final jobs by reading all their index rows in steps, at some hundred thousand per second. */
   countFinal(): Promise<number>;
+  /** Counts the live and final jobs of each project except the default one, at the same speed. */
+  countByProject(): Promise<ReadonlyMap<string, number>>;
   /** Makes everything written so far durable. */
   flush(): Promise<void>;
   /** Returns a consistent view of all records for a snapshot: its applied index, and its bytes in chunks. */

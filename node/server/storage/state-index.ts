@@ -49,6 +49,8 @@ const REVIVED = new Tables().revived;
 
 export const KEPT_UNTIL_ROWS = { gte: KEPT_UNTIL, lt: '#f' } as const;
 
+export const PROJECT_ROWS = { gte: INDEX_PREFIXES.project, lt: '#k' } as const;
+
 export interface IndexRow {
   readonly key: string;
   readonly value: Uint8Array;
@@ -66,10 +68,23 @@ export function indexRowsOf(job: Job): IndexRow[] {
   if (invocation !== undefined) keys.push(prefixOf('invocation', invocation) + id);
   const rows = keys.map((key) => ({ key, value: NOTHING }));
   if (!isFinal(job)) return rows;
-  const until = String(keptUntil(job)).padStart(TIME_DIGITS, '0');
   rows.push({ key: prefixOf('finalState', state) + id, value: NOTHING });
-  rows.push({ key: KEPT_UNTIL + until + id, value: Buffer.from(String(job.index)) });
+  rows.push({ key: keptUntilKey(keptUntil(job), id), value: Buffer.from(String(job.index)) });
   return rows;
+}
+
+function keptUntilKey(until: number, id: JobId): string {
+  return KEPT_UNTIL + String(until).padStart(TIME_DIGITS, '0') + id;
+}
+
+/** Returns the range of the rows of final jobs whose retention ends after that of this one. */
+export function keptAfter({ until, id }: KeptJob): { readonly gte: string; readonly lt: string } {
+  return { ...KEPT_UNTIL_ROWS, gte: `${keptUntilKey(until, id)}\0` };
+}
+
+/** @param key one of `PROJECT_ROWS` */
+export function projectOfRow(key: string): string {
+  return key.slice(INDEX_PREFIXES.project.length, -JOB_ID_LENGTH - 1);
 }
 
 /** Returns the range of index rows of jobs with a property, only with IDs below `before`. */

@@ -28,7 +28,7 @@ import {
 } from './state-database.ts';
 import { digestRows } from './state-digest.ts';
 import { findLiveState, finishSwitch, removeOtherStates } from './state-folder.ts';
-import { ensureIndex, KEPT_UNTIL_ROWS, keptJobOf } from './state-index.ts';
+import { ensureIndex, KEPT_UNTIL_ROWS, keptJobOf, keptAfter, PROJECT_ROWS, projectOfRow } from './state-index.ts';
 import { ALL_RECORDS, APPLIED_KEY, databaseKey, FINAL_JOB_PREFIX, LIVE_RECORDS, recordOf } from './state-keys.ts';
 
 /** Records encoded at a time, limited so that the event loop is not blocked for long. */
@@ -234,10 +234,11 @@ function createStateStore(
       await settled();
       yield* liveJobIds(database, before);
     },
-    async firstToExpire(limit) {
+    async firstToExpire(limit, after = null) {
       await settled();
       const rows: KeptJob[] = [];
-      for await (const row of readRows(database, { ...KEPT_UNTIL_ROWS, step: FIRST_STEP })) {
+      const range = after === null ? KEPT_UNTIL_ROWS : keptAfter(after);
+      for await (const row of readRows(database, { ...range, step: FIRST_STEP })) {
         if (rows.push(keptJobOf(row)) >= limit) break;
       }
       return rows;
@@ -245,6 +246,15 @@ function createStateStore(
     async countFinal() {
       await settled();
       return await countRows(database, KEPT_UNTIL_ROWS);
+    },
+    async countByProject() {
+      await settled();
+      const counts = new Map<string, number>();
+      for await (const rows of readParts(database, PROJECT_ROWS)) {
+        for (const project of rows.map(([key]) => projectOfRow(key)))
+          counts.set(project, (counts.get(project) ?? 0) + 1);
+      }
+      return counts;
     },
     async flush() {
       await settled();

@@ -11,6 +11,7 @@ import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { type FinalJob, isFinal, type Job } from '../../../src/jobs/job.ts';
+import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { keptUntil } from '../../../src/jobs/retention.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
 import type { StateRecord, StateTable } from '../../../src/state/tables/tables.ts';
@@ -106,15 +107,26 @@ export class SimStateStore implements StateStore {
     for await (const job of this.jobs(before)) if (!isFinal(job)) yield [job.id];
   }
 
-  async firstToExpire(limit: number): Promise<readonly KeptJob[]> {
+  async firstToExpire(limit: number, after: KeptJob | null = null): Promise<readonly KeptJob[]> {
     await this.#settled();
     const kept = this.#finalJobs().map((job) => ({ id: job.id, index: job.index, until: keptUntil(job) }));
-    return kept.toSorted((a, b) => a.until - b.until || (a.id < b.id ? -1 : 1)).slice(0, limit);
+    const compare = (a: KeptJob, b: KeptJob): number => a.until - b.until || Number(a.id > b.id) - Number(a.id < b.id);
+    return kept
+      .filter((job) => after === null || compare(job, after) > 0)
+      .toSorted(compare)
+      .slice(0, limit);
   }
 
   async countFinal(): Promise<number> {
     await this.#settled();
     return this.#finalJobs().length;
+  }
+
+  async countByProject(): Promise<ReadonlyMap<string, number>> {
+    const counts = new Map<string, number>();
+    for await (const { plan } of this.jobs(null)) counts.set(plan.project, (counts.get(plan.project) ?? 0) + 1);
+    counts.delete(DEFAULT_NAME);
+    return counts;
   }
 
   #finalJobs(): FinalJob[] {

@@ -70,13 +70,7 @@ export class AuditLog {
     const ends = this.#ends;
     const position = ofEachChain((chain) => Math.min(cursor?.[chain] ?? Infinity, ends[chain].number + 1));
     const items: AuditEntryView[] = [];
-    const older = merge('newestFirst', (chain) =>
-      this.#read(
-        chain,
-        { after: ends[chain].number - AUDIT_LIMITS[chain], through: position[chain] - 1 },
-        'newestFirst',
-      ),
-    );
+    const older = merge('newestFirst', (chain) => this.#before(chain, position[chain], filter));
     let scanned = 0;
     for await (const entry of older) {
       position[entry.chain] = entry.number;
@@ -142,6 +136,19 @@ export class AuditLog {
     return this.#replica.state.cluster?.audit ?? NO_AUDIT;
   }
 
+  /**
+   * Newest first. The reserve has gaps, which a client that verifies the chains would report. So only searches find it.
+   */
+  async *#before(chain: AuditChain, number: number, filter: AuditFilter): AsyncGenerator<AuditEntry, void> {
+    const after = this.#ends[chain].number - AUDIT_LIMITS[chain];
+    yield* this.#read(chain, { after, through: number - 1 }, 'newestFirst');
+    if (after <= 0 || !isSearch(filter)) return;
+    const reserved = this.#replica.state.auditReserve.in(chain).map((entry) => entry.number);
+    const numbers = reserved.filter((one) => one <= after && one < number).toReversed();
+    for (let at = 0; at < numbers.length; at += LAST_STEP)
+      yield* this.#entries(chain, numbers.slice(at, at + LAST_STEP));
+  }
+
   #between(position: AuditPosition, ends: AuditEnds): AsyncGenerator<AuditEntry, void> {
     const known = { ...position };
     return merge('oldestFirst', (chain) => {
@@ -160,13 +167,23 @@ export class AuditLog {
     const numberAt = (at: number): number => (order === 'oldestFirst' ? first + at : through - at);
     for (let done = 0, step = FIRST_STEP; done < count; done += step, step = Math.min(step * 2, LAST_STEP)) {
       const begin = done;
-      const keys = Array.from({ length: Math.min(step, count - done) }, (_, i) => auditKey(chain, numberAt(begin + i)));
-      const records = await this.#replica.applier.read((store) => store.auditEntries(keys));
-      for (const [i, record] of records.entries()) {
-        if (record !== null) yield toEntry(record, { chain, number: numberAt(begin + i) });
-      }
+      const numbers = Array.from({ length: Math.min(step, count - done) }, (_, i) => numberAt(begin + i));
+      yield* this.#entries(chain, numbers);
     }
   }
+
+  async *#entries(chain: AuditChain, numbers: readonly number[]): AsyncGenerator<AuditEntry, void> {
+    const keys = numbers.map((number) => auditKey(chain, number));
+    const records = await this.#replica.applier.read((store) => store.auditEntries(keys));
+    for (const [i, number] of numbers.entries()) {
+      const record = records[i] ?? null;
+      if (record !== null) yield toEntry(record, { chain, number });
+    }
+  }
+}
+
+function isSearch({ principal, action, kind, object, project, outcome }: AuditFilter): boolean {
+  return [principal, action, kind, object, project, outcome].some((given) => given !== undefined);
 }
 
 /** The entries of all chains in the order in which they were written, or in reverse. */

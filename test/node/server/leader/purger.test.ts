@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Purger } from '../../../../node/server/leader/purger.ts';
-import type { StateStore } from '../../../../node/server/storage/ports.ts';
+import type { KeptJob, StateStore } from '../../../../node/server/storage/ports.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { keptUntil } from '../../../../src/jobs/retention.ts';
@@ -40,10 +40,14 @@ function setUp(options: { finalJobs?: number; batch?: number } = {}) {
   const commands: Command[] = [];
   let refusals = 0;
   const store = {
-    async firstToExpire(limit: number) {
+    async firstToExpire(limit: number, after: KeptJob | null = null) {
       const kept = [...jobs.values()].map((job) => ({ id: job.id, index: job.index, until: keptUntil(job) }));
-      return kept.toSorted((a, b) => a.until - b.until).slice(0, limit);
+      return kept
+        .filter(({ until }) => until > (after?.until ?? 0))
+        .toSorted((a, b) => a.until - b.until)
+        .slice(0, limit);
     },
+    countByProject: async () => new Map(),
     countFinal: async () => jobs.size,
     get: async (_: string, id: JobId) => jobs.get(id) ?? null,
   } as unknown as StateStore;
