@@ -1,5 +1,6 @@
 import type { JWTPayload } from 'jose';
 import type { Identity } from '../../../src/access/auth.ts';
+import { valuesByKey } from '../../../src/base/by-key.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -40,7 +41,7 @@ export class JobIdentities {
   get keys(): { keys: Record<string, string>[] } {
     const { signingKeys } = this.#parts.replica.state;
     const shared = { use: 'sig', alg: ALGORITHM };
-    return { keys: Array.from(signingKeys.values(), (key) => ({ ...publicJwk(key), kid: key.id, ...shared })) };
+    return { keys: valuesByKey(signingKeys).map((key) => ({ ...publicJwk(key), kid: key.id, ...shared })) };
   }
 
   /** @throws Rejection `notFound` */

@@ -1,3 +1,4 @@
+import { compareNames } from '../../../src/content/cas/directory.ts';
 import { durationOf } from '../../../src/testing/statistics.ts';
 import type { BranchHistory, Subject } from './branch-history.ts';
 import type { RunSample } from './segment.ts';
@@ -48,10 +49,15 @@ export function resultsOfTest(history: BranchHistory, wanted: string): readonly 
 
 /** A case hides the whole test of the same name. */
 function findSubjects(history: BranchHistory, wanted: string): readonly Subject[] {
-  const similar = history.subjects().filter(({ name }) => name.includes(wanted));
+  const similar = subjectsByName(history).filter(({ name }) => name.includes(wanted));
   const exact = similar.filter(({ name }) => name === wanted);
   const found = exact.length > 0 ? exact : similar;
   return found.some(isCase) ? found.filter(isCase) : found;
+}
+
+/** The order of the history itself depends on how its segments were merged. */
+function subjectsByName(history: BranchHistory): readonly Subject[] {
+  return history.subjects().toSorted((a, b) => compareNames(a.name, b.name) || compareNames(a.key, b.key));
 }
 
 function isCase({ suite }: Subject): boolean {
@@ -59,7 +65,7 @@ function isCase({ suite }: Subject): boolean {
 }
 
 function summariesOf(history: BranchHistory, accepts: (samples: readonly RunSample[]) => boolean): readonly Summary[] {
-  const cases = history.subjects().filter(isCase);
+  const cases = subjectsByName(history).filter(isCase);
   return cases.flatMap(({ key, name }) => {
     const samples = history.samples(key);
     return accepts(samples) ? [summarize(name, samples)] : [];

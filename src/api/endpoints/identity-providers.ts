@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { valuesByKey } from '../../base/by-key.ts';
 import { Rejection } from '../../base/errors.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { nameParams, pageOf, readQuery } from '../fields/fields.ts';
@@ -12,11 +13,11 @@ export const listIdentityProviders = endpoint({
   method: 'GET',
   path: '/v1/identity-providers',
   scope: 'admin',
-  summary: 'List the identity providers whose tokens the cluster accepts, with their rules',
+  summary: 'List the identity providers whose tokens the cluster accepts, with their rules, by name',
   query: readQuery,
   responses: { 200: { description: 'The identity providers.', schema: pageOf(identityProviderView) } },
   answer: ({ identityProviders }) => ({
-    items: [...identityProviders.values()].map(toIdentityProviderView),
+    items: valuesByKey(identityProviders).map(toIdentityProviderView),
     nextCursor: null,
   }),
 });

@@ -1,3 +1,4 @@
+import { valuesByKey } from '../../base/by-key.ts';
 import { Rejection } from '../../base/errors.ts';
 import type { NodeId } from '../../base/ids.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
@@ -11,11 +12,11 @@ export const listRunners = endpoint({
   method: 'GET',
   path: '/v1/runners',
   scope: 'runners:read',
-  summary: 'List the runners with their free resources',
+  summary: 'List the runners with their free resources, by id',
   query: readQuery,
   responses: { 200: { description: 'All runners.', schema: pageOf(runnerView) } },
   answer: (state, _input, { loadOf }) => ({
-    items: [...state.runners.values()].map((one) => toRunnerView(state, one, loadOf(one.id))),
+    items: valuesByKey(state.runners).map((one) => toRunnerView(state, one, loadOf(one.id))),
     nextCursor: null,
   }),
 });

@@ -53,7 +53,7 @@ export function toRunnerView(state: ClusterState, runner: RunnerRecord, load: Ru
     ...(runner.paused && { paused: { since: toTime(runner.paused.since), reason: runner.paused.reason } }),
     ...(runner.stopped && { stopped: { since: toTime(runner.stopped.since) } }),
     ...(runner.hosted && { hosted: toHostedView(runner.hosted) }),
-    running: [...jobsOnRunner(state, runner.id)],
+    running: [...jobsOnRunner(state, runner.id)].toSorted(),
     load,
   };
 }

@@ -5,6 +5,7 @@ import {
 } from '../../../../src/api/endpoints/identity-tokens.ts';
 import { listLogins } from '../../../../src/api/endpoints/identity-providers.ts';
 import type { AnswerBody } from '../../../../src/api/endpoints/endpoint.ts';
+import { valuesByKey } from '../../../../src/base/by-key.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
@@ -21,7 +22,7 @@ export function identityTokenRoutes(core: Core): readonly Route[] {
 }
 
 function loginsOf({ identityProviders }: ClusterState): AnswerBody<(typeof listLogins)['responses']> {
-  const items = [...identityProviders.values()].flatMap(({ name, issuer, login }) =>
+  const items = valuesByKey(identityProviders).flatMap(({ name, issuer, login }) =>
     login === undefined ? [] : [{ name, issuer, ...login }],
   );
   return { items, nextCursor: null };

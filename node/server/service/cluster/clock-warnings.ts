@@ -1,4 +1,5 @@
 import type { WarningView } from '../../../../src/api/views/views.ts';
+import { byKey } from '../../../../src/base/by-key.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { SET_BACK_FROM_MS } from '../../../../src/state/commands/set-clock.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
@@ -17,7 +18,7 @@ export function clockWarnings(clocks: ReadonlyMap<NodeId, Timestamp>, logged: Ti
   const usual = inOrder[(inOrder.length - 1) >> 1];
   if (usual === undefined) return [];
   const warnings: WarningView[] = [];
-  for (const [member, shown] of clocks) {
+  for (const [member, shown] of [...clocks].toSorted(byKey)) {
     const difference = shown - usual;
     if (Math.abs(difference) < WRONG_FROM_MS) continue;
     const detail = `the clock of ${member} is ${describe(difference)} those of other members: synchronise the clocks, for example with NTP`;

@@ -1,4 +1,5 @@
 import type { AdviceView, ClusterView, MemberView, NodeWarningView } from '../../../../src/api/views/views.ts';
+import { valuesByKey } from '../../../../src/base/by-key.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { isAllHeldByParents } from '../../../../src/scheduling/parents.ts';
 import { LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
@@ -100,7 +101,7 @@ function nodeWarningsOf({ self, warnings, positions }: ClusterSources): NodeWarn
 /** None for a cluster of one member, such as that of a developer: its log already has a warning. */
 function rootJobsAdvice({ self, rootJobs, positions }: ClusterSources): AdviceView[] {
   const others = [...positions].flatMap(([id, position]) => (position.rootJobs ? [id] : []));
-  const members = [...(rootJobs ? [self] : []), ...others];
+  const members = [...(rootJobs ? [self] : []), ...others].toSorted();
   const [first] = members;
   if (first === undefined || positions.size === 0) return [];
   const detail = `jobs run as root on ${members.join(', ')} and can read all data there, also the admin token: start ${members.length === 1 ? 'it' : 'them'} with --job-user USER, or with --job-user root if that is intended`;
@@ -137,7 +138,7 @@ export function pictureOf({
     stateDifference: report?.stateDifference ?? null,
     isHeldByParents: () => isAllHeldByParents(state),
     pausedRunners: () =>
-      [...state.runners.values()].flatMap(({ id, state: mode, paused }) =>
+      valuesByKey(state.runners).flatMap(({ id, state: mode, paused }) =>
         paused === undefined || mode === 'lost' ? [] : [{ id, reason: paused.reason }],
       ),
   };
