@@ -19,7 +19,7 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   notSupported: { meaning: 'The feature is not supported.', remedy: null },
   tooLarge: { meaning: 'The request exceeds the limit that `limit` names.', remedy: null },
   unauthenticated: {
-    meaning: 'The request has no token, or an unknown one.',
+    meaning: 'The request has no token, or one that is unknown or was revoked.',
     remedy: 'set --token or QUORATE_TOKEN, or log in: quorate login; `quorate up --bootstrap` printed the first token',
   },
   identityRefused: {

@@ -5,7 +5,7 @@ import type { Identity } from '../../../src/access/auth.ts';
 /** The context of a call for its handler, in services that need no token. */
 export interface PublicCall {
   readonly metadata: Metadata;
-  /** Aborted when the client has disconnected or the deadline has passed. */
+  /** Aborted when the client has disconnected, its token has ended or the deadline has passed. */
   readonly signal: AbortSignal;
 }
 

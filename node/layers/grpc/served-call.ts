@@ -18,11 +18,14 @@ export class ServedCall implements PublicCall {
     this.metadata = call.metadata;
     this.#state = call.cancelled ? 'left' : 'served';
     // grpc-js emits this event at the end of every call, even an answered one.
-    call.on('cancelled', () => {
-      if (this.#state !== 'served') return;
-      this.#state = 'left';
-      this.#leaving?.abort();
-    });
+    call.on('cancelled', () => this.abort());
+  }
+
+  /** Stops the handler, because no further answer will reach the client. */
+  abort(): void {
+    if (this.#state !== 'served') return;
+    this.#state = 'left';
+    this.#leaving?.abort();
   }
 
   get signal(): AbortSignal {

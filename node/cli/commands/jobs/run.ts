@@ -105,7 +105,8 @@ class ForegroundJob {
         if (stdout.closed) onClosed();
       }
     } catch (error) {
-      if (this.#detach.signal.aborted || !(error instanceof ApiError)) throw error;
+      // Without a valid token, the job cannot be awaited either.
+      if (this.#detach.signal.aborted || !(error instanceof ApiError) || error.status === 401) throw error;
       await reportError(stderr, error, { format: this.#context.format, command: 'run' });
     } finally {
       stopChecking();

@@ -39,7 +39,10 @@ export async function sendAnswer(response: ServerResponse, answer: Answer, conte
       return;
     case 'stream':
       writeHead(response, answer.status, context.index, answer.headers);
-      if (response.req.method === 'HEAD') return await discardBody(response, answer.pieces);
+      if (response.req.method === 'HEAD') {
+        response.end();
+        return await discardAnswer(answer);
+      }
       response.flushHeaders();
       return await sendPieces(response, answer, context);
     default:
@@ -90,15 +93,15 @@ async function sendPieces(
 }
 
 /**
- * Ends the answer to HEAD. The iteration is started and then closed, because a generator that never started would not
- * release its resources.
+ * Drops the body of an answer. The iteration is started and then closed, because a generator that never started would
+ * not release its resources.
  */
-async function discardBody(response: ServerResponse, pieces: AsyncIterable<unknown>): Promise<void> {
-  response.end();
+export async function discardAnswer(answer: Answer): Promise<void> {
+  if (answer.kind !== 'stream') return;
   try {
-    for await (const _ of pieces) break;
+    for await (const _ of answer.pieces) break;
   } catch {
-    // The answer is complete. Pieces that follow a log or events end with an error once the response has closed.
+    // Pieces that follow a log or events end with an error once the response has closed.
   }
 }
 

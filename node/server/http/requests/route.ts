@@ -10,9 +10,7 @@ export interface RouteInput<Params, Query, Body> extends EndpointInput<Params, Q
   readonly requestId: string;
   /** The request's bytes, for routes that read their body themselves. */
   readonly raw: IncomingMessage;
-  /** Checks the token of the request again, for connections that stay open. @throws Rejection when it is refused now */
-  reauthorize(): Promise<unknown>;
-  /** Aborted when the client is gone or this server stops. */
+  /** Aborted when the client is gone, its token has ended or this server stops. Its reason is the error to report. */
   signal(): AbortSignal;
 }
 
@@ -47,6 +45,8 @@ export interface RouteProtocol {
    * headers have a valid token. Other requests count as those without a token.
    */
   isHostedRunner?(headers: IncomingHttpHeaders): boolean;
+  /** For routes whose handlers find the tokens: checks them again while a request is open. @throws Rejection */
+  checkTokens?(headers: IncomingHttpHeaders): Promise<void>;
   /** The token in the Authorization header; null when there is none. @throws Rejection `unauthenticated` */
   tokenOf(authorization: string | undefined): string | null;
   /** @param problem what a client of the job API gets for the error */

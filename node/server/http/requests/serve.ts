@@ -10,12 +10,13 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { plainAddress } from '../../../platform/net/plain-address.ts';
+import { watchAccess } from '../../identity/watch-access.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { InProject } from '../../service/access/project-access.ts';
 import type { Core } from '../../service/core.ts';
-import { tokenOfWebSocket } from './web-socket.ts';
+import { isUpgrade, tokenOfWebSocket } from './web-socket.ts';
 import { Admission } from './admission.ts';
-import { sendAnswer, sendText } from './answer.ts';
+import { discardAnswer, sendAnswer, sendText } from './answer.ts';
 import { bearerOf } from './bearer.ts';
 import { checkMediaType, hasBody, readText } from './body.ts';
 import type { Guard } from './guard.ts';
@@ -57,7 +58,10 @@ export interface ServeDependencies {
 /** After a refusal the rest of the body is discarded for this long, so that the client can read the answer. */
 const LINGER_MS = 5_000;
 
-/** Serves every request in the same steps: guard, token, input, handler, answer. */
+/** How long the handler of a request whose token has ended may take to report that in its own way. */
+export const DENIED_GRACE_MS = 2_000;
+
+/** Serves every request in the same steps: guard, token, input, handler, answer. It ends when its token does. */
 export class Serving {
   readonly #dependencies: ServeDependencies;
   readonly #open = new Set<AbortController>();
@@ -85,9 +89,22 @@ export class Serving {
     const { group, leave } = this.#admission.enter(route, raw.headers);
     const abort = new LazyAbort(this.#open);
     let principal: Principal | null = null;
+    const noteRefusal = (error: unknown): void => {
+      const refused = refusedRequest(error, route, { raw, params: exchange.params, principal });
+      if (refused !== null) this.#dependencies.core.accessNotes.refused(refused);
+    };
+    const stopWatching = watchAccess(
+      () => this.#authorizeAgain(route, raw),
+      (denial) => {
+        noteRefusal(denial);
+        abort.end(denial);
+        setTimeout(() => this.#cutOff(denial, route, exchange), DENIED_GRACE_MS).unref();
+      },
+    );
     response.once('close', () => {
       leave();
-      abort.end();
+      stopWatching();
+      abort.end(CLIENT_GONE);
       if (!raw.complete) linger(raw);
       const seconds = (performance.now() - startedAt) / 1000;
       this.#dependencies.metrics.answered(route.method, route.path, response.statusCode, seconds);
@@ -101,19 +118,14 @@ export class Serving {
       if (route.scope !== 'public') this.#dependencies.core.rates.count(identity);
       await this.#checkOwn(route, identity, exchange.params);
       await this.#checkProject(route, identity, exchange.params);
-      const input = {
-        ...(await inputOf(route, exchange, identity, abort)),
-        reauthorize: async () => expectScope(route, await this.#authenticate(route, raw)),
-      };
-      const answer = await route.handle(input);
-      if (response.destroyed) return;
+      const answer = await route.handle(await inputOf(route, exchange, identity, abort));
+      if (isOver(response)) return await discardAnswer(answer);
       await sendAnswer(response, answer, {
         index: this.#dependencies.core.appliedIndex(),
         onLateError: (error) => this.#logError(error, route, exchange.requestId),
       });
     } catch (error) {
-      const refused = refusedRequest(error, route, { raw, params: exchange.params, principal });
-      if (refused !== null) this.#dependencies.core.accessNotes.refused(refused);
+      if (error !== abort.reason) noteRefusal(error);
       this.refuse(error, route, exchange);
     }
   }
@@ -121,7 +133,7 @@ export class Serving {
   /** Answers with a problem, or what the route's protocol has instead, also for paths that are not in the table. */
   refuse(error: unknown, route: RefusedRoute, exchange: Exchange): void {
     const { response, requestId } = exchange;
-    if (response.destroyed) return;
+    if (isOver(response)) return;
     this.#logError(error, route, requestId);
     if (response.headersSent) {
       response.destroy();
@@ -150,6 +162,19 @@ export class Serving {
     } catch (forbidden) {
       this.refuse(forbidden, { protocol }, exchange);
     }
+  }
+
+  async #authorizeAgain(route: Route, raw: IncomingMessage): Promise<void> {
+    await route.protocol?.checkTokens?.(raw.headers);
+    expectScope(route, await this.#authenticate(route, raw));
+  }
+
+  /** Ends a request whose handler ignores the signal, as transfers do, or whose client does not read. */
+  #cutOff(denial: Rejection, route: Route, exchange: Exchange): void {
+    const { raw, response } = exchange;
+    if (response.writableFinished) return;
+    if (response.headersSent || isUpgrade(raw)) response.destroy();
+    else this.refuse(denial, route, exchange);
   }
 
   async #authenticate(route: Route, raw: IncomingMessage): Promise<Identity> {
@@ -190,6 +215,10 @@ export class Serving {
     if (isInternal({ status })) this.#dependencies.logger.error({ ...fields, err: error }, 'request failed');
     else this.#dependencies.logger.debug(fields, 'request refused');
   }
+}
+
+function isOver({ destroyed, writableEnded }: ServerResponse): boolean {
+  return destroyed || writableEnded;
 }
 
 /** @throws Rejection `forbidden` */
@@ -247,11 +276,11 @@ async function inputOf(
   exchange: Exchange,
   identity: Identity,
   abort: LazyAbort,
-): Promise<Omit<RouteInput<unknown, unknown, unknown>, 'reauthorize'>> {
+): Promise<RouteInput<unknown, unknown, unknown>> {
   const { raw } = exchange;
   return {
     params: route.params === undefined ? undefined : checkInput(route.params, exchange.params),
-    query: checkQuery(route, exchange),
+    query: checkQuery(route, exchange, identity),
     body: await bodyOf(route, raw, identity),
     identity,
     headers: raw.headers,
@@ -261,9 +290,9 @@ async function inputOf(
   };
 }
 
-function checkQuery(route: Route, { raw, query }: Exchange): unknown {
+function checkQuery(route: Route, { raw, query }: Exchange, identity: Identity): unknown {
   expectUtf8Query(raw.url ?? '');
-  if (route.query !== undefined) return checkInput(route.query, query);
+  if (route.query !== undefined) return checkInput(route.query, fillProjectField(route.query, query, identity));
   const [unknownField] = Object.keys(query as object);
   if (unknownField === undefined) return undefined;
   throw new Rejection('unknownField', `there is no parameter ${unknownField}`, { field: unknownField });
@@ -301,26 +330,31 @@ async function expectEmptyBody(raw: IncomingMessage): Promise<void> {
 class LazyAbort {
   readonly #open: Set<AbortController>;
   #controller: AbortController | null = null;
-  #ended = false;
+  #reason: Rejection | null = null;
 
   constructor(open: Set<AbortController>) {
     this.#open = open;
   }
 
+  /** Null: the request has not ended. */
+  get reason(): Rejection | null {
+    return this.#reason;
+  }
+
   signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();
-      if (this.#ended) this.#controller.abort(CLIENT_GONE);
+      if (this.#reason !== null) this.#controller.abort(this.#reason);
       else this.#open.add(this.#controller);
     }
     return this.#controller.signal;
   }
 
-  end(): void {
-    this.#ended = true;
+  end(reason: Rejection): void {
+    this.#reason ??= reason;
     if (this.#controller === null) return;
     this.#open.delete(this.#controller);
-    this.#controller.abort(CLIENT_GONE);
+    this.#controller.abort(reason);
   }
 }
 

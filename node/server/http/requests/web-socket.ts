@@ -30,6 +30,11 @@ export function routeWebSockets(server: Server, route: RequestListener): void {
   });
 }
 
+/** Whether the connection was taken from the HTTP server, so that it may carry a WebSocket by now. */
+export function isUpgrade(request: IncomingMessage): boolean {
+  return upgrades.has(request);
+}
+
 /** The token that a web page puts among the subprotocols; null when there is none. */
 export function tokenOfWebSocket(request: IncomingMessage): string | null {
   if (!upgrades.has(request)) return null;

@@ -1,4 +1,5 @@
 import type { WebSocket } from 'ws';
+import { isDenial } from '../../../../src/access/audit/denial.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { execInJob } from '../../../../src/api/endpoints/exec.ts';
 import {
@@ -37,35 +38,32 @@ const NORMAL = 1000;
 
 export function execRoutes(core: Core): readonly Route[] {
   return [
-    handle(execInJob, async ({ raw, identity, params, requestId, signal, reauthorize }) => {
+    handle(execInJob, async ({ raw, identity, params, requestId, signal }) => {
       const socket = await acceptWebSocket(raw, { protocol: EXEC_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX });
       const stopPings = closeWhenSilent(socket, { pingMs: EXEC_ALIVE_MS, silentMs: LIMITS.execSilentMs });
-      const refused = new AbortController();
-      const alive = setInterval(() => {
-        void answer(socket, { type: 'alive' });
-        reauthorize().catch((error: unknown) => error instanceof Rejection && refused.abort(error));
-      }, EXEC_ALIVE_MS);
+      const ended = signal();
+      const alive = setInterval(() => void answer(socket, { type: 'alive' }), EXEC_ALIVE_MS);
       // The library closes the connection with a code for the error, as 1009 for a message that is too large.
       socket.on('error', () => setTimeout(() => socket.terminate(), CLOSE_MS).unref());
       const messages = messagesOf(socket);
       try {
         const { command, terminal, role, window } = await readStart(messages);
-        const ended = AbortSignal.any([signal(), refused.signal]);
         const channel = await core.exec.open(identity, params.id, { command, terminal, role }, ended);
         await connect(socket, messages, channel, { window, signal: ended });
-        refused.signal.throwIfAborted();
+        if (isDenial(ended.reason)) throw ended.reason;
       } catch (error) {
+        const denial = isDenial(ended.reason) ? ended.reason : null;
         const { principal } = identity;
-        const refusal = refusedRequest(error, execInJob, { raw, params, principal });
+        const refusal = denial === null ? refusedRequest(error, execInJob, { raw, params, principal }) : null;
         if (refusal !== null) core.accessNotes.refused(refusal);
-        const { type: _, title: __, ...problem } = problemOf(refused.signal.reason ?? error, requestId);
+        const { type: _, title: __, ...problem } = problemOf(denial ?? error, requestId);
         await answer(socket, { type: 'error', ...problem });
       } finally {
         clearInterval(alive);
         stopPings();
         void messages.return();
         // The client may be slow or stopped.
-        await untilReceived(socket, AbortSignal.any([signal(), AbortSignal.timeout(LIMITS.execSilentMs)]));
+        await untilReceived(socket, AbortSignal.any([ended, AbortSignal.timeout(LIMITS.execSilentMs)]));
         socket.close(NORMAL);
         setTimeout(() => socket.terminate(), CLOSE_MS).unref();
       }

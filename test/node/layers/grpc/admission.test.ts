@@ -1,0 +1,90 @@
+import { once } from 'node:events';
+import { status } from '@grpc/grpc-js';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { ByteStream } from '../../../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
+import { createCallGuard } from '../../../../node/layers/grpc/guard.ts';
+import { startGrpcServer } from '../../../../node/layers/grpc/server.ts';
+import { registration } from '../../../../node/layers/grpc/service-registration.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { codeOf, GrpcClient } from '../../../support/grpc-client.ts';
+import { tokenIdentity } from '../../../support/roles.ts';
+
+const FOREVER = new Promise<never>(() => {});
+
+/** A server whose methods never end by themselves. */
+async function setUp() {
+  const entered = Promise.withResolvers<AbortSignal>();
+  const authenticate = vi.fn(async () => tokenIdentity('admin'));
+  const service = registration({
+    service: ByteStream,
+    scopes: { read: 'blobs:read', write: 'blobs:write', queryWriteStatus: 'blobs:write' },
+    handlers: {
+      async *read(_request, { signal }) {
+        entered.resolve(signal);
+        for (;;) yield { data: new Uint8Array(64 * 1024) };
+      },
+      async write(requests, { signal }) {
+        entered.resolve(signal);
+        await Array.fromAsync(requests);
+        return {};
+      },
+      async queryWriteStatus({ resourceName }, { signal }) {
+        entered.resolve(signal);
+        return resourceName === 'short' ? {} : await FOREVER;
+      },
+    },
+  });
+  const guard = createCallGuard([service], { authenticate, noteRefusal() {} });
+  const server = await startGrpcServer(
+    { registrations: [service], guard, logger: { info() {}, warn() {} } },
+    { listen: { host: '127.0.0.1', port: 0 }, tls: null },
+  );
+  const client = new GrpcClient(`127.0.0.1:${server.port}`, 'leaver');
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(async () => {
+    vi.useRealTimers();
+    client.close();
+    await server.close();
+  });
+  async function revoke(): Promise<void> {
+    const signal = await entered.promise;
+    await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs);
+    expect(signal.aborted).toBe(false);
+    authenticate.mockRejectedValue(new Rejection('unauthenticated', 'the token is not known'));
+    await Promise.all([once(signal, 'abort'), vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs)]);
+  }
+  return { calls: client.service(ByteStream), revoke, authenticate };
+}
+
+it('a download ends with its token, and its handler even while the client does not read', async () => {
+  const { calls, revoke } = await setUp();
+  const messages = calls.read({});
+  await revoke();
+  expect(await codeOf(Array.fromAsync(messages))).toBe(status.UNAUTHENTICATED);
+});
+
+it('an upload ends with its token', async () => {
+  const { calls, revoke } = await setUp();
+  async function* requests() {
+    yield { data: new Uint8Array(1) };
+    await FOREVER;
+  }
+  const code = codeOf(calls.write(requests()));
+  await revoke();
+  expect(await code).toBe(status.UNAUTHENTICATED);
+});
+
+it('a call that waits for its answer ends with its token', async () => {
+  const { calls, revoke } = await setUp();
+  const code = codeOf(calls.queryWriteStatus({}));
+  await revoke();
+  expect(await code).toBe(status.UNAUTHENTICATED);
+});
+
+it('the token of an answered call is not checked again', async () => {
+  const { calls, authenticate } = await setUp();
+  await calls.queryWriteStatus({ resourceName: 'short' });
+  await vi.advanceTimersByTimeAsync(3 * LIMITS.tokenCheckMs);
+  expect(authenticate).toHaveBeenCalledOnce();
+});

@@ -1,0 +1,109 @@
+import { once } from 'node:events';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { handle } from '../../../../../node/server/http/requests/route.ts';
+import { DENIED_GRACE_MS } from '../../../../../node/server/http/requests/serve.ts';
+import { endpoint } from '../../../../../src/api/endpoints/endpoint.ts';
+import { Fault, Rejection } from '../../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
+import { linesOf, readReply, responseTo, serve } from '../serving.ts';
+
+const HEADERS = { authorization: 'Bearer leaver' };
+
+/** A server with routes that never end and ignore their signal, and a clock that the test advances. */
+async function setUp() {
+  const entered = Promise.withResolvers<AbortSignal>();
+  const forever = new Promise<never>(() => {});
+  const about = { scope: 'jobs:read', summary: 'Never end', responses: {} } as const;
+  const body = { kind: 'stream', types: null, content: null } as const;
+  async function* pieces(): AsyncGenerator<string, void> {
+    yield 'first\n';
+    await forever;
+  }
+  const layerRoutes = [
+    handle(endpoint({ method: 'GET', path: '/download', ...about }), async () => {
+      return { kind: 'stream', status: 200, headers: {}, pieces: pieces() };
+    }),
+    handle(endpoint({ method: 'PUT', path: '/upload', body, ...about }), async ({ signal }) => {
+      entered.resolve(signal());
+      return await forever;
+    }),
+  ];
+  const served = await serve(undefined, { layerRoutes });
+  const { core } = served;
+  core.addToken('leaver', ['admin']);
+  const refused = vi.spyOn(core.accessNotes, 'refused');
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  async function revoke(waitMs = 0): Promise<void> {
+    core.tokensByText.delete('leaver');
+    await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs + waitMs);
+  }
+  async function startUpload() {
+    const call = served.open('PUT', '/upload', HEADERS);
+    onTestFinished(() => void call.destroy());
+    const answer = responseTo(call);
+    call.write('a part');
+    return { answer, signal: await entered.promise };
+  }
+  return { ...served, revoke, refused, startUpload };
+}
+
+describe('a request whose token ends', () => {
+  it('gets an error event in a stream of events, and one entry in the audit log', async () => {
+    const { open, core, revoke, refused } = await setUp();
+    vi.spyOn(core.events, 'follow').mockImplementation(async function* (_after, _filter, signal) {
+      yield [];
+      await once(signal, 'abort');
+    });
+    const response = await responseTo(open('GET', '/v1/events', HEADERS).end());
+    await revoke();
+    expect((await readReply(response)).text).toMatch(/^event: error\ndata: .*"code":"unauthenticated".*\n\n$/);
+    expect(refused.mock.calls).toMatchObject([[{ action: 'followEvents', principal: { id: 'token:leaver' } }]]);
+  });
+
+  it('gets the answers that are decided and then an error in a batch', async () => {
+    const { open, revoke } = await setUp();
+    const call = open('POST', '/v1/jobs/batch', { ...HEADERS, 'content-type': 'application/x-ndjson' });
+    onTestFinished(() => void call.destroy());
+    call.write('{"command":["true"]}\n');
+    const lines = linesOf(await responseTo(call));
+    expect((await lines.next()).value).toContain('"id"');
+    await revoke();
+    expect(await Array.fromAsync(lines)).toEqual([expect.stringContaining('"code":"unauthenticated"')]);
+  });
+
+  it('is refused although its handler does not answer', async () => {
+    const { startUpload, revoke } = await setUp();
+    const { answer, signal } = await startUpload();
+    await revoke(DENIED_GRACE_MS);
+    expect(signal.reason).toMatchObject({ code: 'unauthenticated' });
+    expect((await readReply(await answer)).problem()).toMatchObject({ status: 401, code: 'unauthenticated' });
+  });
+
+  it('is cut off if its answer has begun, so that it does not look complete', async () => {
+    const { open, revoke } = await setUp();
+    const response = await responseTo(open('GET', '/download', HEADERS).end());
+    const read = readReply(response).catch((error: unknown) => error);
+    await revoke(DENIED_GRACE_MS);
+    expect(await read).toMatchObject({ code: 'ECONNRESET' });
+  });
+
+  it('ends when the token has expired, but not while the node cannot check it', async () => {
+    const { core, startUpload } = await setUp();
+    const { answer, signal } = await startUpload();
+    core.tokens.authenticate = () => Promise.reject(new Fault('noLeader', 'no leader'));
+    await vi.advanceTimersByTimeAsync(3 * LIMITS.tokenCheckMs);
+    expect(signal.aborted).toBe(false);
+    core.tokens.authenticate = () => Promise.reject(new Rejection('tokenExpired', 'the token has expired'));
+    await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs + DENIED_GRACE_MS);
+    expect((await readReply(await answer)).problem().code).toBe('tokenExpired');
+  });
+
+  it('ends when the token no longer has the scope', async () => {
+    const { core, startUpload } = await setUp();
+    const { answer } = await startUpload();
+    core.addToken('leaver', ['blobs:read']);
+    await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs + DENIED_GRACE_MS);
+    expect((await readReply(await answer)).status).toBe(403);
+  });
+});
