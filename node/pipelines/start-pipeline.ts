@@ -3,7 +3,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { Readable } from 'node:stream';
 import { relative } from 'node:path';
-import { LIMITS } from '../../src/base/limits.ts';
+import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { formatName } from '../../src/content/cas/digest.ts';
 import { treeOf } from '../blobs/trees/tree-of-folder.ts';
@@ -93,7 +93,7 @@ function describeGroup(
     CI_CONFIG_PATH: file,
   } = source.event;
   return {
-    name: (plan.name || `${path} ${ref}`).slice(0, LIMITS.nameLength).toWellFormed(),
+    name: shorten(plan.name || `${path} ${ref}`),
     labels: {
       [LABELS.record]: digest,
       [LABELS.origin]: `${originOf(source.checkout.folder)}/${shortHash([ref, event, file])}`,

@@ -1,4 +1,7 @@
+import { z } from 'zod';
+import { checkInput } from '../../../src/base/check-input.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { text, wellFormed } from '../../../src/base/fields.ts';
 import {
   type Descriptor,
   isForeign,
@@ -34,8 +37,8 @@ export function summarizeManifest(bytes: Uint8Array, contentType: string | null)
   const manifest = readManifest(bytes);
   const mediaType = mediaTypeOf(manifest, contentType);
   if (contentType !== null && contentType !== mediaType.toLowerCase()) {
-    const text = `the manifest is invalid: its mediaType is ${mediaType}, but the Content-Type is ${contentType}`;
-    throw new RegistryError('MANIFEST_INVALID', text);
+    const reason = `the manifest is invalid: its mediaType is ${mediaType}, but the Content-Type is ${contentType}`;
+    throw new RegistryError('MANIFEST_INVALID', reason);
   }
   if (!MEDIA_TYPE.test(mediaType)) throw new RegistryError('MANIFEST_INVALID', 'the Content-Type is malformed');
   const config = manifest.kind === 'image' ? manifest.config : null;
@@ -52,9 +55,18 @@ export function summarizeManifest(bytes: Uint8Array, contentType: string | null)
   };
 }
 
+/** Stricter than `parseManifest`, which also reads manifests that earlier versions stored and those of other registries. */
+const pushed = z.object({
+  artifactType: text.nullable(),
+  config: z.object({ mediaType: text.nullish() }).nullish(),
+  annotations: z.record(wellFormed, wellFormed),
+});
+
 function readManifest(bytes: Uint8Array): Manifest {
   try {
-    return parseManifest(bytes);
+    const manifest = parseManifest(bytes);
+    checkInput(pushed, manifest);
+    return manifest;
   } catch (error) {
     throw error instanceof Rejection ? new RegistryError('MANIFEST_INVALID', error.message) : error;
   }

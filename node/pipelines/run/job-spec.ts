@@ -3,6 +3,7 @@ import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { identifier } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { shorten } from '../../../src/base/shorten.ts';
 import { SHELL } from '../../../src/gitlab/job-shell.ts';
 import type { JobCache } from '../../../src/jobs/caches.ts';
 import type { Cache, Image, PlannedJob, ScriptJob, Service } from '../plan/plan.ts';
@@ -83,7 +84,6 @@ export function failureSpec(start: Pick<Start, 'run' | 'job' | 'path'>, reason: 
 
 function commonFields({ run, job, path }: Pick<Start, 'run' | 'job' | 'path'>): Omit<JobSpec, 'command'> {
   const { template, infeasible } = run.settings;
-  const shorten = (text: string): string => text.slice(0, LIMITS.nameLength).toWellFormed();
   const labels = { stage: shorten(job.stage), ...(job.environment && { environment: shorten(job.environment.name) }) };
   return { ...template, resources: { cpu: 0 }, name: shorten(fullName({ path })), labels, infeasible };
 }

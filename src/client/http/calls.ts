@@ -150,9 +150,12 @@ export function toRequest<Name extends keyof Endpoints>(name: Name, ...[request]
 function fillPath(path: string, params: AnyRequest['params'] = {}): string {
   return path.replaceAll(/:(\w+)|\*/g, (part, name?: string) => {
     // An undefined id must not leave the path of the whole list.
-    if (name !== undefined) return encodeURIComponent(String(params[name]));
+    if (name !== undefined) return encodeURIComponent(exactly(name, String(params[name])));
     // The rest of the path keeps its slashes.
-    return (params[part] ?? '').split('/').map(encodeURIComponent).join('/');
+    return exactly('path', params[part] ?? '')
+      .split('/')
+      .map(encodeURIComponent)
+      .join('/');
   });
 }
 
@@ -161,10 +164,16 @@ function queryOf(fields: Query = {}): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(fields)) {
     if (value === undefined || value === null) continue;
-    for (const one of typeof value === 'object' ? value : [value]) query.append(name, String(one));
+    for (const one of typeof value === 'object' ? value : [value]) query.append(name, exactly(name, String(one)));
   }
   const text = query.toString();
   return text === '' ? '' : `?${text}`;
+}
+
+/** In a URL, an unpaired surrogate would become another character before the node could refuse it. */
+function exactly(name: string, value: string): string {
+  if (/\p{Cs}/u.test(value)) throw new TypeError(`${name} must not contain an unpaired surrogate`);
+  return value;
 }
 
 /** As `NAME=VALUE`, the way that queries name labels. */

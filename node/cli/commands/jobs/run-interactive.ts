@@ -1,5 +1,5 @@
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
+import { shorten } from '../../../../src/base/shorten.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
@@ -81,5 +81,5 @@ function reportEnd({ stderr }: CommandContext, job: JobView): Promise<void> {
 function titleOf({ image, command }: JobSpec): string {
   const imageName = typeof image === 'string' ? image : image?.name;
   const title = command.length === 0 && imageName !== undefined ? imageName : command.join(' ');
-  return title.slice(0, LIMITS.nameLength).toWellFormed();
+  return shorten(title);
 }

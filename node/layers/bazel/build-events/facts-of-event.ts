@@ -1,6 +1,6 @@
 import { fromBinary } from '@bufbuild/protobuf';
+import { shorten } from '../../../../src/base/shorten.ts';
 import type { InvocationFacts } from '../../../../src/invocations/invocation.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import {
   type BuildEvent,
   BuildEventSchema,
@@ -18,7 +18,7 @@ export function factsOfEvent(bytes: Uint8Array): InvocationFacts {
       return startOf(event, payload.value);
     case 'workspaceStatus': {
       const user = payload.value.item.find(({ key }) => key === 'BUILD_USER')?.value ?? '';
-      return user === '' ? {} : { user: short(user) };
+      return user === '' ? {} : { user: shorten(user) };
     }
     case 'finished':
       return { finishedAt: Number(payload.value.finishTimeMillis), exitCode: payload.value.exitCode?.code ?? 0 };
@@ -38,8 +38,8 @@ function startOf(
 ): InvocationFacts {
   const patterns = children.flatMap(({ id }) => (id.case === 'pattern' ? id.value.pattern : []));
   return {
-    command: short([command, ...patterns].join(' ')),
-    tool: short(`bazel ${buildToolVersion}`.trim()),
+    command: shorten([command, ...patterns].join(' ')),
+    tool: shorten(`bazel ${buildToolVersion}`.trim()),
     startedAt: Number(startTimeMillis),
   };
 }
@@ -62,8 +62,4 @@ function hitsIn({ log }: BuildToolLogs): InvocationFacts {
   const text = new TextDecoder().decode(stats.value);
   const hits = [...text.matchAll(/(\d+) [a-z]+ cache hit/g)].map(([, count]) => Number(count));
   return { cacheHits: hits.reduce((sum, count) => sum + count, 0) };
-}
-
-function short(text: string): string {
-  return text.slice(0, LIMITS.nameLength);
 }

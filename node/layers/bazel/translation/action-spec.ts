@@ -1,3 +1,4 @@
+import { shorten } from '../../../../src/base/shorten.ts';
 import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { DEFAULT_PRIORITY } from '../../../../src/jobs/plan.ts';
@@ -106,7 +107,7 @@ function parentOf(path: string): string {
 function nameOf({ command, metadata }: ActionRequest): string {
   const { actionMnemonic = '', targetId = '' } = metadata ?? {};
   const description = [actionMnemonic, targetId].filter((part) => part !== '').join(' ');
-  return (description === '' ? (command.arguments[0] ?? 'action') : description).slice(0, LIMITS.nameLength);
+  return shorten(description === '' ? (command.arguments[0] ?? 'action') : description);
 }
 
 function labelsOf({ actionDigest, metadata }: ActionRequest): Readonly<Record<string, string>> {
@@ -118,7 +119,7 @@ function labelsOf({ actionDigest, metadata }: ActionRequest): Readonly<Record<st
     tool: metadata?.toolDetails?.toolName,
   };
   const labels = Object.entries(all).filter(([, value]) => value !== undefined && value !== '');
-  return Object.fromEntries(labels.map(([name, value]) => [name, (value ?? '').slice(0, LIMITS.nameLength)]));
+  return Object.fromEntries(labels.map(([name, value]) => [name, shorten(value ?? '')]));
 }
 
 function millisecondsOf({ seconds, nanos }: { readonly seconds: bigint; readonly nanos: number }): number {

@@ -5,6 +5,7 @@ import { SYSTEM } from '../../../../src/access/auth.ts';
 import { sleep, sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { shorten } from '../../../../src/base/shorten.ts';
 import {
   type GitlabConnection,
   gitlabJobKey,
@@ -273,7 +274,7 @@ export class GitlabRunner {
   }
 
   async #note({ name, problem: known }: GitlabConnection, problem: string | null): Promise<void> {
-    const text = problem === null ? null : problem.slice(0, LIMITS.nameLength);
+    const text = problem === null ? null : shorten(problem);
     if (text === known) return;
     await this.#context.replica.propose(SYSTEM, [{ kind: 'noteGitlabProblem', name, problem: text }]);
   }

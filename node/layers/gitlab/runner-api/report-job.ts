@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import type { JobAttempt } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { shortText } from '../../../../src/base/fields.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Core } from '../../../server/service/core.ts';
@@ -13,14 +14,12 @@ import { currentJob, hasEnded } from './runner-access.ts';
 import { toAttemptEnd } from './translation/attempt-end.ts';
 import { readLog, readLogEnd } from './translation/log-lines.ts';
 
-const short = z.string().max(LIMITS.nameLength);
-
 export const reportBody = z.object({
-  token: short.optional(),
-  state: short.optional(),
+  token: shortText.optional(),
+  state: shortText.optional(),
   exit_code: z.int().optional(),
-  failure_reason: short.optional(),
-  output: z.object({ checksum: short.optional(), bytesize: z.int().optional() }).optional(),
+  failure_reason: shortText.optional(),
+  output: z.object({ checksum: shortText.optional(), bytesize: z.int().optional() }).optional(),
 });
 type Report = z.output<typeof reportBody>;
 

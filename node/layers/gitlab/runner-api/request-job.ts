@@ -3,10 +3,11 @@ import { createHash } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { shortText } from '../../../../src/base/fields.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
+import { shorten } from '../../../../src/base/shorten.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
 import { isolationLabel, OFFERED } from '../../../../src/jobs/isolation.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import { EXECUTOR_LABEL } from '../../../../src/matching/hosted-runner.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import type { Core } from '../../../server/service/core.ts';
@@ -15,20 +16,18 @@ import type { Answer } from '../../../server/http/requests/route.ts';
 import type { RunnerToken } from './runner-access.ts';
 import { toJobResponse, whyUnsupported } from './translation/job-response.ts';
 
-const short = z.string().max(LIMITS.nameLength);
-
 /** How a runner describes itself. Anything else that it sends is ignored. */
 export const runnerBody = z.object({
-  token: short.optional(),
-  system_id: short.optional(),
-  last_update: short.optional(),
+  token: shortText.optional(),
+  system_id: shortText.optional(),
+  last_update: shortText.optional(),
   info: z
     .object({
-      name: short.optional(),
-      version: short.optional(),
-      platform: short.optional(),
-      architecture: short.optional(),
-      executor: short.optional(),
+      name: shortText.optional(),
+      version: shortText.optional(),
+      platform: shortText.optional(),
+      architecture: shortText.optional(),
+      executor: shortText.optional(),
       features: z.record(z.string(), z.unknown()).optional(),
     })
     .optional(),
@@ -72,7 +71,7 @@ function registrationOf({ id: token, terms }: Pick<RunnerToken, 'id' | 'terms'>,
       [EXECUTOR_LABEL]: EXECUTOR,
     },
     hosted: {
-      name: [info.name ?? 'gitlab-runner', info.version].filter((part) => part !== undefined).join(' '),
+      name: shorten([info.name ?? 'gitlab-runner', info.version].filter((part) => part !== undefined).join(' ')),
       token,
       maxJobs: terms.maxJobs,
       resources: 'uncounted',

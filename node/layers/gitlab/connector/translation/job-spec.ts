@@ -1,3 +1,4 @@
+import { shorten } from '../../../../../src/base/shorten.ts';
 import type { GitlabConnection } from '../../../../../src/gitlab/connection.ts';
 import { SHELL } from '../../../../../src/gitlab/job-shell.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
@@ -76,7 +77,7 @@ export function toJobSpec(
     }),
     command: ['sh', '-c', SHELL],
     stdin,
-    name: `${job.job_info?.name || 'job'}`.slice(0, LIMITS.nameLength),
+    name: shorten(job.job_info?.name || 'job'),
     labels: { gitlab: connection, 'gitlab.job': String(job.id) },
     ...(secret !== null && { secrets: [own] }),
     ...(artifacts !== null && { inputs: { rootDigest: artifacts } }),

@@ -103,6 +103,12 @@ describe('a runner', () => {
     expect(core.replica.job(n).state).toBe('queued');
   });
 
+  it('is registered with a name and a version that are too long together', async () => {
+    const { submit, requestJob } = await serveRunners();
+    submit();
+    expect(await requestJob({ info: { name: 'n'.repeat(256), version: '17.0.0' } })).not.toBeNull();
+  });
+
   it('starts an at-most-once job on receipt', async () => {
     const { core, submit, requestJob } = await serveRunners();
     const [once, again] = [submit({ retry: 'never' }), submit()];

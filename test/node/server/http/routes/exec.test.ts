@@ -204,6 +204,8 @@ describe('GET /v1/jobs/ID/exec', () => {
         { ...START, command: [] },
         { code: 'invalidRequest', field: 'command' },
       ],
+      [{ ...START, command: ['rm', 'a\0b'] }, { detail: 'command[1]: must not contain NUL' }],
+      [{ ...START, command: ['\ud800'] }, { detail: 'command[0]: must not contain an unpaired surrogate' }],
       [{ ...START, frobs: 1 }, { code: 'unknownField' }],
       ['nonsense', { code: 'invalidRequest' }],
     ] as const) {
