@@ -9,6 +9,9 @@ import { CONNECTION_FLAGS } from './options.ts';
 type Values = Readonly<Record<string, unknown>>;
 type AnyAction = LeafAction<Values, Values>;
 
+/** A larger number without a unit was probably computed by a script. */
+const PLAUSIBLE_BYTES_MIN = 1024 * 1024;
+
 export interface Host {
   readonly program: Command;
   readonly context: CommandContext;
@@ -54,6 +57,7 @@ function addLeaf(
     const action = await loadAction();
     const options = { ...program.opts(), ...optionsOf(command) };
     const own = actionContext(context, options['json'] === true ? 'json' : 'text');
+    for (const note of sizeWarnings(command)) await own.print({ note });
     const name = (parent === program ? command : parent).name();
     onEnd(await runAction(own, name, () => action(own, operandsOf(command), options, program)));
   });
@@ -61,8 +65,9 @@ function addLeaf(
 
 function toOption(syntax: string, flag: Flag): Option {
   const option = new Option(syntax, flag.repeatable ? `${flag.help} (repeatable)` : flag.help);
-  const parse = flag.parse as ((text: string, previous?: unknown) => unknown) | undefined;
   if (flag.choices !== undefined) option.choices(flag.choices);
+  // Commander checks the choices in the parser that `argParser` replaces.
+  const parse = (flag.parse ?? option.parseArg) as ((text: string, previous?: unknown) => unknown) | undefined;
   if (flag.repeatable) option.argParser((text, previous?: unknown[]) => [...(previous ?? []), parse?.(text) ?? text]);
   else if (parse !== undefined) option.argParser(parse);
   if (flag.required) option.makeOptionMandatory();
@@ -70,6 +75,16 @@ function toOption(syntax: string, flag: Flag): Option {
   if (flag.conflicts !== undefined) option.conflicts([...flag.conflicts]);
   if (flag.group !== undefined) option.helpGroup(flag.group);
   return option;
+}
+
+/** `--memory 512` is valid and means bytes, but the user almost certainly meant another unit. */
+function sizeWarnings(command: Command): readonly string[] {
+  return command.options.flatMap((option) => {
+    const value = String(command.getOptionValue(option.attributeName()));
+    const isBare = option.flags.endsWith('<SIZE>') && /^[\d.]+$/.test(value);
+    if (!isBare || !(Number(value) > 0 && Number(value) < PLAUSIBLE_BYTES_MIN)) return [];
+    return [`quorate: warning: ${option.long} ${value} means ${value} bytes; add a unit, as in ${value}MiB`];
+  });
 }
 
 function operandsOf({ registeredArguments, processedArgs }: Command): Values {

@@ -40,7 +40,7 @@ export async function specFromFlags(
     retention,
     notBefore,
     labels: labelsOf(options.label),
-    env: options.env === undefined ? undefined : pairs('--env', options.env, (key) => variableOf(context, key)),
+    env: options.env === undefined ? undefined : variablesOf(options.env, context.env, 'cluster'),
     secrets: options.secret === undefined ? undefined : [...options.secret],
     commandLine: options.commandLine,
     constraints: constraint === undefined ? undefined : [...constraint],
@@ -55,11 +55,6 @@ export async function specFromFlags(
   });
 }
 
-function variableOf({ env }: CommandContext, name: string): string | undefined {
-  expectUtf8Variable(name, env[name]);
-  return env[name];
-}
-
 /** Each is `ID` or `ID:on`. */
 async function dependenciesOf(
   client: QuorateClient,
@@ -67,31 +62,53 @@ async function dependenciesOf(
 ): Promise<NonNullable<JobSpec['dependsOn']>> {
   const found: NonNullable<JobSpec['dependsOn']> = [];
   for (const text of texts) {
-    const [job = '', on] = text.split(':', 2);
+    const [job = '', ...rest] = text.split(':');
     const dependency = { job: (await jobIdOf(client, job)) as JobId };
-    found.push(on === undefined ? dependency : { ...dependency, on: on as 'finished' });
+    found.push(rest.length === 0 ? dependency : { ...dependency, on: rest.join(':') as 'finished' });
   }
   return found;
 }
 
 /** Parses the values of --label. @throws UsageError */
 export function labelsOf(texts: readonly string[] | undefined): Record<string, string> | undefined {
-  return texts && pairs('--label', texts, () => undefined);
+  return texts && Object.fromEntries(texts.map((text) => splitPair('--label', text)));
 }
 
-/** Parses values of the form `K=V`. For `K` alone, the value is looked up. @throws UsageError */
-export function pairs(
-  flag: string,
-  texts: readonly string[],
-  lookUp: (key: string) => string | undefined,
-): Record<string, string> {
-  const found: Record<string, string> = {};
-  for (const text of texts) {
-    const at = text.indexOf('=');
-    const key = at === -1 ? text : text.slice(0, at);
-    const value = at === -1 ? lookUp(key) : text.slice(at + 1);
-    if (key === '' || value === undefined) throw new UsageError(`${flag} must be NAME=VALUE, not ${text}`);
-    found[key] = value;
+/** As `labelsOf`, for a filter in which all labels must match. */
+export function wantedLabelsOf(texts: readonly string[] | undefined): Record<string, string> | undefined {
+  const labels = labelsOf(texts);
+  for (const text of texts ?? []) {
+    const [name, value] = splitPair('--label', text);
+    if (labels?.[name] !== value)
+      throw new UsageError(`--label requires two values of ${name}: nothing can match both`);
   }
-  return found;
+  return labels;
+}
+
+/**
+ * Parses the values of --env. For a name alone, the value is that in `env`.
+ * @param site where the variables are used; only UTF-8 reaches a cluster unchanged
+ * @throws UsageError
+ */
+export function variablesOf(
+  texts: readonly string[],
+  env: CommandContext['env'],
+  site: 'local' | 'cluster',
+): Record<string, string> {
+  const variableOf = (text: string): readonly [string, string] => {
+    if (text === '' || text.includes('=')) return splitPair('--env', text);
+    const value = Object.hasOwn(env, text) ? env[text] : undefined;
+    if (value === undefined) {
+      throw new UsageError(`--env ${text}: this variable is not set`, `export it, or use --env ${text}=VALUE`);
+    }
+    if (site === 'cluster') expectUtf8Variable(text, value);
+    return [text, value];
+  };
+  return Object.fromEntries(texts.map(variableOf));
+}
+
+function splitPair(flag: string, text: string): readonly [string, string] {
+  const at = text.indexOf('=');
+  if (at <= 0) throw new UsageError(`${flag} must be NAME=VALUE, not ${text}`);
+  return [text.slice(0, at), text.slice(at + 1)];
 }

@@ -5,7 +5,7 @@ import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { withIds } from '../../flags/resolve-id.ts';
-import { labelsOf } from '../../flags/spec-from-flags.ts';
+import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
 import { printStream } from '../../terminal/print-stream.ts';
 import type { EVENTS } from './job-commands.ts';
@@ -30,7 +30,7 @@ export const events: Action<typeof EVENTS> = async (context, _, options) => {
 
 function queryOf(options: OptionsOf<typeof EVENTS>): EventOptions {
   const { kind: kinds, state: states, label, job, project, queue, group, parent, after } = options;
-  return omitUndefined({ kinds, states, labels: labelsOf(label), job, project, queue, group, parent, after });
+  return omitUndefined({ kinds, states, labels: wantedLabelsOf(label), job, project, queue, group, parent, after });
 }
 
 function lineOf(event: EventView): string {

@@ -8,7 +8,7 @@ import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { withIds } from '../../flags/resolve-id.ts';
-import { labelsOf } from '../../flags/spec-from-flags.ts';
+import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { table } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
 import type { JOBS } from './job-commands.ts';
@@ -40,7 +40,7 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
 function queryOf(options: OptionsOf<typeof JOBS>, limit: number): JobQuery {
   const { state, queue, project, name, group, parent, schedule, label } = options;
   return {
-    ...omitUndefined({ state, queue, project, name, group, parent, schedule, labels: labelsOf(label) }),
+    ...omitUndefined({ state, queue, project, name, group, parent, schedule, labels: wantedLabelsOf(label) }),
     // One job beyond the limit shows whether there are more.
     limit: Math.min(limit + 1, LIMITS.listMax),
   };

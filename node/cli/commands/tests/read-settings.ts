@@ -6,8 +6,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import type { Settings, TestRunSettings, WorkerSettings } from '../../../test-runs/settings/settings.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
 import { durationOf } from '../../flags/duration-flag.ts';
-import { expectUtf8Variable } from '../../flags/raw-arguments.ts';
-import { pairs } from '../../flags/spec-from-flags.ts';
+import { variablesOf } from '../../flags/spec-from-flags.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { TEST } from './test-commands.ts';
 
@@ -24,10 +23,6 @@ export async function readSettings(
   site: 'local' | 'cluster',
 ): Promise<TestRunSettings> {
   const { directory = '.', framework, list, split, project, branch, allure } = options;
-  const lookUp = (name: string): string | undefined => {
-    if (site === 'cluster') expectUtf8Variable(name, context.env[name]);
-    return context.env[name];
-  };
   return {
     ...(await overrideMarathonfile(context, options)),
     ...(split !== undefined && { split }),
@@ -41,7 +36,7 @@ export async function readSettings(
     junitFile: options.junit,
     quarantineFile: options.quarantine,
     history: options.history === false ? 'ignore' : 'use',
-    workers: { ...workersOf(options), env: pairs('--env', options.env ?? [], lookUp) },
+    workers: { ...workersOf(options), env: variablesOf(options.env ?? [], context.env, site) },
   };
 }
 

@@ -15,12 +15,14 @@ import { describeExplanation } from '../jobs/explain.ts';
 
 /** The report page has the rest. */
 const SHOWN = { failures: 100, lines: 60, names: 50 };
+const WARNINGS: ReadonlySet<TestRunEvent['kind']> = new Set(['historyFailed', 'coverageFailed', 'coverageIncomplete']);
 
-/** Prints the events of a test run. With `--json` it prints only the final report. */
+/** Prints the events of a test run. With `--json` it prints only the final report, which includes the warnings. */
 export class TerminalReport implements Disposable {
   readonly #context: ActionContext;
   readonly #options: QuietOption;
   readonly #shown = new Set<string>();
+  readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
   #progress: Progress | null = null;
   #total = 0;
   #written = Promise.resolve();
@@ -39,16 +41,15 @@ export class TerminalReport implements Disposable {
       const { report, page } = event;
       this.#progress?.stop();
       this.#written = print({
-        value: jsonOf(report),
+        value: { ...jsonOf(report), ...(this.#warnings.length > 0 && { warnings: this.#warnings }) },
         text: report.cases.length > 0 ? summaryOf(report, page) : undefined,
       });
       // `flush` reports the error.
       this.#written.catch(() => undefined);
     } else {
-      const line = `quorate: ${plain(describeEvent(event))}`;
-      // This warning is printed even with `--json`.
-      if (event.kind === 'historyFailed' && event.operation === 'read') stderr.line(line).catch(() => undefined);
-      else this.#print(stderr, [line]);
+      const detail = describeEvent(event);
+      if (WARNINGS.has(event.kind)) this.#warnings.push({ code: event.kind, detail });
+      this.#print(stderr, [`quorate: ${plain(detail)}`]);
       if (event.kind === 'listed') this.#startProgress(event.tests);
     }
   }

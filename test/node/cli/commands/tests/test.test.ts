@@ -34,6 +34,14 @@ describe('quorate test on this machine', () => {
     expect(shared.read('order')).toBe('b\na\n');
   });
 
+  it('reports problems with the history in its JSON, and not on standard error', async () => {
+    const { run, shared } = await shellSuite({ a: ':' }, {});
+    shared.write({ quorate: 'not a folder' });
+    const { stdout, stderr } = await run('--json');
+    const warning = (what: string) => ({ code: 'historyFailed', detail: expect.stringContaining(what) as string });
+    expect([stderr, JSON.parse(stdout).warnings]).toEqual(['', [warning('was not read'), warning('was not stored')]]);
+  });
+
   it('repeats the selected tests', async () => {
     const { run, report } = await shellSuite({ a1: FLAKY, a2: ':', b: ':' }, {});
     expect((await run('--count', '5', '--filter', '^a', '--exclude', '2')).code).toBe(1);
