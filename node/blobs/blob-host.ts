@@ -189,7 +189,7 @@ export class BlobHost {
       case 'resolveTag':
         return await this.#mirror.resolveTag(call.repository, call.tag);
       case 'provide':
-        await this.#mirror.provide(call.content);
+        await this.#mirror.provide(call.content, call.project);
         return null;
       default:
         return call satisfies never;

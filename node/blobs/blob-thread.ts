@@ -102,7 +102,7 @@ async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGr
         return { size };
       }
       case 'beginUpload':
-        return await host.uploads.begin();
+        return await host.uploads.begin(call.project);
       case 'appendUpload':
         return await received(id, (source) => host.uploads.append(call.upload, call.at, source));
       case 'uploadSize':

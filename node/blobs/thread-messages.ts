@@ -19,7 +19,7 @@ import type { MessagePort } from 'node:worker_threads';
 
 /** The bytes of `appendUpload` arrive in the stream with the id of the call. */
 export type UploadCall =
-  | { readonly method: 'beginUpload' }
+  | { readonly method: 'beginUpload'; readonly project: string | undefined }
   | { readonly method: 'appendUpload'; readonly upload: string; readonly at: number | null }
   | { readonly method: 'uploadSize'; readonly upload: string }
   | {

@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { withTimeout } from '../../src/async/with-timeout.ts';
+import { NO_PROJECT } from '../../src/base/shares.ts';
 import type { BlobName } from '../../src/content/cas/digest.ts';
 import { Rejection } from '../../src/base/errors.ts';
+import { SharedLimit } from '../platform/shared-limit.ts';
 import { consume, readFile, tooLarge, wrongHash } from './bytes/blob-bytes.ts';
 import { type BlobHash, blobHash } from './bytes/blob-hash.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
@@ -17,6 +19,8 @@ export interface UploadsDependencies {
 }
 
 interface Upload {
+  /** Whose share of the uploads it uses. */
+  readonly project: string;
   readonly path: string;
   /** Of all bytes so far. */
   readonly hash: BlobHash;
@@ -40,24 +44,23 @@ export class Uploads {
   readonly #cluster: UploadsDependencies['cluster'];
   readonly #limits: BlobLimits;
   readonly #open = new Map<string, Upload>();
+  readonly #count: SharedLimit;
 
   constructor({ local, cluster }: UploadsDependencies, limits: BlobLimits) {
     this.#local = local;
     this.#cluster = cluster;
     this.#limits = limits;
+    this.#count = new SharedLimit('blobUploads', limits.uploads);
   }
 
-  async begin(): Promise<string> {
+  async begin(project = NO_PROJECT): Promise<string> {
     const { disk, layout, space } = this.#local;
-    const { uploads, uploadIdleMs } = this.#limits;
+    const { uploadIdleMs } = this.#limits;
     const [hash, reservation] = await Promise.all([blobHash(HASH_FUNCTION), space.reserve(0)]);
-    if (this.#open.size >= uploads) {
-      const limit = { name: 'blobUploads', value: uploads };
-      throw new Rejection('tooManyRequests', `this node has ${uploads} unfinished uploads (blobUploads)`, { limit });
-    }
+    this.#count.take(project);
     const id = randomUUID();
     const expiry = setTimeout(() => this.#expire(id), uploadIdleMs).unref();
-    const upload = { path: layout.newIncoming(), hash, space: reservation, expiry, size: 0, inUse: null };
+    const upload = { project, path: layout.newIncoming(), hash, space: reservation, expiry, size: 0, inUse: null };
     this.#open.set(id, upload);
     await this.#use(id, () => this.#dropOnFailure(id, async () => await (await disk.create(upload.path)).close()));
     return id;
@@ -92,7 +95,7 @@ export class Uploads {
     const store = () =>
       this.#use(id, async (upload) => {
         // From here on the upload cannot be resumed, whatever the outcome.
-        this.#open.delete(id);
+        this.#end(id);
         await this.#check(upload, name);
         return await this.#local.addVerified(name, upload, options);
       });
@@ -101,7 +104,7 @@ export class Uploads {
 
   async drop(id: string): Promise<void> {
     const upload = this.#find(id);
-    this.#open.delete(id);
+    this.#end(id);
     // An append that is running notices it at its next bytes, and removes the file.
     if (upload.inUse === null) await this.#remove(upload);
   }
@@ -135,7 +138,7 @@ export class Uploads {
     try {
       return await work();
     } catch (error) {
-      this.#open.delete(id);
+      this.#end(id);
       throw error;
     }
   }
@@ -158,6 +161,12 @@ export class Uploads {
       if (!this.#open.has(id)) await this.#remove(upload);
       resolve();
     }
+  }
+
+  #end(id: string): void {
+    const upload = this.#open.get(id);
+    this.#open.delete(id);
+    if (upload !== undefined) this.#count.release(upload.project);
   }
 
   async #remove(upload: Upload): Promise<void> {

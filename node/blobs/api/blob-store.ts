@@ -46,8 +46,12 @@ export interface BlobStore {
  * Rejection `conflict`.
  */
 export interface BlobUploads {
-  /** @returns the id of a new upload @throws Rejection `tooManyRequests`; Fault `diskFailed` */
-  begin(): Promise<string>;
+  /**
+   * @param project whose share of `blobUploads` it uses
+   * @returns the id of a new upload
+   * @throws Rejection `tooManyRequests`; Fault `diskFailed`
+   */
+  begin(project?: string): Promise<string>;
   /**
    * Appends bytes. What arrived stays when the source fails, so that the client can continue there.
    * @param at the expected size so far; null to append at the end

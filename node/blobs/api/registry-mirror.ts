@@ -22,10 +22,14 @@ export interface MirroredContent {
 export interface RegistryMirror {
   /** The manifest that a tag has now, from the registry. */
   resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName>;
-  /** Resolves once a member has the content. @throws Rejection `tooManyRequests`; Fault as `BlobStore.put` */
-  provide(content: MirroredContent): Promise<void>;
+  /**
+   * Resolves once a member has the content.
+   * @param project whose share of `mirrorFetches` it uses
+   * @throws Rejection `tooManyRequests`; Fault as `BlobStore.put`
+   */
+  provide(content: MirroredContent, project?: string): Promise<void>;
 }
 
 export type MirrorCall =
   | { readonly method: 'resolveTag'; readonly repository: MirroredRepository; readonly tag: string }
-  | { readonly method: 'provide'; readonly content: MirroredContent };
+  | { readonly method: 'provide'; readonly content: MirroredContent; readonly project: string | undefined };

@@ -1,11 +1,13 @@
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
+import { NO_PROJECT } from '../../../src/base/shares.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { SharedLimit } from '../../platform/shared-limit.ts';
 import { concat } from '../bytes/blob-bytes.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
 import type { Holders } from '../peers/holders.ts';
@@ -30,18 +32,23 @@ export interface MirrorOptions {
   readonly limits: BlobLimits;
 }
 
+/** What other members ask for has one share of the fetches. If it is used up, they fetch it themselves. */
+const OTHER_MEMBERS = '*members';
+
 /** Fetches content of other registries into the blobs of the cluster, about once for all members. */
 export class Mirror implements RegistryMirror {
   readonly #parts: MirrorDependencies;
   readonly #limits: BlobLimits;
   readonly #client: RegistryClient;
   readonly #fetches = new Map<string, Promise<void>>();
+  readonly #count: SharedLimit;
   /** Members that could not fetch from a registry, and until when others are asked instead. */
   readonly #avoided = new Map<string, number>();
 
   constructor(dependencies: MirrorDependencies, { registries, limits }: MirrorOptions) {
     this.#parts = dependencies;
     this.#limits = limits;
+    this.#count = new SharedLimit('mirrorFetches', limits.mirrorFetches);
     this.#client = new RegistryClient({ registries, stallMs: limits.mirrorStallMs });
   }
 
@@ -59,7 +66,7 @@ export class Mirror implements RegistryMirror {
     return name;
   }
 
-  async provide(content: MirroredContent): Promise<void> {
+  async provide(content: MirroredContent, project = NO_PROJECT): Promise<void> {
     const { self, peers, clock, logger } = this.#parts;
     const { registry } = content.repository;
     this.#client.expectMirrored(registry);
@@ -67,7 +74,7 @@ export class Mirror implements RegistryMirror {
     let ownFailure: Fault | null = null;
     for (const id of this.#membersFor(content)) {
       try {
-        return await (id === self ? this.fetch(content) : peers.mirror(id, content));
+        return await (id === self ? this.fetch(content, project) : peers.mirror(id, content));
       } catch (error) {
         if (isRegistryResponse(error)) throw error;
         if (id === self) {
@@ -80,19 +87,22 @@ export class Mirror implements RegistryMirror {
       }
     }
     if (ownFailure !== null) throw ownFailure;
-    await this.fetch(content);
+    await this.fetch(content, project);
   }
 
   /** Fetches content to this node, once for all that wait for it. @throws as `provide` */
-  fetch(content: MirroredContent): Promise<void> {
+  async fetch(content: MirroredContent, project = OTHER_MEMBERS): Promise<void> {
     // Another repository with the same content may have other answers.
     const key = JSON.stringify(content);
     const underWay = this.#fetches.get(key);
-    if (underWay !== undefined) return underWay;
-    if (this.#fetches.size >= this.#limits.mirrorFetches) return Promise.reject(tooMany(this.#limits.mirrorFetches));
-    const fetching = this.#fetch(content).finally(() => this.#fetches.delete(key));
+    if (underWay !== undefined) return await underWay;
+    this.#count.take(project);
+    const fetching = this.#fetch(content).finally(() => {
+      this.#fetches.delete(key);
+      this.#count.release(project);
+    });
     this.#fetches.set(key, fetching);
-    return fetching;
+    await fetching;
   }
 
   async #fetch(content: MirroredContent): Promise<void> {
@@ -149,9 +159,4 @@ function isUnreachable(error: unknown): error is Fault {
 
 function isBusy(error: unknown): boolean {
   return error instanceof Rejection && error.code === 'tooManyRequests';
-}
-
-function tooMany(limit: number): Rejection {
-  const detail = `this node is already fetching ${limit} manifests and layers from other registries (mirrorFetches)`;
-  return new Rejection('tooManyRequests', detail, { limit: { name: 'mirrorFetches', value: limit } });
 }

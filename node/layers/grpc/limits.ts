@@ -44,7 +44,6 @@ export const GRPC_LIMITS = {
   batchConcurrency: 8,
   /** How long an interrupted upload can be resumed. */
   uploadIdleMs: 60_000,
-  uploads: 4096,
   /** Build events are stored together: up to this many bytes, or those that arrive within this time. */
   eventBatchBytes: MIB,
   eventBatchMs: 500,

@@ -1,3 +1,4 @@
+import { holderOf } from '../../../src/access/holder.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { repositoryAt } from '../../../src/content/images/image-name.ts';
@@ -24,15 +25,18 @@ export async function serveMirrored(
     throw new RegistryError('NAME_UNKNOWN', text);
   }
   const repository = repositoryAt(registry, name);
+  const holder = holderOf(request.identity);
   if (path.kind === 'manifest') {
-    const found = await orUnknown('MANIFEST_UNKNOWN', () => context.mirror.manifest(repository, path.reference));
+    const found = await orUnknown('MANIFEST_UNKNOWN', () =>
+      context.mirror.manifest(repository, path.reference, holder),
+    );
     const answer = await contentAnswer(context, formatName(found.name), { 'content-type': found.mediaType }, request);
     if (answer !== null) return answer;
     throw new RegistryError('MANIFEST_UNKNOWN', 'the manifest has just been removed');
   }
   if (path.kind === 'blob') {
     const { digest } = path;
-    await orUnknown('BLOB_UNKNOWN', () => context.mirror.provide(repository, 'blob', parseName(digest)));
+    await orUnknown('BLOB_UNKNOWN', () => context.mirror.provide(repository, 'blob', parseName(digest), holder));
     const answer = await contentAnswer(context, digest, {}, request);
     if (answer !== null) return answer;
     throw new RegistryError('BLOB_UNKNOWN', 'the blob has just been removed');

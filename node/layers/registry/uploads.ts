@@ -1,3 +1,4 @@
+import { holderOf } from '../../../src/access/holder.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
@@ -31,7 +32,8 @@ export async function beginUpload(
     return await nameBlob(context, repository, { digest, bytes: size }, request);
   }
   parseFunction(valueOf(request.query, 'digest-algorithm') ?? 'sha256');
-  return { kind: 'empty', status: 202, headers: progress(repository, await blobs.uploads.begin(), 0) };
+  const id = await blobs.uploads.begin(holderOf(request.identity));
+  return { kind: 'empty', status: 202, headers: progress(repository, id, 0) };
 }
 
 function announced({ headers }: RegistryRequest): { readonly size?: number } {

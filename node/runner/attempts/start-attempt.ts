@@ -1,4 +1,5 @@
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
+import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
@@ -120,8 +121,9 @@ export function startAttempt(
   output.watch();
   const { pid } = process;
   const isOpen = pid !== null && enter !== undefined;
+  const { project = DEFAULT_NAME } = assignment.spec;
   const entrance = isOpen
-    ? { processes, tmp: layout.tmp, owner, output, enter: (wanted: EnteringProcess) => enter(wanted, pid) }
+    ? { project, processes, tmp: layout.tmp, owner, output, enter: (wanted: EnteringProcess) => enter(wanted, pid) }
     : null;
   return { kind: 'started', process, entrance };
 }

@@ -2,8 +2,8 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { SharedLimit } from '../../platform/shared-limit.ts';
 import { encodeFrame } from '../protocol/frames.ts';
 import type { EnteringProcess, EnteringRequest, Entry } from '../launch/enclosure.ts';
 import type { JobOutput } from '../output/job-output.ts';
@@ -22,6 +22,8 @@ const CANNOT_START = 126;
 
 /** How a further process is started in an attempt that runs. */
 export interface Entrance {
+  /** The project of the job. */
+  readonly project: string;
   readonly processes: Pick<JobProcesses, 'join'>;
   /** Of the attempt, for its own temporary files. */
   readonly tmp: string;
@@ -56,7 +58,7 @@ export class ExecProcesses {
   readonly #parts: ExecDependencies;
   readonly #options: ExecOptions;
   readonly #running = new Map<string, Set<ExecProcess>>();
-  #count = 0;
+  readonly #count = new SharedLimit('execProcesses');
   #made = 0;
 
   constructor(dependencies: ExecDependencies, options: ExecOptions) {
@@ -109,12 +111,8 @@ export class ExecProcesses {
 
   /** Null: the job cannot be entered yet. @throws Rejection, Fault or a system error */
   #start({ key, command, terminal, role }: ExecRequest, client: Duplex): ExecProcess | null {
-    const value = LIMITS.execProcesses;
-    if (this.#count >= value) {
-      const limit = { name: 'execProcesses', value };
-      throw new Rejection('tooManyRequests', `the machine of the job is already running ${value} commands`, { limit });
-    }
     const entrance = this.#parts.entranceOf(key);
+    this.#count.check(entrance.project);
     const entry = entrance.enter({ command, env: terminal === null ? {} : { TERM: terminal.type }, role });
     if (entry.kind === 'notReady') return null;
     if (entry.kind === 'refused') throw new NotStarted(entry.end);
@@ -135,7 +133,7 @@ export class ExecProcesses {
     const { launcher } = this.#parts;
     const streams = this.#openStreams(terminal, `${entrance.tmp}/.exec-${(this.#made += 1)}`);
     if (entrance.owner !== undefined) streams.giveTo(entrance.owner);
-    const done = (): void => this.#remove(key, started);
+    const done = (): void => this.#remove(key, entrance.project, started);
     const { processes, output } = entrance;
     const joinLog = role === 'job' ? () => output.join() : null;
     const start = startExec(
@@ -146,7 +144,7 @@ export class ExecProcesses {
     const started = start.process;
     const others = this.#running.get(attemptName(key)) ?? new Set();
     this.#running.set(attemptName(key), others.add(started));
-    this.#count += 1;
+    this.#count.take(entrance.project);
     return started;
   }
 
@@ -161,10 +159,10 @@ export class ExecProcesses {
     return terminalStreams(openTerminal, terminal);
   }
 
-  #remove(key: AttemptKey, process: ExecProcess): void {
+  #remove(key: AttemptKey, project: string, process: ExecProcess): void {
     const others = this.#running.get(attemptName(key));
     if (others?.delete(process) !== true) return;
-    this.#count -= 1;
+    this.#count.release(project);
     if (others.size === 0) this.#running.delete(attemptName(key));
   }
 }

@@ -42,7 +42,7 @@ const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 /** The main thread's client of the blob store: it starts the blob thread and forwards requests to it. */
 export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror {
   readonly uploads: BlobUploads = {
-    begin: () => this.#call({ method: 'beginUpload' }),
+    begin: (project) => this.#call({ method: 'beginUpload', project }),
     append: (upload, at, source) => this.#send({ method: 'appendUpload', upload, at }, source),
     size: (upload) => this.#call({ method: 'uploadSize', upload }),
     finish: (upload, name, { keepUntil = null } = {}) =>
@@ -198,8 +198,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     return await this.#call({ method: 'resolveTag', repository, tag });
   }
 
-  async provide(content: MirroredContent): Promise<void> {
-    await this.#call({ method: 'provide', content });
+  async provide(content: MirroredContent, project?: string): Promise<void> {
+    await this.#call({ method: 'provide', content, project });
   }
 
   async figures(): Promise<BlobFigures> {

@@ -58,12 +58,13 @@ export class MirroredImages {
 
   /**
    * @param reference a tag, or a digest as `sha256:…`
+   * @param project whose share of `mirrorFetches` it uses
    * @throws as `RegistryMirror`; Rejection `needsUpgrade`, and `invalidRequest` if it is not a manifest
    */
-  async manifest(repository: MirroredRepository, reference: string): Promise<MirroredManifest> {
+  async manifest(repository: MirroredRepository, reference: string, project?: string): Promise<MirroredManifest> {
     this.#expectLevel();
-    const name = isDigest(reference) ? parseName(reference) : await this.#resolve(repository, reference);
-    if (isDigest(reference)) await this.provide(repository, 'manifest', name);
+    const name = isDigest(reference) ? parseName(reference) : await this.#resolve(repository, reference, project);
+    if (isDigest(reference)) await this.provide(repository, 'manifest', name, project);
     const bytes = await readImageMetadata(this.#dependencies.blobs, name);
     const manifest = parseManifest(bytes);
     const mediaType = mediaTypeOf(manifest);
@@ -73,9 +74,14 @@ export class MirroredImages {
   }
 
   /** Resolves once a member has the content. @throws as `RegistryMirror`; Rejection `needsUpgrade` */
-  async provide(repository: MirroredRepository, kind: 'manifest' | 'blob', name: BlobName): Promise<void> {
+  async provide(
+    repository: MirroredRepository,
+    kind: 'manifest' | 'blob',
+    name: BlobName,
+    project?: string,
+  ): Promise<void> {
     this.#expectLevel();
-    await this.#dependencies.blobs.provide({ repository, kind, name });
+    await this.#dependencies.blobs.provide({ repository, kind, name }, project);
   }
 
   /** Earlier members know neither names for content nor all digests that images may have. */
@@ -85,11 +91,11 @@ export class MirroredImages {
   }
 
   /** The manifest of a tag, which a member has. */
-  async #resolve(repository: MirroredRepository, tag: string): Promise<BlobName> {
+  async #resolve(repository: MirroredRepository, tag: string, project?: string): Promise<BlobName> {
     const { blobs, replica, logger } = this.#dependencies;
     try {
       const name = await blobs.resolveTag(repository, tag);
-      await this.provide(repository, 'manifest', name);
+      await this.provide(repository, 'manifest', name, project);
       return name;
     } catch (error) {
       const known = replica.state.names.get(nameKey(referenceOf(repository, tag)));

@@ -9,7 +9,7 @@ import { ENDPOINTS } from '../../../src/api/endpoints/table.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Address } from '../../platform/net/address.ts';
-import { Followers } from '../../platform/followers.ts';
+import { SharedLimit } from '../../platform/shared-limit.ts';
 import type { Core } from '../service/core.ts';
 import type { ServedBlobs } from './routes/blobs.ts';
 import { shareWithOrigin } from './cors.ts';
@@ -77,9 +77,9 @@ export async function createApp(dependencies: HttpDependencies, options: AppOpti
   const { core, blobs, metrics: registry } = dependencies;
   const logger = dependencies.logger.child({ part: 'http' });
   const followers = {
-    logs: new Followers('logFollowers'),
-    events: new Followers('eventFollowers'),
-    audit: new Followers('auditFollowers'),
+    logs: new SharedLimit('logFollowers'),
+    events: new SharedLimit('eventFollowers'),
+    audit: new SharedLimit('auditFollowers'),
   };
   let guard: Guard = CLOSED;
   const metrics = createHttpMetrics(registry, {

@@ -2,7 +2,7 @@ import type { Registry } from 'prom-client';
 import type { Endpoint } from '../../../src/api/endpoints/endpoint.ts';
 import { ENDPOINTS } from '../../../src/api/endpoints/table.ts';
 import { assert } from '../../../src/base/errors.ts';
-import type { Followers } from '../../platform/followers.ts';
+import type { SharedLimit } from '../../platform/shared-limit.ts';
 import type { Core } from '../service/core.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { batchRoutes } from './batch/batch.ts';
@@ -32,7 +32,7 @@ export interface TableDependencies {
   readonly registry: Registry;
   readonly metrics: HttpMetrics;
   readonly logger: HttpLogger;
-  readonly followers: { readonly logs: Followers; readonly events: Followers; readonly audit: Followers };
+  readonly followers: { readonly logs: SharedLimit; readonly events: SharedLimit; readonly audit: SharedLimit };
   readonly openApi: () => { readonly openapi: string };
 }
 

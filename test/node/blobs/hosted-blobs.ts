@@ -78,8 +78,8 @@ export class HostedBlobs implements RegistryMirror {
     return (await this.#host.call({ method: 'resolveTag', repository, tag })) as BlobName;
   }
 
-  async provide(content: MirroredContent): Promise<void> {
-    await this.#host.call({ method: 'provide', content });
+  async provide(content: MirroredContent, project?: string): Promise<void> {
+    await this.#host.call({ method: 'provide', content, project });
   }
 
   async figures(): Promise<BlobFigures> {

@@ -4,11 +4,6 @@ import { apply } from '../../../src/state/apply.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { cancel, FAILED, ended, I1, jobId, LOCAL, R1, START, submit, TestReplica } from '../builders.ts';
 
-/** Makes a table say that it is full, without the hours that it takes to fill it. */
-function fill(table: ReadonlyMap<unknown, unknown>, size: number): void {
-  Object.defineProperty(table, 'size', { value: size });
-}
-
 function propose(replica: TestReplica, command: Command) {
   const proposal = { principal: LOCAL, origin: 'limits', sequence: 1, commands: [command] };
   return apply(replica.state, { at: START, proposals: [proposal] }, 1000).results[0]?.results;
@@ -24,7 +19,7 @@ describe('a full table refuses by name', () => {
     replica.local(submit(1, { placement: { runner: R1, incarnation: I1 } }));
     replica.system(ended(1, 1, FAILED));
     const record = replica.job(1);
-    fill(replica.state.jobs, LIMITS.liveJobs);
+    replica.state.holdings.liveJobs.add('default', LIMITS.liveJobs);
     expect(propose(replica, submit(2))).toEqual(refused('queueFull', 'liveJobs'));
     const retry = { kind: 'retry', job: jobId(1), record } as Command;
     const proposal = { principal: LOCAL, origin: 'limits', sequence: 2, commands: [retry] };
@@ -35,7 +30,7 @@ describe('a full table refuses by name', () => {
 
   it('of idempotency keys, and accepts no job with a new one', () => {
     const replica = TestReplica.founded();
-    fill(replica.state.idempotency, LIMITS.idempotencyKeys);
+    replica.state.holdings.idempotencyKeys.add('default', LIMITS.idempotencyKeys);
     const keyed = submit(1, { idempotency: { key: 'k', bodyHash: 'h' } });
     expect(propose(replica, keyed)).toEqual(refused('tooManyRequests', 'idempotencyKeys'));
     expect(replica.state.jobs.size).toBe(0);

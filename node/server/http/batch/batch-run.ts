@@ -12,7 +12,7 @@ import type { SubmitItem, SubmitResult } from '../../service/jobs/job-service.ts
 import { type ChunkLine, settleLine, submitChunk } from './batch-chunk.ts';
 import { splitBatch } from './batch-splitter.ts';
 import type { BatchText, LineError } from './batch-splitter.ts';
-import { LineNames, type NameBudget, type NamedLine } from './line-names.ts';
+import type { LineNames, NamedLine } from './line-names.ts';
 import { problem, problemOf } from '../requests/problem.ts';
 import { type AnswerMemory, UnreadAnswers } from './unread-answers.ts';
 
@@ -24,7 +24,7 @@ const UNREAD_MS = 20_000;
 export interface BatchDependencies {
   /** @param line counted from 1, over all requests of the batch */
   readonly identify: (line: number) => LineIdentity;
-  readonly nameBudget: NameBudget;
+  readonly names: LineNames;
   readonly answerMemory: AnswerMemory;
   readonly submit: (items: readonly SubmitItem[]) => Promise<readonly SubmitResult[]>;
   /** Called for each chunk with the number of accepted and refused lines. */
@@ -57,7 +57,7 @@ export async function* runBatch(
   options: BatchOptions,
 ): AsyncGenerator<Uint8Array, void> {
   const splitter = splitBatch(LIMITS.batchLineBytes);
-  const names = new LineNames(dependencies.nameBudget);
+  const { names } = dependencies;
   const changed = new Changed();
   const answers: Promise<Uint8Array>[] = [];
   const unread = new UnreadAnswers(dependencies.answerMemory);

@@ -1,16 +1,18 @@
 import { v7 as uuidv7 } from 'uuid';
+import { holderOf } from '../../../../src/access/holder.ts';
 import { submitBatch } from '../../../../src/api/endpoints/jobs.ts';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import { batchBase, type JobId, lineId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
+import { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
 import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
 import { readChunks } from '../requests/body.ts';
 import { JobWindow } from './job-window.ts';
 import type { HttpMetrics } from '../requests/http-metrics.ts';
 import { keyOf } from '../requests/idempotency-key.ts';
-import { NameBudget } from './line-names.ts';
+import { LineNames } from './line-names.ts';
 import { refusedRequest } from '../requests/refused-request.ts';
 import { problemOf } from '../requests/problem.ts';
 import { AnswerMemory } from './unread-answers.ts';
@@ -32,28 +34,24 @@ export interface BatchRouteDependencies {
 
 /** Answers while it reads: one line for each job, accepted or refused, in order. */
 export function batchRoutes(dependencies: BatchRouteDependencies): readonly Route[] {
-  let running = 0;
-  const nameBudget = new NameBudget();
+  const batches = new SharedLimit('batchesInFlight');
+  const refs = new SharedLimit('batchRefs');
   const answerMemory = new AnswerMemory();
   const window = new JobWindow(JOBS_IN_FLIGHT);
   return [
     handle(submitBatch, async (input) => {
-      if (running >= LIMITS.batchesInFlight) {
-        throw new Rejection('tooManyRequests', 'this node has too many batches in progress', {
-          limit: { name: 'batchesInFlight', value: LIMITS.batchesInFlight },
-        });
-      }
-      running += 1;
-      input.signal().addEventListener('abort', () => (running -= 1), { once: true });
+      const project = holderOf(input.identity);
+      batches.takeUntil(project, input.signal());
+      const names = new LineNames(refs, project);
       const identify = await identifierOf(input, dependencies.core);
-      return answerBatch(input, { identify, nameBudget, answerMemory, window, from: input.query.from }, dependencies);
+      return answerBatch(input, { identify, names, answerMemory, window, from: input.query.from }, dependencies);
     }),
   ];
 }
 
 interface BatchParts {
   readonly identify: BatchDependencies['identify'];
-  readonly nameBudget: NameBudget;
+  readonly names: LineNames;
   readonly answerMemory: AnswerMemory;
   readonly window: JobWindow;
   readonly from: number;
@@ -91,14 +89,14 @@ function countIds(): BatchDependencies['identify'] {
 
 function answerBatch(
   input: RouteInput<unknown, unknown, unknown>,
-  { identify, nameBudget, answerMemory, window, from }: BatchParts,
+  { identify, names, answerMemory, window, from }: BatchParts,
   { core, logger, metrics }: BatchRouteDependencies,
 ): Answer<never> {
   const { requestId } = input;
   const pieces = runBatch(
     {
       identify,
-      nameBudget,
+      names,
       answerMemory,
       async submit(items) {
         const results = await window.run(items.length, () => core.jobs.submit(input.identity, items));

@@ -2,7 +2,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { type BatchLineSpec, refsIn, resolveLine } from '../../../../src/jobs/batch-line.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
+import type { SharedLimit } from '../../../platform/shared-limit.ts';
 
 /** The outcome of a line with a name: `open` while it is undecided, else its job, or the code of its refusal. */
 export interface NamedLine {
@@ -12,39 +12,16 @@ export interface NamedLine {
   refusedAs: string | null;
 }
 
-/** How many more names the batches of one node may have in memory. */
-export class NameBudget {
-  readonly #limit: number;
-  #left: number;
-
-  constructor(limit: number = LIMITS.batchRefs) {
-    this.#limit = limit;
-    this.#left = limit;
-  }
-
-  /** @throws Rejection `tooManyRequests` */
-  take(): void {
-    if (this.#left === 0) {
-      throw new Rejection('tooManyRequests', 'ref: too many refs are in use at this node', {
-        field: 'ref',
-        limit: { name: 'batchRefs', value: this.#limit },
-      });
-    }
-    this.#left -= 1;
-  }
-
-  release(names: number): void {
-    this.#left += names;
-  }
-}
-
 /** The names of the lines of one batch, for later lines that depend on them. */
 export class LineNames {
-  readonly #budget: NameBudget;
+  readonly #refs: SharedLimit;
+  readonly #project: string;
   readonly #lines = new Map<string, NamedLine>();
 
-  constructor(budget: NameBudget) {
-    this.#budget = budget;
+  /** @param project whose share of `refs` the batch uses */
+  constructor(refs: SharedLimit, project: string) {
+    this.#refs = refs;
+    this.#project = project;
   }
 
   /** @throws Rejection `conflict` for a name that an earlier line has; `tooManyRequests` */
@@ -54,7 +31,7 @@ export class LineNames {
         field: 'ref',
       });
     }
-    this.#budget.take();
+    this.#refs.take(this.#project, 'ref');
     const line: NamedLine = { state: 'open', id, refusedAs: null };
     this.#lines.set(name, line);
     return line;
@@ -84,7 +61,7 @@ export class LineNames {
 
   /** No further names are looked up after this. */
   release(): void {
-    this.#budget.release(this.#lines.size);
+    this.#refs.release(this.#project, this.#lines.size);
     this.#lines.clear();
   }
 }

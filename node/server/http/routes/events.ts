@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { holderOf } from '../../../../src/access/holder.ts';
 import { followEvents } from '../../../../src/api/endpoints/events.ts';
 import type { EventFilter } from '../../../../src/api/event-filter.ts';
 import { EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';
@@ -6,7 +7,7 @@ import { parsePosition } from '../../../../src/api/views/to-event-view.ts';
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Followers } from '../../../platform/followers.ts';
+import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
@@ -23,14 +24,14 @@ const NEEDED: Readonly<Record<EventKind, Scope>> = {
 
 type Query = z.output<NonNullable<typeof followEvents.query>>;
 
-export function eventRoutes(core: Core, followers: Followers): readonly Route[] {
+export function eventRoutes(core: Core, followers: SharedLimit): readonly Route[] {
   return [
     handle(followEvents, async ({ query, identity, headers, requestId, signal }) => {
       await core.jobTokenAccess.check(identity, ownPart(query));
       const after = lastEventId(headers, parsePosition) ?? query.after ?? null;
       const filter = filterOf(query, identity);
       const ended = signal();
-      followers.admit(ended);
+      followers.takeUntil(holderOf(identity), ended);
       return serverSentEvents(encodeBatches(core.events.follow(after, filter, ended), encode, ended), requestId);
     }),
   ];

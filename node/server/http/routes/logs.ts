@@ -1,7 +1,8 @@
+import { holderOf } from '../../../../src/access/holder.ts';
 import { readLogs } from '../../../../src/api/endpoints/logs.ts';
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Followers } from '../../../platform/followers.ts';
+import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
 import type { LogQuery } from '../../service/logs/log-service.ts';
 import { serverSentEvents } from './event-stream.ts';
@@ -12,14 +13,14 @@ import type { Headers, Route, RouteInput } from '../requests/route.ts';
 
 const TEXT_HEADERS: Headers = { 'content-type': 'text/plain; charset=utf-8' };
 
-export function logRoutes(core: Core, followers: Followers): readonly Route[] {
+export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] {
   return [
     handle(readLogs, async (input) => {
       const { stream, follow, tail, attempt } = input.query;
       const { id } = input.params;
       const { requestId } = input;
       const signal = input.signal();
-      if (follow) followers.admit(signal);
+      if (follow) followers.takeUntil(holderOf(input.identity), signal);
       const query: LogQuery = {
         stream,
         follow,

@@ -143,6 +143,7 @@ test('a command waits until the job can be entered', async () => {
   let isReady = false;
   const request = { executable: '/bin/cat', argv: ['cat'], env: {}, cwd: '/' };
   const entrance = {
+    project: 'default',
     processes: { join: <Request>(request: Request) => request },
     tmp: tempDataDir(),
     owner: undefined,

@@ -75,9 +75,7 @@ it('a refused job leaves no secrets, and replaces none', () => {
 it('the secrets of its jobs do not keep users from creating their own', () => {
   const replica = connected();
   replica.system(receive, submit());
-  const { secrets } = replica.state;
-  const secret = { project: 'team-a', sealed: 'x', createdAt: 0, changedAt: 0 };
-  for (let n = 1; n < LIMITS.secrets; n += 1) secrets.set(`team-a N${n}`, { ...secret, name: `N${n}` });
+  replica.state.holdings.secrets.add('team-a', LIMITS.secrets - 1);
   const create = (name: string): Command => ({ kind: 'setSecret', project: 'team-a', name, sealed: 'y' });
   expect(replica.propose(bearer('admin'), [create('LAST'), create('MORE')])).toMatchObject([
     { ok: true },

@@ -110,11 +110,8 @@ describe('names for content', () => {
 
   it('are limited in number, all of a request or none', () => {
     const replica = atLevel2();
-    const [one] = changeNames(['s', 'p', 'n']).set;
-    const times = { owner: 'local', createdAt: START, changedAt: START, usedAt: START };
-    for (let i = 0; i < LIMITS.contentNames - 1; i += 1) {
-      replica.state.names.set(`s p n${i}`, { ...one!, ...times, name: `n${i}` });
-    }
+    replica.local(changeNames(['s', 'p', 'n0']));
+    replica.state.holdings.contentNames.add('p', LIMITS.contentNames - 2);
     const both = [changeNames(['s', 'p', 'new']), changeNames(['s', 'p', 'newer'])].flatMap(({ set }) => set);
     const refused = [expect.objectContaining({ ok: false, code: 'tooManyRequests' })];
     expect(replica.local({ ...changeNames(['s', 'p', 'n']), set: both })).toEqual(refused);

@@ -1,5 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import type { Identity } from '../../../../../src/access/auth.ts';
+import { holderOf } from '../../../../../src/access/holder.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
 import type { ByteStream, WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { parseLogStream } from '../../translation/log-stream.ts';
@@ -18,7 +20,7 @@ import { Uploads } from './uploads.ts';
  * The service ByteStream: blobs of any size, with resumable uploads, and the outputs of actions, which are read-only.
  */
 export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<typeof ByteStream.method> {
-  const uploads = new Uploads(store, { idleMs: GRPC_LIMITS.uploadIdleMs, max: GRPC_LIMITS.uploads });
+  const uploads = new Uploads(store, { idleMs: GRPC_LIMITS.uploadIdleMs, max: LIMITS.grpcUploads });
   return {
     async *read({ resourceName, readOffset, readLimit }, call) {
       // Offsets refer to the uncompressed bytes, even for a compressed transfer.
@@ -98,7 +100,7 @@ async function receive(
   if (known === null && first.writeOffset !== 0n) {
     throw new Rejection('invalidRequest', 'this node has no such upload: start at offset 0', { field: 'write_offset' });
   }
-  const upload = known ?? uploads.begin(key, resource.digest);
+  const upload = known ?? uploads.begin(key, resource.digest, holderOf(identity));
   const messages = async function* (): AsyncGenerator<WriteRequest, void> {
     yield first;
     for (let next = await more.next(); next.done !== true; next = await more.next()) {

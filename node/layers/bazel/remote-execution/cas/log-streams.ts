@@ -1,5 +1,6 @@
+import { holderOf } from '../../../../../src/access/holder.ts';
 import type { LogStreamName } from '../../translation/log-stream.ts';
-import { Followers } from '../../../../platform/followers.ts';
+import { SharedLimit } from '../../../../platform/shared-limit.ts';
 import type { Call } from '../../../grpc/call.ts';
 import type { CoreCalls } from '../../../grpc/core-calls.ts';
 
@@ -12,7 +13,7 @@ export interface StreamRange {
 /** The outputs of actions, which can be followed while they run and read afterwards. */
 export class LogStreams {
   readonly #core: Pick<CoreCalls, 'followOutput' | 'checkJob'>;
-  readonly #followers = new Followers('logFollowers');
+  readonly #followers = new SharedLimit('logFollowers');
 
   constructor(core: Pick<CoreCalls, 'followOutput' | 'checkJob'>) {
     this.#core = core;
@@ -22,7 +23,7 @@ export class LogStreams {
   async *read(name: LogStreamName, { start, length }: StreamRange, call: Call): AsyncGenerator<Uint8Array, void> {
     await this.#core.checkJob(call.identity, 'jobs:read', name.job);
     const over = new AbortController();
-    this.#followers.admit(over.signal);
+    this.#followers.takeUntil(holderOf(call.identity), over.signal);
     try {
       let left = length ?? Infinity;
       for await (const bytes of await this.#core.followOutput({ ...name, from: start }, call.signal)) {

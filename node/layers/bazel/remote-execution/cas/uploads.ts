@@ -1,4 +1,5 @@
 import { TIMED_OUT, withTimeout } from '../../../../../src/async/with-timeout.ts';
+import { Shares } from '../../../../../src/base/shares.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { CasStore } from './store.ts';
@@ -16,6 +17,7 @@ export class Uploads {
   readonly #store: Pick<CasStore, 'put'>;
   readonly #options: UploadsOptions;
   readonly #uploads = new Map<string, Upload>();
+  readonly #shares = new Shares();
 
   constructor(store: Pick<CasStore, 'put'>, options: UploadsOptions) {
     this.#store = store;
@@ -27,12 +29,19 @@ export class Uploads {
     return this.#uploads.get(name) ?? null;
   }
 
-  /** @throws Fault `overloaded` */
-  begin(name: string, digest: Digest): Upload {
-    if (this.#uploads.size >= this.#options.max) throw new Fault('overloaded', 'too many uploads are in progress');
+  /** @param project whose share of the uploads it uses @throws Fault `overloaded` */
+  begin(name: string, digest: Digest, project: string): Upload {
+    if (!this.#shares.hasRoom(this.#options.max, [[project, 1]])) {
+      throw new Fault('overloaded', 'too many uploads are in progress (grpcUploads)');
+    }
     const upload = new Upload(this.#options.idleMs);
     const done = this.#store.put(digest, upload.pieces());
-    upload.follow(done.finally(() => this.#uploads.delete(name)));
+    const end = (): void => {
+      this.#uploads.delete(name);
+      this.#shares.add(project, -1);
+    };
+    upload.follow(done.finally(end));
+    this.#shares.add(project, 1);
     this.#uploads.set(name, upload);
     return upload;
   }

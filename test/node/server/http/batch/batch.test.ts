@@ -1,7 +1,8 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { describe, expect, it, vi } from 'vitest';
+import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
 import { runBatch } from '../../../../../node/server/http/batch/batch-run.ts';
-import { LineNames, NameBudget } from '../../../../../node/server/http/batch/line-names.ts';
+import { LineNames } from '../../../../../node/server/http/batch/line-names.ts';
 import { AnswerMemory } from '../../../../../node/server/http/batch/unread-answers.ts';
 import type { SubmitItem, SubmitResult } from '../../../../../node/server/service/jobs/job-service.ts';
 import type { BatchLine } from '../../../../../src/api/views/views.ts';
@@ -349,7 +350,7 @@ describe('a batch whose client reads nothing before it has sent everything', () 
     const run = runBatch(
       {
         identify: () => ({ id: '' as JobId }),
-        nameBudget: new NameBudget(),
+        names: new LineNames(new SharedLimit('batchRefs'), 'a'),
         answerMemory: new AnswerMemory(limit),
         submit: async () => [],
         onAnswered: () => undefined,
@@ -514,10 +515,10 @@ describe('lines that refer to others', () => {
   });
 
   it('are refused at the limit of refs, until other batches have ended', async () => {
-    const budget = new NameBudget(3);
-    const first = new LineNames(budget);
+    const budget = new SharedLimit('batchRefs', 3);
+    const first = new LineNames(budget, 'a');
     for (let n = 0; n < 3; n += 1) first.add(String(n), '' as JobId);
-    const other = new LineNames(budget);
+    const other = new LineNames(budget, 'a');
     expect(() => other.add('a', '' as JobId)).toThrow(
       expect.objectContaining({ code: 'tooManyRequests', details: expect.objectContaining({ field: 'ref' }) }),
     );

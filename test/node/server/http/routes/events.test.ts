@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Followers } from '../../../../../node/platform/followers.ts';
+import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
 import type { FeedItem } from '../../../../../src/api/views/event-view.ts';
 import { EVENT_KINDS } from '../../../../../src/api/views/event-view.ts';
 import { jobPrincipal } from '../../../../../src/access/auth.ts';
@@ -128,9 +128,9 @@ describe('GET /v1/events', () => {
   });
 
   it('is refused above the limit of followers', () => {
-    const followers = new Followers('eventFollowers');
+    const followers = new SharedLimit('eventFollowers');
     const signal = new AbortController().signal;
-    for (let n = 0; n < LIMITS.eventFollowers; n += 1) followers.admit(signal);
-    expect(() => followers.admit(signal)).toThrow(Rejection);
+    for (let n = 0; n < LIMITS.eventFollowers; n += 1) followers.takeUntil('a', signal);
+    expect(() => followers.takeUntil('a', signal)).toThrow(Rejection);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Followers } from '../../../../../node/platform/followers.ts';
+import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
 import { eventStream } from '../../../../../node/server/http/routes/log-events.ts';
 import type { LogEvent } from '../../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
@@ -174,13 +174,13 @@ describe('following a log', () => {
   }, 60_000);
 
   it('is refused above the limit of followers', () => {
-    const followers = new Followers('logFollowers');
+    const followers = new SharedLimit('logFollowers');
     const controllers = Array.from({ length: LIMITS.logFollowers }, () => new AbortController());
-    for (const { signal } of controllers) followers.admit(signal);
+    for (const { signal } of controllers) followers.takeUntil('a', signal);
     const one = new AbortController();
-    expect(() => followers.admit(one.signal)).toThrow(Rejection);
+    expect(() => followers.takeUntil('a', one.signal)).toThrow(Rejection);
     controllers[0]?.abort();
-    followers.admit(one.signal);
+    followers.takeUntil('a', one.signal);
     expect(followers.count).toBe(LIMITS.logFollowers);
   });
 });

@@ -1,0 +1,57 @@
+import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS, type LimitName } from '../../src/base/limits.ts';
+import { Shares } from '../../src/base/shares.ts';
+
+const COUNTED = {
+  httpInflight: 'requests in progress',
+  batchesInFlight: 'batches in progress',
+  batchRefs: 'refs of batches in use',
+  logFollowers: 'requests that follow logs',
+  eventFollowers: 'requests that follow events',
+  auditFollowers: 'requests that follow the audit log',
+  blobUploads: 'unfinished uploads',
+  mirrorFetches: 'fetches from other registries in progress',
+  execProcesses: 'commands running in its jobs',
+} as const satisfies Partial<Record<LimitName, string>>;
+
+/** Enforces a limit of this node that all projects share. For the project of a request, see `holderOf`. */
+export class SharedLimit {
+  readonly #name: keyof typeof COUNTED;
+  readonly #value: number;
+  readonly #shares = new Shares();
+
+  constructor(name: keyof typeof COUNTED, value: number = LIMITS[name]) {
+    this.#name = name;
+    this.#value = value;
+  }
+
+  get count(): number {
+    return this.#shares.total;
+  }
+
+  /** @throws Rejection `tooManyRequests`, which names `field`, if the project may not have one more */
+  check(project: string, field?: string): void {
+    if (this.#shares.hasRoom(this.#value, [[project, 1]])) return;
+    const limit = { name: this.#name, value: this.#value };
+    const full = `this node has ${limit.value} ${COUNTED[limit.name]} (${limit.name})`;
+    const details = field === undefined ? { limit } : { limit, field };
+    throw new Rejection('tooManyRequests', `${full}; its reserve is for projects that have fewer`, details);
+  }
+
+  /** Counts one more for the project. @throws as `check` */
+  take(project: string, field?: string): void {
+    this.check(project, field);
+    this.#shares.add(project, 1);
+  }
+
+  release(project: string, amount = 1): void {
+    this.#shares.add(project, -amount);
+  }
+
+  /** Counts one more until the signal aborts. @throws as `check` */
+  takeUntil(project: string, signal: AbortSignal): void {
+    signal.throwIfAborted();
+    this.take(project);
+    signal.addEventListener('abort', () => this.release(project), { once: true });
+  }
+}
