@@ -34,6 +34,7 @@ export type {
   QueueView,
   RunnerView,
   StatsView,
+  TokenUsesView,
   TokenView,
 } from '../api/views/views.ts';
 export type { AuditEntryView, AuditPageView } from '../api/views/audit-view.ts';

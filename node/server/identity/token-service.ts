@@ -11,8 +11,9 @@ import {
 } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
-import type { Job } from '../../../src/jobs/job.ts';
+import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
+import type { TokenRecord } from '../../../src/state/tables/records.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { JobTokens } from './job-tokens.ts';
@@ -72,7 +73,7 @@ export function isRunnerToken({ tokens }: Pick<ClusterState, 'tokens'>, text: st
   const token = parseToken(plainRunnerToken(text) ?? '');
   const record = token === null ? undefined : tokens.get(token.id);
   if (token === null || record?.runners === undefined || !isSame(token.hash, record.hash)) return false;
-  return record.expiresAt === null || record.expiresAt > Date.now();
+  return !hasExpired(record);
 }
 
 export function parseToken(text: string): NewToken | null {
@@ -109,11 +110,9 @@ export class TokenService {
   async #authenticateJob(attempt: JobAttempt): Promise<Identity> {
     // This node may not have applied yet that the attempt was assigned. It may not have applied its end either, but
     // `apply` checks every command of the job again.
-    if (!isCurrent(this.#replica.state, attempt)) await this.#replica.barrier();
-    const job = this.#replica.state.jobs.get(attempt.id);
-    if (job === undefined || !isCurrent(this.#replica.state, attempt)) {
-      throw new Rejection('unauthenticated', 'the attempt that this token belongs to has ended');
-    }
+    if (jobOfToken(this.#replica.state, attempt) === null) await this.#replica.barrier();
+    const job = jobOfToken(this.#replica.state, attempt);
+    if (job === null) throw new Rejection('unauthenticated', 'the attempt that this token belongs to has ended');
     return jobIdentity(attempt, job);
   }
 
@@ -131,9 +130,7 @@ export class TokenService {
     if (token === null || record === undefined || !isSame(token.hash, record.hash)) {
       throw new Rejection('unauthenticated', 'the token is not known to this cluster');
     }
-    if (record.expiresAt !== null && record.expiresAt <= Date.now()) {
-      throw new Rejection('tokenExpired', 'the token has expired');
-    }
+    if (hasExpired(record)) throw new Rejection('tokenExpired', 'the token has expired');
     this.#replica.principals.remember(token);
     const { name, id, scopes, grants = [] } = record;
     return { principal: { id: `token:${name}`, token: id, kind: 'token' }, scopes, grants };
@@ -167,7 +164,22 @@ export class TokenService {
       ...(runners && { runners }),
     };
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'createToken', ...record }]));
-    return { ...toTokenView(record), token: runners === undefined ? formatToken(token) : formatRunnerToken(token) };
+    return createdView(record, token);
+  }
+
+  /** @param request `ttlMs` null: it expires with the old token. `graceMs` null: the old token is revoked */
+  async rotate(
+    { principal }: Identity,
+    id: TokenId,
+    { ttlMs, graceMs }: { readonly ttlMs: number | null; readonly graceMs: number | null },
+  ): Promise<CreatedToken> {
+    const token = makeToken();
+    const times = { ...(ttlMs !== null && { expiresAt: Date.now() + ttlMs }), ...(graceMs !== null && { graceMs }) };
+    const command = { kind: 'rotateToken', id, newId: token.id, hash: token.hash, ...times } as const;
+    throwIfRefused(await this.#replica.propose(principal, [command]));
+    const record = this.#replica.state.tokens.get(token.id);
+    if (record === undefined) throw new Rejection('notFound', 'the new token was revoked meanwhile');
+    return createdView(record, token);
   }
 
   async createJoinToken(
@@ -185,6 +197,13 @@ export class TokenService {
   }
 }
 
+function createdView(record: TokenRecord, token: NewToken): CreatedToken {
+  return {
+    ...toTokenView(record),
+    token: record.runners === undefined ? formatToken(token) : formatRunnerToken(token),
+  };
+}
+
 /** A job of a token that is limited to projects has rights in its own project only. */
 export function jobIdentity(attempt: JobAttempt, { limits, plan }: Pick<Job, 'limits' | 'plan'>): Identity {
   const principal = jobPrincipal(attempt);
@@ -195,9 +214,18 @@ export function jobIdentity(attempt: JobAttempt, { limits, plan }: Pick<Job, 'li
 
 const LOCAL: Identity['principal'] = { id: 'local', token: null, kind: 'local' };
 
-function isCurrent({ jobs }: Replica['state'], { id, attempt }: JobAttempt): boolean {
+/** The job, while the token of this attempt is valid. At a hosted runner that ends with the token of the runner. */
+export function jobOfToken({ jobs, runners, tokens }: ClusterState, { id, attempt }: JobAttempt): LiveJob | null {
   const job = jobs.get(id);
-  return job !== undefined && isLive(job) && job.current.attempt === attempt;
+  if (job === undefined || !isLive(job) || job.current.attempt !== attempt) return null;
+  const { hosted } = runners.get(job.current.runner) ?? {};
+  if (hosted === undefined) return job;
+  const token = tokens.get(hosted.token);
+  return token === undefined || hasExpired(token) ? null : job;
+}
+
+function hasExpired({ expiresAt }: TokenRecord): boolean {
+  return expiresAt !== null && expiresAt <= Date.now();
 }
 
 function isSame(a: string, b: string): boolean {

@@ -38,7 +38,7 @@ export interface Core {
   /** For layers whose clients run jobs without being members. */
   readonly hosted: Hosting;
 
-  readonly tokens: Pick<TokenService, 'authenticate' | 'create' | 'createJoinToken'>;
+  readonly tokens: Pick<TokenService, 'authenticate' | 'create' | 'rotate' | 'createJoinToken'>;
   readonly tokenRecovery: Methods<TokenRecovery>;
   readonly tokenExchanges: Methods<TokenExchanges>;
   /** The identity of jobs towards other systems. */

@@ -5,11 +5,13 @@ import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { anyId, lifetimeMs, pageOf } from '../fields/fields.ts';
 import {
+  compareTokens,
   createdJoinToken,
   createdToken,
   grant,
   runnerTerms,
   scope,
+  tokenUsesView,
   tokenView,
   toTokenView,
 } from '../views/token-view.ts';
@@ -17,13 +19,18 @@ import {
 const DEFAULT_JOIN_TTL_MS = 60 * 60 * 1000;
 const PRINTABLE = /^\P{Cc}*$/u;
 
+const tokenParams = z.strictObject({ id: anyId.transform((id) => id as TokenId) });
+const revocationQuery = z.strictObject({
+  created: z.enum(['keep', 'revoke']).default('keep').describe('What happens to tokens created with it.'),
+});
+
 export const listTokens = endpoint({
   method: 'GET',
   path: '/v1/tokens',
   scope: 'tokens:write',
   summary: 'List tokens; their values are not stored',
-  responses: { 200: { description: 'All tokens.', schema: pageOf(tokenView) } },
-  answer: ({ tokens }) => ({ items: [...tokens.values()].map(toTokenView), nextCursor: null }),
+  responses: { 200: { description: 'All tokens, by name.', schema: pageOf(tokenView) } },
+  answer: ({ tokens }) => ({ items: [...tokens.values()].toSorted(compareTokens).map(toTokenView), nextCursor: null }),
 });
 
 export const createToken = endpoint({
@@ -52,7 +59,17 @@ export const canI = endpoint({
     scope,
     project: identifier.optional().describe('The project to check. Default: the whole cluster.'),
   }),
-  responses: { 200: { description: 'Whether the token has the scope.', schema: z.object({ allowed: z.boolean() }) } },
+  responses: {
+    200: {
+      description: 'Whether the token has the scope.',
+      schema: z.object({
+        allowed: z.boolean(),
+        defaultProject: z
+          .exactOptional(z.string())
+          .describe('The project of its requests that name none. Absent: `default`.'),
+      }),
+    },
+  },
 });
 
 export const exchangeToken = endpoint({
@@ -121,15 +138,41 @@ export const revokeOwnToken = endpoint({
   responses: { 204: { description: 'The tokens were revoked.' } },
 });
 
+export const getTokenUses = endpoint({
+  method: 'GET',
+  path: '/v1/tokens/:id/uses',
+  scope: 'tokens:write',
+  summary: 'List what would stop if a token were revoked',
+  params: tokenParams,
+  query: revocationQuery,
+  responses: { 200: { description: 'What works with the rights of the token.', schema: tokenUsesView } },
+});
+
+export const rotateToken = endpoint({
+  method: 'POST',
+  path: '/v1/tokens/:id/rotate',
+  scope: 'tokens:write',
+  summary: 'Replace a token by one with the same name and rights; its schedules and connections continue',
+  params: tokenParams,
+  body: jsonBody(
+    z.strictObject({
+      ttl: lifetimeMs.optional().describe('How long the new token is valid. Default: until the old one would expire.'),
+      grace: lifetimeMs
+        .pipe(z.number().max(LIMITS.tokenGraceMaxMs, 'must be at most 30 days'))
+        .optional()
+        .describe('How long the old token stays valid. Default: it is revoked.'),
+    }),
+  ),
+  responses: { 201: { description: 'The new token. Its value is returned only once.', schema: createdToken } },
+});
+
 export const revokeToken = endpoint({
   method: 'DELETE',
   path: '/v1/tokens/:id',
   scope: 'tokens:write',
-  summary: 'Revoke a token',
-  params: z.strictObject({ id: anyId.transform((id) => id as TokenId) }),
-  query: z.strictObject({
-    created: z.enum(['keep', 'revoke']).default('keep').describe('What happens to tokens created with it.'),
-  }),
+  summary: 'Revoke a token whose rights the caller has',
+  params: tokenParams,
+  query: revocationQuery,
   responses: { 204: { description: 'The token was revoked.' } },
   command: ({ params, query }) => ({
     kind: 'revokeToken',

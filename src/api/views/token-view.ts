@@ -5,6 +5,8 @@ import { type JobLimits, PROJECT_SCOPES } from '../../access/grants.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { EXECUTOR_LABEL } from '../../matching/hosted-runner.ts';
+import { projectOfSpec } from '../../state/access/projects.ts';
+import type { TokenUses } from '../../state/access/token-uses.ts';
 import type { TokenRecord } from '../../state/tables/records.ts';
 import { time } from '../fields/fields.ts';
 import { toTime } from './job-view.ts';
@@ -104,6 +106,15 @@ const secret = z.string().describe('The value of the token. It is returned only 
 export const createdToken = z.object({ ...tokenView.shape, token: secret }).meta({ id: 'CreatedToken' });
 export type CreatedToken = Wire<typeof createdToken>;
 
+export const tokenUsesView = z
+  .object({
+    schedules: z.array(z.object({ project: z.string(), name: z.string() })).describe('Their jobs would be refused.'),
+    gitlabConnections: z.array(z.string()).describe('They would request no further jobs.'),
+    runners: z.array(z.string()).describe('Hosted runners that would lose their jobs and get no others.'),
+  })
+  .meta({ id: 'TokenUses' });
+export type TokenUsesView = Wire<typeof tokenUsesView>;
+
 export const createdJoinToken = z
   .object({ token: secret, uses: z.int(), expiresAt: time })
   .meta({ id: 'CreatedJoinToken' });
@@ -117,6 +128,25 @@ export const invitation = z
   .meta({ id: 'Invitation' });
 /** How another machine becomes a member. */
 export type InvitationView = Wire<typeof invitation>;
+
+export function toTokenUsesView({ schedules, gitlabConnections, runners }: TokenUses): TokenUsesView {
+  return {
+    schedules: schedules
+      .map(({ spec, name }) => ({ project: projectOfSpec(spec), name }))
+      .toSorted((a, b) => compareText(a.project, b.project) || compareText(a.name, b.name)),
+    gitlabConnections: gitlabConnections.map(({ name }) => name).toSorted(),
+    runners: runners.flatMap(({ id, state }) => (state === 'lost' ? [] : [id])).toSorted(),
+  };
+}
+
+/** By name, and then by id. */
+export function compareTokens(a: TokenRecord, b: TokenRecord): number {
+  return compareText(a.name, b.name) || compareText(a.id, b.id);
+}
+
+function compareText(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}
 
 export function toTokenView({ id, name, scopes, grants, expiresAt, runners }: TokenRecord): TokenView {
   return {

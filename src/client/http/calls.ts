@@ -1,5 +1,5 @@
 import type { Bytes, Endpoints } from '../../api/endpoints/table.ts';
-import { UnreachableError } from './client-error.ts';
+import { ApiError, UnreachableError } from './client-error.ts';
 import { failureOf } from './network-failure.ts';
 import { readChunks, readJson, readNothing } from './read-body.ts';
 import type { ApiRequest, Transport } from './transport.ts';
@@ -78,6 +78,8 @@ export interface CallsOptions {
 
 /** The length of one long poll. Some proxies end requests that are silent for a minute. */
 const POLL_MS = 30_000;
+/** How long the error of a broken download may be delayed to find its cause. */
+const TOKEN_CHECK_MS = 2_000;
 
 /** Calls endpoints by their `METHOD PATH`. Everything throws the errors of client-error.ts. */
 export class Calls {
@@ -123,7 +125,27 @@ export class Calls {
     const sent = toRequest(name, ...request);
     const headers = { ...sent.headers, accept: 'application/octet-stream' };
     const response = await this.transport.send({ ...sent, headers }, (answer) => answer);
-    return readWhole(response, sent.signal);
+    return this.#readWhole(response, sent.signal);
+  }
+
+  async *#readWhole(response: Response, signal: AbortSignal | undefined): Bytes {
+    try {
+      yield* readChunks(response);
+    } catch (error) {
+      signal?.throwIfAborted();
+      await this.#expectValidToken(signal);
+      throw new UnreachableError([{ url: response.url, reason: failureOf(error).reason }], { cause: error });
+    }
+  }
+
+  /** A node cuts a download whose token has ended, because bytes have no place for an error. @throws ApiError */
+  async #expectValidToken(signal: AbortSignal | undefined): Promise<void> {
+    if (this.transport.address.token === null) return;
+    const soon = AbortSignal.any([AbortSignal.timeout(TOKEN_CHECK_MS), ...(signal === undefined ? [] : [signal])]);
+    const request = toRequest('GET /v1/tokens/can-i', { query: { scope: 'blobs:read' }, signal: soon });
+    await this.transport.send({ ...request, unreachableMs: 0 }, readNothing).catch((error: unknown) => {
+      if (error instanceof ApiError && error.status === 401) throw error;
+    });
   }
 }
 
@@ -185,13 +207,4 @@ async function readAnswer<Value>(response: Response): Promise<Value> {
   if (response.status !== 204) return await readJson<Value>(response);
   await readNothing(response);
   return undefined as Value;
-}
-
-async function* readWhole(response: Response, signal: AbortSignal | undefined): Bytes {
-  try {
-    yield* readChunks(response);
-  } catch (error) {
-    signal?.throwIfAborted();
-    throw new UnreachableError([{ url: response.url, reason: failureOf(error).reason }], { cause: error });
-  }
 }

@@ -1,4 +1,4 @@
-import type { CreatedJoinToken, CreatedToken, TokenView } from '../../api/views/views.ts';
+import type { CreatedJoinToken, CreatedToken, TokenUsesView, TokenView } from '../../api/views/views.ts';
 import type { Scope } from '../../access/auth.ts';
 import type { BodyOf, CallOptions, Calls } from '../http/calls.ts';
 
@@ -31,6 +31,26 @@ export class TokensClient {
     { signal }: CallOptions = {},
   ): Promise<CreatedJoinToken> {
     return this.#calls.call('POST /v1/tokens/join', { body: request, signal });
+  }
+
+  /**
+   * Replaces a token by one with the same name and rights, which takes over its schedules and connections.
+   * @param request `grace` is how long the old token stays valid; by default it is revoked
+   */
+  rotate(
+    id: string,
+    request: BodyOf<'POST /v1/tokens/:id/rotate'> = {},
+    { signal }: CallOptions = {},
+  ): Promise<CreatedToken> {
+    return this.#calls.call('POST /v1/tokens/:id/rotate', { params: { id }, body: request, signal });
+  }
+
+  /** What `revoke` with the same options would stop. */
+  uses(
+    id: string,
+    { created, signal }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
+  ): Promise<TokenUsesView> {
+    return this.#calls.call('GET /v1/tokens/:id/uses', { params: { id }, query: { created }, signal });
   }
 
   /** Requests with it are refused from now on. @param options `created`: also tokens that were created with it */

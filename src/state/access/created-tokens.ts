@@ -1,4 +1,6 @@
 import type { TokenId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -36,9 +38,24 @@ export function removeTokens(changes: ChangeSet, ids: ReadonlySet<TokenId>, crea
     if (tokens.has(id)) changes.put(tokens, id, null);
     else changes.put(joinTokens, id, null);
   }
+  handOverCreated(changes, ids, creator);
+}
+
+/** Lets the tokens that these have created count as created with `creator`, or with none. */
+export function handOverCreated(changes: ChangeSet, ids: ReadonlySet<TokenId>, creator: TokenId | undefined): void {
+  const { tokens, joinTokens } = changes.state;
   const isOrphan = ({ createdWith }: Created): boolean => createdWith !== undefined && ids.has(createdWith);
   for (const one of tokens.values()) if (isOrphan(one)) changes.put(tokens, one.id, adopted(one, creator));
   for (const one of joinTokens.values()) if (isOrphan(one)) changes.put(joinTokens, one.id, adopted(one, creator));
+}
+
+/** Tokens of pipelines and people who logged in have a limit of their own, so that they cannot displace others. */
+export function refuseMoreTokens({ tokens }: ClusterState): Refusal | null {
+  if (tokens.size < LIMITS.tokens) return null;
+  const created = [...tokens.values()].filter(({ provider }) => provider === undefined);
+  return created.length < LIMITS.tokens
+    ? null
+    : refuse('tooManyRequests', `the cluster has ${LIMITS.tokens} tokens (tokens)`);
 }
 
 function adopted<One extends Created>({ createdWith: _, ...rest }: One, creator: TokenId | undefined) {

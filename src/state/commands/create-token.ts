@@ -22,7 +22,7 @@ import { isGrant, isLabels } from '../checks/field-checks.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import type { RunnerTerms } from '../../matching/hosted-runner.ts';
 import { type Caller, permitDelegation } from '../access/permissions.ts';
-import type { TokenRecord } from '../tables/records.ts';
+import { refuseMoreTokens } from '../access/created-tokens.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -89,8 +89,8 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
     }
     const similar = grants === undefined ? null : refuseSimilarProjects(changes.state, caller, projectsIn(grants));
     if (similar !== null) return similar;
-    if (tokens.size >= LIMITS.tokens && countCreated(tokens) >= LIMITS.tokens)
-      return refuse('tooManyRequests', `the cluster has ${LIMITS.tokens} tokens (tokens)`);
+    const tooMany = refuseMoreTokens(changes.state);
+    if (tooMany !== null) return tooMany;
     const createdWith = levelOf(changes.state) >= 2 && caller.kind === 'token' ? caller.token : null;
     const origin = {
       ...(runners && { runners }),
@@ -112,9 +112,4 @@ function providerIn({ identityProviders }: ClusterState, name: string): string |
 /** As for a token with which nodes join. */
 function mayAddRunners(caller: Caller): boolean {
   return caller.kind === 'system' || (caller.kind !== 'job' && allows(caller.scopes, 'cluster:write'));
-}
-
-/** Tokens of pipelines and people who logged in have a limit of their own, so that they cannot displace others. */
-function countCreated(tokens: ReadonlyMap<TokenId, TokenRecord>): number {
-  return [...tokens.values()].filter(({ provider }) => provider === undefined).length;
 }

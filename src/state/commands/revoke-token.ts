@@ -1,11 +1,10 @@
 import type { TokenId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
-import type { TokenRecord } from '../tables/records.ts';
 import { isId, oneOf, optional } from '../checks/checks.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { removeTokens, withCreated } from '../access/created-tokens.ts';
+import { permitControl, refuseLastAdmin } from '../access/token-control.ts';
 import { DONE } from '../checks/command-result.ts';
-import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Revokes a token of a client or a join token. */
@@ -20,6 +19,8 @@ export interface RevokeTokenCommand {
 const KEEPS_LAST_ADMIN = 2;
 /** The level from which on every token may revoke itself. */
 const REVOKES_ITSELF = 2;
+/** The level from which on a token can revoke only tokens whose rights it has. */
+const PROTECTS_STRONGER = 3;
 
 export const revokeToken: CommandDefinition<RevokeTokenCommand> = {
   kind: 'revokeToken',
@@ -36,29 +37,21 @@ export const revokeToken: CommandDefinition<RevokeTokenCommand> = {
   apply(changes, { id, created }, caller) {
     const { state } = changes;
     const { tokens, joinTokens } = state;
-    const token = tokens.get(id);
-    if (token === undefined) {
-      if (!joinTokens.has(id)) return refuse('notFound', `no token has the id ${id}`);
+    const token = tokens.get(id) ?? joinTokens.get(id);
+    if (token === undefined) return refuse('notFound', `no token has the id ${id}`);
+    const isChecked = levelOf(state) >= PROTECTS_STRONGER && caller.kind === 'token' && caller.token !== id;
+    const stronger = isChecked ? permitControl(caller, token) : null;
+    if (stronger !== null) return stronger;
+    if (!tokens.has(id)) {
       changes.put(joinTokens, id, null);
       return DONE;
     }
     // An administrator may replace a token and revoke the old one with the new one, which must stay.
     const own = 'token' in caller ? caller.token : null;
     const revoked = created === undefined ? new Set([id]) : withCreated(state, [id], own);
-    if (levelOf(state) >= KEEPS_LAST_ADMIN && isLastAdmin(state, revoked)) {
-      return refuse('conflict', 'no admin token without an expiry would remain: create one first');
-    }
+    const last = levelOf(state) >= KEEPS_LAST_ADMIN ? refuseLastAdmin(state, revoked) : null;
+    if (last !== null) return last;
     removeTokens(changes, revoked, token.createdWith);
     return DONE;
   },
 };
-
-/**
- * Whether an administrator is among these tokens, and none is left that does not expire. A cluster that is open on
- * loopback needs none.
- */
-function isLastAdmin({ cluster, tokens }: ClusterState, revoked: ReadonlySet<TokenId>): boolean {
-  const isAdmin = ({ scopes, expiresAt }: TokenRecord): boolean => scopes.includes('admin') && expiresAt === null;
-  const admins = [...tokens.values()].filter(isAdmin);
-  return cluster?.auth === 'required' && admins.length > 0 && admins.every((token) => revoked.has(token.id));
-}

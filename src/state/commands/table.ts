@@ -46,6 +46,7 @@ export { setVoterPolicy } from './set-voter-policy.ts';
 export { forgetNode } from './forget-node.ts';
 export { createToken } from './create-token.ts';
 export { revokeToken } from './revoke-token.ts';
+export { rotateToken } from './rotate-token.ts';
 export { recoverToken } from './recover-token.ts';
 export { exchangeToken } from './exchange-token.ts';
 export { setIdentityProvider } from './set-identity-provider.ts';

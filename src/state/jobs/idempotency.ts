@@ -36,7 +36,8 @@ export function idempotencyKey(state: ClusterState, { id, token }: KeyOwner, key
   if (isByName || state.idempotency.has(byName)) return byName;
   // A pipeline that is retried logs in again, and has another token.
   const login = state.exchanges.get(token);
-  return `${login === undefined ? `tokenId:${token}` : `identity:${login.identity}`}\0${key}`;
+  if (login !== undefined) return `identity:${login.identity}\0${key}`;
+  return `tokenId:${state.tokens.get(token)?.firstId ?? token}\0${key}`;
 }
 
 /** What a request created. */

@@ -78,6 +78,8 @@ export interface TokenRecord {
   readonly grants?: readonly Grant[];
   /** The token with which it was created. Absent: none, or it was created at level 1. */
   readonly createdWith?: TokenId;
+  /** The first of the tokens that it has replaced by rotation. Absent: none. */
+  readonly firstId?: TokenId;
   /** The identity provider whose identity token was exchanged for it. Absent: none. */
   readonly provider?: string;
   readonly expiresAt: Timestamp | null;

@@ -235,6 +235,38 @@ describe('quorate runners, cluster, token, blob', () => {
     expect(await cli.quorate(['token', 'revoke', 't1'])).toMatchObject({ code: 0, stdout: 't1 revoked\n' });
   });
 
+  it('warns about what a revocation stops, or only lists it', async () => {
+    const stops = { schedules: [{ project: 'a', name: 'nightly' }], gitlabConnections: ['gitlab'], runners: [] };
+    cli.api.handler = ({ method }, response) =>
+      method === 'GET' ? answerJson(response, stops) : response.writeHead(204).end();
+    expect((await cli.quorate(['token', 'revoke', 't1', '--dry-run'])).stdout).toBe(
+      'the schedule nightly of project a would stop\nthe connection gitlab to GitLab would stop\n',
+    );
+    expect(cli.api.requests.map(({ method }) => method)).toEqual(['GET']);
+    const { stdout, stderr } = await cli.quorate(['token', 'revoke', 't1']);
+    expect(stdout).toBe('t1 revoked\n');
+    expect(stderr).toMatch(/warning: the schedule nightly of project a has stopped.*\n.*connection gitlab/);
+  });
+
+  it('checks a token for one project in that project', async () => {
+    cli.api.handler = ({ query }, response) =>
+      answerJson(response, { allowed: query.get('project') === 'mine', defaultProject: 'mine' });
+    expect(await cli.quorate(['auth', 'can-i', 'submit'])).toMatchObject({ code: 0, stdout: 'yes\n' });
+    expect((await cli.quorate(['auth', 'can-i', 'cluster:read'])).stdout).toContain('in the whole cluster');
+  });
+
+  it('names the token as the cause of a download that was cut off', async () => {
+    cli.api.handler = ({ path }, response) => {
+      if (path === '/v1/tokens/can-i') {
+        response.writeHead(401).end(JSON.stringify({ code: 'tokenExpired', detail: 'the token has expired' }));
+      } else {
+        response.writeHead(200, { 'content-length': 100 }).write('a part', () => response.destroy());
+      }
+    };
+    const { code, stderr } = await cli.quorate(['blob', 'get', 'a'.repeat(64), '--token', 'qt_x']);
+    expect([code === 0, stderr]).toEqual([false, expect.stringContaining('the token has expired')]);
+  });
+
   it('stores bytes under their hash and reads them back', async () => {
     const hash = createHash('sha256').update('content').digest('hex');
     cli.api.handler = ({ method }, response) => (method === 'PUT' ? answerJson(response, {}) : response.end('content'));

@@ -225,9 +225,10 @@ const CASES: Readonly<Record<string, Case>> = {
     answer: always({ items: [], nextCursor: null, ends: NO_AUDIT }),
     printed: [{ checked: ofEachChain(() => 0), faults: [] }],
   },
+  'token rotate': changed({ id: 'u', token: 'qt_x' }, 't'),
   'token revoke': {
     args: ['t'],
-    answer: (_request, response) => response.writeHead(204).end(),
+    answer: ({ method }, response) => response.writeHead(method === 'GET' ? 404 : 204).end(),
     printed: [{ id: 't', revoked: true }],
   },
   get: { ...listed({ path: 'dist/a', kind: 'file', size: 3 }), args: [JOB_ID] },

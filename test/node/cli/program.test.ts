@@ -73,6 +73,7 @@ describe('the commands', () => {
           'token create',
           'token list',
           'token revoke',
+          'token rotate',
           'token recover',
           'auth can-i',
           'identity-token',

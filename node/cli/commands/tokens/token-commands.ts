@@ -36,14 +36,25 @@ const CREATE_FLAGS = defineFlags({
 
 export const TOKEN = defineCommand({
   name: 'token',
-  description: 'create, list and revoke tokens',
+  description: 'create, list, rotate and revoke tokens',
   subcommands: {
     create: { description: 'create a token and print it; it cannot be shown again', flags: CREATE_FLAGS },
     list: { description: 'list the tokens; their secrets are not stored' },
-    revoke: {
-      description: 'revoke a token',
+    rotate: {
+      description: 'replace a token and print the new one; its schedules, connections and runners continue',
       operands: { '<ID>': 'ID of the token' },
-      flags: { '--with-created': 'also revoke the tokens that were created with it' },
+      flags: {
+        '--ttl <DURATION>': 'how long the new token is valid (default: until the old one would expire)',
+        '--grace <DURATION>': 'how long the old token stays valid (default: it is revoked)',
+      },
+    },
+    revoke: {
+      description: 'revoke a token, and list the schedules, connections and runners that this stops',
+      operands: { '<ID>': 'ID of the token' },
+      flags: {
+        '--with-created': 'also revoke the tokens that were created with it',
+        '--dry-run': 'only list what would stop',
+      },
     },
     recover: {
       description: 'create an admin token on the machine of a running node, if all tokens were lost',
@@ -60,7 +71,7 @@ export const AUTH = defineCommand({
     'can-i': {
       description: 'check whether your token has a scope; exit with 1 if not',
       operands: { '<ACTION>': 'submit, read, or a scope such as secrets:write' },
-      flags: { '--project <NAME>': 'check in this project (default: the whole cluster)' },
+      flags: { '--project <NAME>': 'check in this project (default: that of your token, or the whole cluster)' },
     },
   },
 });

@@ -7,6 +7,7 @@ import {
   ROLES,
 } from '../../../../src/access/grants.ts';
 import type { TokenView } from '../../../../src/api/views/views.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
@@ -16,6 +17,7 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { durationOf } from '../../flags/duration-flag.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { listResult } from '../../terminal/list-result.ts';
+import { revokeToken } from './token-revoke.ts';
 import type { AUTH, TOKEN } from './token-commands.ts';
 
 type CreateOptions = OptionsOf<typeof TOKEN.subcommands.create>;
@@ -42,10 +44,12 @@ export const token: Action<typeof TOKEN> = {
     const tokens = await connect(context, options).tokens.list();
     return listResult(tokens, { heading: ['ID', 'NAME', 'EXPIRES', 'SCOPES'], rowOf, optional: ['EXPIRES'] });
   },
-  async revoke(context, { id }, options) {
-    await connect(context, options).tokens.revoke(id, options.withCreated ? { created: 'revoke' } : {});
-    return { value: { id, revoked: true }, text: `${id} revoked` };
+  async rotate(context, { id }, { ttl, grace, ...options }) {
+    const created = await connect(context, options).tokens.rotate(id, omitUndefined({ ttl, grace }));
+    const old = grace === undefined ? 'is revoked' : `stays valid for at most ${grace}`;
+    return { value: created, text: created.token, note: `${created.id} replaces ${id}, which ${old}` };
   },
+  revoke: revokeToken,
   // Imported on demand, because it needs modules of the server.
   recover: async (context, _, options) => (await import('./token-recover.ts')).recoverToken(context, options),
 };
@@ -53,11 +57,11 @@ export const token: Action<typeof TOKEN> = {
 const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
 
 export const auth: Action<typeof AUTH> = {
-  async 'can-i'(context, { action }, { project, ...options }) {
+  async 'can-i'(context, { action }, { project: given, ...options }) {
     const [scope = action as Scope] = Object.hasOwn(SCOPE_ALIASES, action)
       ? [SCOPE_ALIASES[action]]
       : scopesOf([action]);
-    const allowed = await connect(context, options).tokens.can(scope, omitUndefined({ project }));
+    const { project, allowed } = await checkScope(connect(context, options), scope, given);
     const where = project === undefined ? 'in the whole cluster' : `in project ${project}`;
     return {
       value: { scope, project: project ?? null, allowed },
@@ -66,6 +70,14 @@ export const auth: Action<typeof AUTH> = {
     };
   },
 };
+
+/** Without a project, a token for one project is checked there, because its requests go there. */
+async function checkScope(client: QuorateClient, scope: Scope, project: string | undefined) {
+  const { allowed, defaultProject } = await client.call('GET /v1/tokens/can-i', { query: { scope, project } });
+  if (allowed || project !== undefined || defaultProject === undefined || !isProjectScope(scope))
+    return { project, allowed };
+  return { project: defaultProject, allowed: await client.tokens.can(scope, { project: defaultProject }) };
+}
 
 /** A tag without a value becomes a label with the value `yes`. */
 function runnerTermsOf({ tag = [], pool = [], maxJobs, wait }: CreateOptions) {

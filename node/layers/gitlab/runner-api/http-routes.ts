@@ -10,7 +10,7 @@ import { gitlabProtocol } from './gitlab-protocol.ts';
 import { LogIntake } from './log-intake.ts';
 import { receiveLog, reportBody, reportState } from './report-job.ts';
 import { leave, requestJob, runnerBody } from './request-job.ts';
-import { attemptOf, hasToken, runnerToken, type RunnerToken } from './runner-access.ts';
+import { attemptOf, checkTokens, hasToken, runnerToken, type RunnerToken } from './runner-access.ts';
 
 const summary = 'Serve the protocol between GitLab and its runners';
 /** The handlers check the tokens, which are not where those of other clients are. */
@@ -74,7 +74,11 @@ export function httpRoutes(
   const files = { path: '/api/v4/jobs/:id/artifacts', scope, summary, params, query, responses } as const;
   const download = endpoint({ method: 'GET', ...files });
   const upload = endpoint({ method: 'POST', ...files, body });
-  const protocol = { ...gitlabProtocol, isHostedRunner: (headers: IncomingHttpHeaders) => hasToken(core, headers) };
+  const protocol = {
+    ...gitlabProtocol,
+    isHostedRunner: (headers: IncomingHttpHeaders) => hasToken(core, headers),
+    checkTokens: (headers: IncomingHttpHeaders) => checkTokens(core, headers),
+  };
   return [
     handle(download, async ({ headers, params: { id }, signal }) => {
       return await sendInputs(core, attemptOf(core, undefined, headers), id, signal());
@@ -103,7 +107,7 @@ export function httpRoutes(
 }
 
 /** The token stays the same: it has all that a runner needs. */
-function described({ id, text: token, expiresAt }: RunnerToken, status: 200 | 201): Answer<never> {
+function described({ firstId, text: token, expiresAt }: RunnerToken, status: 200 | 201): Answer<never> {
   const expiry = expiresAt === null ? null : new Date(expiresAt).toISOString();
-  return { kind: 'json', status, body: { id: hash32(id), token, token_expires_at: expiry } as never };
+  return { kind: 'json', status, body: { id: hash32(firstId), token, token_expires_at: expiry } as never };
 }

@@ -56,11 +56,11 @@ function executorIdOf({ info }: RunnerBody): string {
 }
 
 /** The runner that sent a request. It keeps its id when it is started again, and its jobs have leases of their own. */
-function registrationOf({ id: token, terms }: Pick<RunnerToken, 'id' | 'terms'>, body: RunnerBody): HostedRegistration {
+function registrationOf({ id: token, firstId, terms }: RunnerToken, body: RunnerBody): HostedRegistration {
   const { info = {} } = body;
   const { platform, architecture, features = {} } = info;
   return {
-    runner: `${systemIdOf(token, body)}-${executorIdOf(body)}` as NodeId,
+    runner: `${systemIdOf(firstId, body)}-${executorIdOf(body)}` as NodeId,
     incarnation: EXECUTOR as Incarnation,
     total: ZERO,
     labels: {
@@ -82,7 +82,7 @@ function registrationOf({ id: token, terms }: Pick<RunnerToken, 'id' | 'terms'>,
 
 /** A system that leaves does not say which executors it had. */
 export async function leave(core: Core, token: RunnerToken, body: RunnerBody): Promise<void> {
-  const system = systemIdOf(token.id, body);
+  const system = systemIdOf(token.firstId, body);
   // This node may not have applied yet that the runner registered at another one.
   const leaving = await core.state.read('linearizable', ({ runners }) =>
     [...runners.values()].filter(({ id, hosted }) => hosted && id.slice(0, id.lastIndexOf('-')) === system),

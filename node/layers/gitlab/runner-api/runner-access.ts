@@ -4,14 +4,16 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../../src/matching/hosted-runner.ts';
-import { type ClusterState, isLive } from '../../../../src/state/tables/state.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../../server/service/core.ts';
-import { plainRunnerToken } from '../../../server/identity/token-service.ts';
+import { jobOfToken, plainRunnerToken } from '../../../server/identity/token-service.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
 import { numberOf } from './translation/job-response.ts';
 
 export interface RunnerToken {
   readonly id: TokenId;
+  /** Stays the same when the token is rotated, so that its runners keep their ids. */
+  readonly firstId: TokenId;
   readonly text: string;
   readonly terms: RunnerTerms;
   readonly expiresAt: number | null;
@@ -28,10 +30,17 @@ function tokenIn(kind: keyof typeof HEADERS, body: string | undefined, headers: 
 
 /** Whether the headers have a valid token, as far as this node knows. Only old runners have theirs in the body alone. */
 export function hasToken(core: Core, headers: IncomingHttpHeaders): boolean {
-  return ['runner-token', 'job-token', 'private-token'].some((name) => {
-    const text = headers[name];
-    return typeof text === 'string' && core.hosted.isToken(text);
-  });
+  return tokensIn(headers).some((text) => core.hosted.isToken(text));
+}
+
+/** @throws Rejection `unauthenticated`, `tokenExpired` */
+export async function checkTokens(core: Core, headers: IncomingHttpHeaders): Promise<void> {
+  for (const text of tokensIn(headers)) await core.tokens.authenticate(plainRunnerToken(text) ?? text);
+}
+
+function tokensIn(headers: IncomingHttpHeaders): readonly string[] {
+  const values = ['runner-token', 'job-token', 'private-token'].map((name) => headers[name]);
+  return values.filter((text): text is string => typeof text === 'string' && text !== '');
 }
 
 /** @throws RunnerAnswer 403, Rejection `unauthenticated`, `tokenExpired` */
@@ -46,7 +55,8 @@ export async function runnerToken(
   const { principal } = await core.tokens.authenticate(plain);
   const record = await core.state.read('stale', ({ tokens }) => tokens.get(principal.token ?? ('' as TokenId)));
   if (record?.runners === undefined) throw new RunnerAnswer(403, 'Forbidden: this is not a runner token');
-  return { id: record.id, text, terms: record.runners, expiresAt: record.expiresAt };
+  const { id, firstId = id, runners: terms, expiresAt } = record;
+  return { id, firstId, text, terms, expiresAt };
 }
 
 /** The attempt whose token a request has. The number in its path must be that of the job. */
@@ -62,9 +72,8 @@ export function attemptOf(core: Core, inBody: string | undefined, headers: Incom
  */
 export async function currentJob(core: Core, attempt: JobAttempt, number: number): Promise<LiveJob> {
   const find = (state: ClusterState): LiveJob | null => {
-    const job = state.jobs.get(attempt.id);
-    const isCurrent = job !== undefined && isLive(job) && job.current.attempt === attempt.attempt;
-    return isCurrent && numberOf(job) === number && state.runners.get(job.current.runner)?.hosted ? job : null;
+    const job = jobOfToken(state, attempt);
+    return job !== null && numberOf(job) === number && state.runners.get(job.current.runner)?.hosted ? job : null;
   };
   // This node may not have applied yet that the job was assigned through another one.
   const job = (await core.state.read('stale', find)) ?? (await core.state.read('linearizable', find));

@@ -3,12 +3,23 @@ import {
   createJoinToken,
   createToken,
   exchangeToken,
+  getTokenUses,
   recoverToken,
   revokeOwnToken,
+  rotateToken,
 } from '../../../../src/api/endpoints/tokens.ts';
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
+import { type TokenUsesView, toTokenUsesView } from '../../../../src/api/views/token-view.ts';
+import type { TokenId } from '../../../../src/base/ids.ts';
+import { toRejection } from '../../../../src/base/refusal.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
+import { defaultProject } from '../../../../src/projects/default-project.ts';
+import { withCreated } from '../../../../src/state/access/created-tokens.ts';
+import { permitControl } from '../../../../src/state/access/token-control.ts';
+import { usesOf } from '../../../../src/state/access/token-uses.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
@@ -28,9 +39,17 @@ export function tokenRoutes(core: Core): readonly Route[] {
       const request = { name, scopes, grants, ttlMs: ttl, ...(runners && { runners }) };
       return { kind: 'json', status: 201, body: await core.tokens.create(identity, request) };
     }),
-    handle(canI, async ({ query: { scope, project }, identity }) =>
-      json({ allowed: project === undefined ? allows(identity.scopes, scope) : allowsIn(identity, scope, project) }),
+    handle(rotateToken, async ({ params, body: { ttl: ttlMs = null, grace: graceMs = null }, identity }) => {
+      return { kind: 'json', status: 201, body: await core.tokens.rotate(identity, params.id, { ttlMs, graceMs }) };
+    }),
+    handle(getTokenUses, async ({ params, query, identity }) =>
+      json(await core.state.read('linearizable', (state) => usesOfRevoked(state, identity, { ...params, ...query }))),
     ),
+    handle(canI, async ({ query: { scope, project }, identity }) => {
+      const allowed = project === undefined ? allows(identity.scopes, scope) : allowsIn(identity, scope, project);
+      const own = defaultProject(identity);
+      return json({ allowed, ...(own !== DEFAULT_NAME && { defaultProject: own }) });
+    }),
     handle(exchangeToken, async ({ body: { token }, identity }) =>
       json(await core.tokenExchanges.exchange(identity, token)),
     ),
@@ -48,6 +67,20 @@ export function tokenRoutes(core: Core): readonly Route[] {
       return { kind: 'json', status: 201, body: await core.tokens.createJoinToken(identity, { uses, ttlMs: ttl }) };
     }),
   ];
+}
+
+/** Names of schedules are only for callers with the rights of the token. @throws Rejection `notFound`, `forbidden` */
+function usesOfRevoked(
+  state: ClusterState,
+  identity: Identity,
+  { id, created }: { readonly id: TokenId; readonly created: 'keep' | 'revoke' },
+): TokenUsesView {
+  const token = state.tokens.get(id) ?? state.joinTokens.get(id);
+  if (token === undefined) throw new Rejection('notFound', `no token has the id ${id}`);
+  const refusal = permitControl(identity, token);
+  if (refusal !== null) throw toRejection(refusal);
+  const ids = created === 'keep' ? new Set([id]) : withCreated(state, [id], identity.principal.token);
+  return toTokenUsesView(usesOf(state, ids));
 }
 
 /** A token can give only scopes that it has. @throws Rejection `forbidden` */

@@ -90,6 +90,10 @@ export class FakeCore implements Core {
       this.calls.push({ method: 'tokens.create', arguments: [who, request] });
       return { id: 'token-2', name: request.name, scopes: request.scopes, expiresAt: null, token: 'secret-text' };
     },
+    rotate: async (...given) => {
+      this.calls.push({ method: 'tokens.rotate', arguments: given });
+      return { id: 'token-3', name: 'rotated', scopes: [], expiresAt: null, token: 'rotated-text' };
+    },
     createJoinToken: async (who: Identity, request: { uses: number; ttlMs: number }) => {
       this.calls.push({ method: 'tokens.createJoinToken', arguments: [who, request] });
       return { token: 'join-text', uses: request.uses, expiresAt: NOW };

@@ -54,6 +54,7 @@ describe('the OpenAPI document', () => {
         "Secret",
         "Stats",
         "Token",
+        "TokenUses",
       ]
     `);
     for (const [name, schema] of Object.entries(schemas)) {

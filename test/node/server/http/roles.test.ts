@@ -77,6 +77,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   'POST /v1/cluster/transfer': () => ({ json: { to: 'node-2' } }),
   'POST /v1/cluster/members': () => ({ json: {} }),
   'POST /v1/tokens': () => ({ json: { name: 'x', scopes: ['jobs:read'] } }),
+  'POST /v1/tokens/:id/rotate': () => ({ json: {} }),
   'POST /v1/tokens/join': () => ({ json: {} }),
   'GET /v1/tokens/can-i': () => ({ query: 'scope=jobs:read' }),
 };

@@ -86,6 +86,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   forgetNode: { kind: 'forgetNode', node: 'n' as NodeId },
   createToken: createToken('new', []),
   revokeToken: { kind: 'revokeToken', id: 'none' as TokenId },
+  rotateToken: { kind: 'rotateToken', id: 'none' as TokenId, newId: 'n' as TokenId, hash: 'h' },
   recoverToken: { kind: 'recoverToken', id: 'r' as TokenId, hash: 'h' },
   exchangeToken: {
     kind: 'exchangeToken',

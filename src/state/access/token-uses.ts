@@ -1,0 +1,40 @@
+import type { Principal } from '../../access/auth.ts';
+import type { TokenId } from '../../base/ids.ts';
+import type { GitlabConnection } from '../../gitlab/connection.ts';
+import type { Schedule } from '../../schedules/schedule.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import type { RunnerRecord } from '../tables/records.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** The records that work with the rights of a token without a request, and therefore stop when it ends. */
+export interface TokenUses {
+  readonly schedules: readonly Schedule[];
+  readonly gitlabConnections: readonly GitlabConnection[];
+  readonly runners: readonly RunnerRecord[];
+}
+
+export function usesOf({ schedules, gitlab, runners }: ClusterState, ids: ReadonlySet<TokenId>): TokenUses {
+  const isUsed = (token: TokenId | null = null): boolean => token !== null && ids.has(token);
+  return {
+    schedules: [...schedules.values()].filter(({ owner }) => isUsed(owner.token)),
+    gitlabConnections: [...gitlab.connections.values()].filter(({ owner }) => isUsed(owner.token)),
+    runners: [...runners.values()].filter(({ hosted }) => isUsed(hosted?.token)),
+  };
+}
+
+/** Lets everything that uses one token continue with another one that has the same name and rights. */
+export function moveUses(changes: ChangeSet, from: TokenId, to: TokenId): void {
+  const { state, now } = changes;
+  const moved = (principal: Principal): Principal =>
+    principal.token === from ? { ...principal, token: to } : principal;
+  for (const [key, schedule] of state.schedules) {
+    const { owner, buffered } = schedule;
+    // A firing that waits belongs to the token that triggered it.
+    if (owner.token !== from && buffered?.by.token !== from) continue;
+    const waiting = buffered && { ...buffered, by: moved(buffered.by) };
+    changes.putSchedule(key, { ...schedule, owner: moved(owner), buffered: waiting, index: now.index });
+  }
+  const { gitlabConnections, runners } = usesOf(state, new Set([from]));
+  for (const one of gitlabConnections) changes.put(state.gitlab, one.name, { ...one, owner: moved(one.owner) });
+  for (const one of runners) if (one.hosted) changes.putRunner({ ...one, hosted: { ...one.hosted, token: to } });
+}
