@@ -86,7 +86,7 @@ export class Serving {
   async serve(route: Route, exchange: Exchange): Promise<void> {
     const startedAt = performance.now();
     const { raw, response } = exchange;
-    const { group, leave } = this.#admission.enter(route, raw.headers);
+    const admitted = this.#admission.enter(route, raw.headers);
     const abort = new LazyAbort(this.#open);
     let principal: Principal | null = null;
     const noteRefusal = (error: unknown): void => {
@@ -102,7 +102,7 @@ export class Serving {
       },
     );
     response.once('close', () => {
-      leave();
+      admitted.leave();
       stopWatching();
       abort.end(CLIENT_GONE);
       if (!raw.complete) linger(raw);
@@ -110,10 +110,11 @@ export class Serving {
       this.#dependencies.metrics.answered(route.method, route.path, response.statusCode, seconds);
     });
     try {
-      this.#admission.check(group, this.#stopping);
+      this.#admission.check(admitted.group, this.#stopping);
       this.#dependencies.guard().check(raw);
       const identity = await this.#authenticate(route, raw);
       principal = identity.principal;
+      admitted.chargeTo(identity);
       expectScope(route, identity);
       if (route.scope !== 'public') this.#dependencies.core.rates.count(identity);
       await this.#checkOwn(route, identity, exchange.params);
