@@ -74,6 +74,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   deleteProject: { kind: 'deleteProject', name: 'team-a' },
   registerRunner: register(R1, I1),
   leaveRunner: { kind: 'leaveRunner', runner: R1, incarnation: I1 },
+  stopRunner: { kind: 'stopRunner', runner: R1, incarnation: I1 },
   loseRunner: { kind: 'loseRunner', runner: R1, incarnation: I1 },
   drainRunner: { kind: 'drainRunner', runner: R1, mode: 'drain' },
   purge: { kind: 'purge', jobs: [] },
@@ -368,6 +369,7 @@ describe('the table', () => {
       'registerRunner',
       'loseRunner',
       'leaveRunner',
+      'stopRunner',
       'clock',
       'useJoinToken',
     ];
