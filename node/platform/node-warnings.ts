@@ -1,7 +1,13 @@
 import type { Logger } from 'pino';
 
 /** The ways in which a node can be weaker than its operator intended. docs/operations/running-a-cluster.md lists them. */
-export const NODE_WARNING_CODES = ['limitsNotEnforced', 'isolationMissing'] as const;
+export const NODE_WARNING_CODES = [
+  'limitsNotEnforced',
+  'isolationMissing',
+  'protectionDropped',
+  'certificateProblem',
+  'settingDiffers',
+] as const;
 export type NodeWarningCode = (typeof NODE_WARNING_CODES)[number];
 
 /** The code is a string because it may come from a member of a later version. */

@@ -2,6 +2,7 @@ import { unreachable } from '../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../src/base/ids.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
+import type { SharedSettings } from './cluster/setting-comparison.ts';
 import type { DispatchAnswer, DispatchRequest } from './p2p/dispatch-messages.ts';
 import type { InputWaits } from '../worker/files/input-waits.ts';
 import type { StateComparison } from './cluster/state-comparison.ts';
@@ -17,12 +18,13 @@ export interface DispatchDependencies {
   readonly upgrades: Pick<UpgradeService, 'prepareHere'>;
   readonly comparison: StateComparison;
   readonly rootJobs: boolean;
+  readonly settings: SharedSettings;
   readonly warnings: Pick<NodeWarnings, 'list'>;
 }
 
 /** Handles a request of another member on the `dispatch` stream. */
 export async function answerDispatch(
-  { replica, duties, blobs, waits, upgrades, comparison, rootJobs, warnings }: DispatchDependencies,
+  { replica, duties, blobs, waits, upgrades, comparison, rootJobs, settings, warnings }: DispatchDependencies,
   from: NodeId,
   request: DispatchRequest,
 ): Promise<DispatchAnswer> {
@@ -40,6 +42,7 @@ export async function answerDispatch(
         appliedIndex: replica.applier.applied,
         date: Date.now(),
         rootJobs,
+        settings,
         warnings: warnings.list(),
       };
     case 'getBulkAddresses':

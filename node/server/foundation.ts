@@ -21,6 +21,7 @@ import { removeFolder } from '../worker/images/own-user-namespace.ts';
 import { LogRoom } from './storage/log-room.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
 import { Reactions } from './reactions.ts';
+import { SETTINGS_FILE } from './storage/node-files.ts';
 
 /** The dependencies that all parts of a running node share. */
 export interface Foundation {
@@ -59,6 +60,7 @@ export async function openFoundation(
   const { registry } = metrics;
   const warnings = new NodeWarnings(logger);
   registerWarningMetrics(registry, warnings);
+  await beginWithSettings({ config, folder, logger, warnings });
   const { clusterKey, clusterId } = founding;
   const privateKey = await loadNodeKey(folder);
   const network = shutdown.adopt(
@@ -73,4 +75,22 @@ export async function openFoundation(
   const clock = new ClusterClock(SYSTEM_RUNTIME);
   const observability = { logger, warnings, registry };
   return { config, ...observability, folder, room, founding, clock, privateKey, network, introduced, reactions };
+}
+
+/**
+ * Reports how the settings relate to those of the last start. First settings are stored at once, so that a node that
+ * has joined never lacks them. Others are replaced only by a start that gets as far as listening.
+ */
+async function beginWithSettings(parts: Pick<Foundation, 'config' | 'folder' | 'logger' | 'warnings'>): Promise<void> {
+  const { logger, warnings } = parts;
+  const { last, dropped, next } = parts.config.history;
+  for (const [at, detail] of dropped.entries()) warnings.set('protectionDropped', detail, String(at));
+  if (last === 'used') logger.info({ settings: Object.keys(next) }, 'using the settings of the last start');
+  if (last === 'unknown') logger.warn('the settings of the last start are unknown: check that none is missing now');
+  if (last === 'none') await storeSettings(parts);
+}
+
+export async function storeSettings({ config, folder }: Pick<Foundation, 'config' | 'folder'>): Promise<void> {
+  const text = `${JSON.stringify(config.history.next, null, 2)}\n`;
+  if ((await folder.readSecret(SETTINGS_FILE)) !== text) await folder.writeSecret(SETTINGS_FILE, text);
 }

@@ -3,6 +3,7 @@ import type { NodeId } from '../../src/base/ids.ts';
 import type { BlobStore } from '../blobs/api/blob-store.ts';
 import type { GrpcEdgeOptions } from '../blobs/thread-messages.ts';
 import type { Address } from '../platform/net/address.ts';
+import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
 import type { MirroredImages } from './blobs/mirrored-images.ts';
 import type { Route } from './http/requests/route.ts';
@@ -45,6 +46,7 @@ export interface GrpcEdgeDependencies {
   readonly core: Core;
   readonly blobs: Pick<BlobClient, 'serveGrpc'>;
   readonly logger: Pick<Logger, 'warn'>;
+  readonly reportCertificate: ReportCertificate;
 }
 
 export interface GrpcOptions extends GrpcEdgeOptions {

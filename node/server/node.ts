@@ -2,9 +2,11 @@ import { join } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
+import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import { whyJobsEnd } from '../worker/machine/why-jobs-end.ts';
 import { answerDispatch } from './answer-dispatch.ts';
 import { formatAddress } from '../platform/net/address.ts';
+import { sharedSettingsOf } from './cluster/setting-comparison.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { LayerPort } from './layer-port.ts';
@@ -19,7 +21,7 @@ import { leaveCluster } from './cluster/removal.ts';
 import { stopWithWrongState } from './recovery/wrong-state.ts';
 import type { Replica } from './replica/replica.ts';
 import { VERSION } from '../platform/version.ts';
-import { type Foundation, openFoundation } from './foundation.ts';
+import { type Foundation, openFoundation, storeSettings } from './foundation.ts';
 import { openReplica } from './open-replica.ts';
 import { createServices, type Services } from './services.ts';
 import { readinessOf } from './readiness.ts';
@@ -73,9 +75,10 @@ async function compose(
   answerPeers(foundation, replica, services);
   const http = await serveHttp(foundation, replica, services, layers, shutdown);
   const grpc = await layers.serveGrpc(
-    { ...services, logger },
+    { ...services, logger, reportCertificate: certificateReport(foundation, 'gRPC') },
     { listen: config.grpc, tls: config.grpcTls, ...config.layers, auth: authOf(foundation, replica) },
   );
+  await storeSettings(foundation);
   replica.start();
   services.membership.refresh();
   const created = await foundIfNew(foundation, replica);
@@ -133,7 +136,13 @@ async function compose(
 function answerPeers(foundation: Foundation, replica: Replica, services: Services): void {
   const { network, config, warnings } = foundation;
   const { membership, reader, execHere } = services;
-  const answering = { ...services, replica, warnings, rootJobs: hasRootJobs(config) };
+  const answering = {
+    ...services,
+    replica,
+    warnings,
+    rootJobs: hasRootJobs(config),
+    settings: sharedSettingsOf(config),
+  };
   network.handle('dispatch', async (from, body) =>
     encodeDispatchAnswer(await answerDispatch(answering, from, decodeDispatchRequest(body))),
   );
@@ -153,12 +162,23 @@ async function serveHttp(
 ): Promise<HttpServer> {
   const { config, registry, logger } = foundation;
   const { core, blobs, mirror } = services;
-  const { http: address, httpTls: tls, allowedHosts, allowedOrigins } = config;
+  const { http: address, httpTls: tls, httpUrl: url, allowedHosts, allowedOrigins } = config;
   const server = await createHttpServer(
-    { core, blobs, metrics: registry, logger, layerRoutes: await layers.httpRoutes({ core, blobs, mirror, logger }) },
-    { address, tls, allowedHosts, allowedOrigins, auth: authOf(foundation, replica), version: VERSION },
+    {
+      core,
+      blobs,
+      metrics: registry,
+      logger,
+      reportCertificate: certificateReport(foundation, 'HTTPS'),
+      layerRoutes: await layers.httpRoutes({ core, blobs, mirror, logger }),
+    },
+    { address, tls, url, allowedHosts, allowedOrigins, auth: authOf(foundation, replica), version: VERSION },
   );
   return shutdown.adopt(server, (opened) => opened.close());
+}
+
+function certificateReport({ warnings }: Foundation, listener: 'HTTPS' | 'gRPC'): ReportCertificate {
+  return (problem) => warnings.set('certificateProblem', problem && `${listener}: ${problem}`, listener);
 }
 
 /** The cluster's state decides whether a token is needed; until it has arrived, the mode of this node does. */

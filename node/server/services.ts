@@ -7,6 +7,7 @@ import type { BlobClient } from './blobs/blob-client.ts';
 import { CacheTrimmer } from './blobs/cache-trimmer.ts';
 import { MirroredImages } from './blobs/mirrored-images.ts';
 import { openBlobs } from './blobs/open-blobs.ts';
+import { compareSettings, sharedSettingsOf } from './cluster/setting-comparison.ts';
 import type { Core } from './service/core.ts';
 import { formatJoinToken } from './cluster/founding.ts';
 import { CronLines } from './cron/cron-line.ts';
@@ -114,7 +115,14 @@ export async function createServices(
   const comparison = new StateComparison({ self, replica, network, logger }, wrong.resolve);
   const waits = new InputWaits();
   const inquiry = new MemberInquiry({ self, replica, network, reportHere: () => duties.memberReport(), waits });
-  const clocks = new ClockComparison({ self, replica, inquiry, clock, logger });
+  const clocks = new ClockComparison({
+    self,
+    replica,
+    inquiry,
+    clock,
+    logger,
+    answered: (others) => compareSettings(warnings, sharedSettingsOf(config), others),
+  });
   const compareClocks = (): Promise<void> => clocks.compare();
   const leading = { self, replica, logger, registry, clock, compareClocks, loadOf, room, prepareLevel, comparison };
   const duties: LeaderDuties = new LeaderDuties(leading, config.timing);

@@ -8,6 +8,9 @@ export interface CertificateOptions {
   /** Names and addresses that it is valid for. */
   readonly hosts?: readonly string[];
   readonly validity?: 'valid' | 'expired';
+  /** It is not valid before this many days have passed. */
+  readonly startsInDays?: number;
+  readonly usage?: 'serverAuth' | 'clientAuth';
 }
 
 /**
@@ -16,7 +19,7 @@ export interface CertificateOptions {
  */
 export function makeCertificate(
   folder: string,
-  { hosts = ['localhost', '127.0.0.1'], validity = 'valid' }: CertificateOptions = {},
+  { hosts = ['localhost', '127.0.0.1'], validity = 'valid', usage, startsInDays }: CertificateOptions = {},
 ): TlsConfig {
   const files = { certificateFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') };
   const [certificate, key, request] = ['cert.new', 'key.new', 'request.new'].map((name) => join(folder, name)) as [
@@ -28,9 +31,12 @@ export function makeCertificate(
   const curve = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
   openssl('req', ...curve, '-subj', '/CN=quorate.test', '-keyout', key, '-out', request);
   const extensions = join(folder, 'extensions.new');
-  writeFileSync(extensions, `subjectAltName=${names}\nbasicConstraints=critical,CA:TRUE\n`);
+  const extended = usage === undefined ? '' : `extendedKeyUsage=${usage}\n`;
+  writeFileSync(extensions, `subjectAltName=${names}\nbasicConstraints=critical,CA:TRUE\n${extended}`);
   const days = validity === 'valid' ? '30' : '-1';
-  openssl('x509', '-req', '-in', request, '-signkey', key, '-extfile', extensions, '-days', days, '-out', certificate);
+  const common = ['-in', request, '-extfile', extensions, '-days', days, '-out', certificate];
+  if (startsInDays === undefined) openssl('x509', '-req', '-signkey', key, ...common);
+  else openssl('ca', '-selfsign', '-keyfile', key, ...laterStart(folder, startsInDays), ...common);
   renameSync(certificate, files.certificateFile);
   renameSync(key, files.keyFile);
   return {
@@ -38,6 +44,17 @@ export function makeCertificate(
     certificate: readFileSync(files.certificateFile, 'utf8'),
     key: readFileSync(files.keyFile, 'utf8'),
   };
+}
+
+/** Before OpenSSL 3.4 only `openssl ca` can set the start, and it needs a configuration and a database. */
+function laterStart(folder: string, days: number): readonly string[] {
+  const [config, database] = [join(folder, 'ca.conf'), join(folder, 'ca.index')];
+  const authority = `database=${database}\nserial=${database}.serial\npolicy=names\n[names]\ncommonName=supplied`;
+  writeFileSync(config, `[ca]\ndefault_ca=own\n[own]\n${authority}\n`);
+  writeFileSync(database, '');
+  const start = new Date(Date.now() + days * 24 * 60 * 60 * 1000).toISOString().replaceAll(/[-:T]|\.\d+/g, '');
+  const quiet = ['-batch', '-notext', '-rand_serial', '-md', 'sha256'];
+  return [...quiet, '-config', config, '-outdir', folder, '-startdate', start];
 }
 
 function openssl(...args: readonly string[]): void {

@@ -36,6 +36,11 @@ export interface CoreCalls {
   output(id: JobId, attempt: number, maxBytes: number): Promise<JobOutput>;
 }
 
+/** With the calls that concern the server itself. */
+export interface EdgeCalls extends CoreCalls {
+  reportCertificate(problem: string | null): Promise<void>;
+}
+
 export interface SharedJob {
   readonly id: JobId;
   /** The first result of `changedJob`, so that a short job needs only one call; null when that failed. */

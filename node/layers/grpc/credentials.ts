@@ -1,10 +1,12 @@
 import { experimental, ServerCredentials } from '@grpc/grpc-js';
-import type { Logger } from 'pino';
-import { CertificateWatch } from '../../platform/net/certificate-watch.ts';
+import { CertificateWatch, type CertificateWatchDependencies } from '../../platform/net/certificate-watch.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
 
 /** Credentials that follow the files of the certificate while the server listens. */
-export function credentialsOf(tls: TlsConfig | null, logger: Pick<Logger, 'info' | 'warn'>): ServerCredentials {
+export function credentialsOf(
+  tls: TlsConfig | null,
+  dependencies: Pick<CertificateWatchDependencies, 'logger' | 'reportCertificate'>,
+): ServerCredentials {
   if (tls === null) return ServerCredentials.createInsecure();
   let current = tls;
   const listeners = new Set<experimental.IdentityCertificateUpdateListener>();
@@ -12,7 +14,7 @@ export function credentialsOf(tls: TlsConfig | null, logger: Pick<Logger, 'info'
     current = renewed;
     for (const listener of listeners) listener(updateOf(renewed));
   };
-  const watch = new CertificateWatch({ logger, onRenewed }, tls);
+  const watch = new CertificateWatch({ ...dependencies, now: Date.now, onRenewed }, tls);
   const provider: experimental.CertificateProvider = {
     addIdentityCertificateListener(listener) {
       listeners.add(listener);

@@ -6,7 +6,7 @@ import { isOnLoopback } from '../../platform/net/loopback.ts';
 import { answerThread } from '../../platform/threads/thread-calls.ts';
 import type { GrpcEdgeDependencies, GrpcOptions } from '../../server/layer-port.ts';
 import { answerCoreCalls } from './answer-core-calls.ts';
-import type { CoreCalls } from './core-calls.ts';
+import type { EdgeCalls } from './core-calls.ts';
 
 /**
  * Starts the gRPC server in the blob thread and answers its calls to the node.
@@ -14,7 +14,7 @@ import type { CoreCalls } from './core-calls.ts';
  * @throws Rejection `forbidden` for an address beyond loopback without authentication; as `listenError`
  */
 export async function openGrpcEdge(
-  { core, blobs, logger }: GrpcEdgeDependencies,
+  { core, blobs, logger, reportCertificate }: GrpcEdgeDependencies,
   { auth, ...options }: GrpcOptions,
 ): Promise<Address> {
   const { listen, tls } = options;
@@ -33,7 +33,10 @@ export async function openGrpcEdge(
     );
   }
   const channel = new MessageChannel();
-  answerThread<CoreCalls>(channel.port1, answerCoreCalls(core));
+  answerThread<EdgeCalls>(channel.port1, {
+    ...answerCoreCalls(core),
+    reportCertificate: async (problem) => reportCertificate(problem),
+  });
   // The port closes with the other thread, so it must not keep the process running.
   channel.port1.unref();
   const { port } = await blobs.serveGrpc(options, channel.port2);

@@ -1,5 +1,6 @@
 import { Server } from '@grpc/grpc-js';
 import type { Logger } from 'pino';
+import type { ReportCertificate } from '../../platform/net/certificate-watch.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
 import { formatAddress, type Address } from '../../platform/net/address.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
@@ -28,12 +29,13 @@ const CLOSE_GRACE_MS = 2_000;
 export interface GrpcServerDependencies {
   readonly registrations: readonly ServiceRegistration[];
   readonly guard: CallGuard;
-  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  readonly logger: Pick<Logger, 'info'>;
+  readonly reportCertificate: ReportCertificate;
 }
 
 /** Serves the registered services, health checks and reflection. @throws as `listenError` */
 export async function startGrpcServer(
-  { registrations, guard, logger }: GrpcServerDependencies,
+  { registrations, guard, logger, reportCertificate }: GrpcServerDependencies,
   { listen, tls }: { readonly listen: Address; readonly tls: TlsConfig | null },
 ): Promise<GrpcServer> {
   const { messageBytes, streams } = GRPC_LIMITS;
@@ -51,7 +53,7 @@ export async function startGrpcServer(
   addPublicServices(server, registrations, closing.signal);
   const address = formatAddress(listen);
   const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync(address, credentialsOf(tls, logger), (error, bound) =>
+    server.bindAsync(address, credentialsOf(tls, { logger, reportCertificate }), (error, bound) =>
       error === null ? resolve(bound) : reject(listenError('gRPC', address, error)),
     );
   });

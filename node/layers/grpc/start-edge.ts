@@ -2,7 +2,7 @@ import type { MessagePort } from 'node:worker_threads';
 import type { GrpcEdgeOptions } from '../../blobs/thread-messages.ts';
 import { threadCaller } from '../../platform/threads/thread-calls.ts';
 import type { RefusedRequest } from '../../server/identity/access-notes.ts';
-import type { CoreCalls } from './core-calls.ts';
+import type { CoreCalls, EdgeCalls } from './core-calls.ts';
 import { createCallGuard } from './guard.ts';
 import { rememberIdentities } from './identity-cache.ts';
 import { GRPC_LIMITS } from './limits.ts';
@@ -20,7 +20,7 @@ export async function startGrpcEdge(
   port: MessagePort,
   options: GrpcEdgeOptions,
 ): Promise<GrpcServer> {
-  const core = threadCaller<CoreCalls>(port);
+  const core = threadCaller<EdgeCalls>(port);
   const { identityMs: forMs, identities: max } = GRPC_LIMITS;
   const authenticate = rememberIdentities((bearer) => core.authenticate(bearer), {
     forMs,
@@ -33,5 +33,8 @@ export async function startGrpcEdge(
   const checkJob: CoreCalls['checkJob'] = (...given) => core.checkJob(...given);
   const registrations = services.map((one) => limitToProjects(one, { checkJob, noteRefusal }));
   const guard = createCallGuard(registrations, { authenticate, noteRefusal });
-  return await startGrpcServer({ registrations, guard, logger }, options);
+  // The next review repeats it.
+  const reportCertificate = (problem: string | null): void =>
+    void core.reportCertificate(problem).catch(() => undefined);
+  return await startGrpcServer({ registrations, guard, logger, reportCertificate }, options);
 }

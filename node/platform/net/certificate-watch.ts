@@ -1,10 +1,16 @@
 import type { Logger } from 'pino';
+import { validityOf } from './certificate-validity.ts';
 import { readTlsFiles, type TlsConfig } from './tls-config.ts';
 
+/** Called after each review with what the operator must know about the certificate; null if all is well. */
+export type ReportCertificate = (problem: string | null) => void;
+
 export interface CertificateWatchDependencies {
-  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  readonly logger: Pick<Logger, 'info'>;
+  readonly reportCertificate: ReportCertificate;
   /** Called with a renewed certificate and its key, for new connections. */
   readonly onRenewed: (tls: TlsConfig) => void;
+  readonly now: () => number;
 }
 
 const REVIEW_MS = 10_000;
@@ -16,8 +22,8 @@ const REVIEW_MS = 10_000;
 export class CertificateWatch {
   readonly #dependencies: CertificateWatchDependencies;
   #used: TlsConfig;
-  /** Why the files could not be used at the last review. */
-  #unusable: { readonly reason: string; readonly logged: boolean } | null = null;
+  /** Why the files could not be read as a pair at the last review. */
+  #unusable: string | null = null;
   #timer: NodeJS.Timeout | null = null;
 
   constructor(dependencies: CertificateWatchDependencies, used: TlsConfig) {
@@ -27,6 +33,7 @@ export class CertificateWatch {
 
   start(): void {
     this.#timer ??= setInterval(() => void this.review(), REVIEW_MS).unref();
+    this.#report(null);
   }
 
   stop(): void {
@@ -34,33 +41,39 @@ export class CertificateWatch {
     this.#timer = null;
   }
 
-  /** Never rejects. While the files cannot be used, the last usable certificate stays in use. */
+  /** Never rejects. A certificate that clients refuse never replaces one that they accept. */
   async review(): Promise<void> {
-    const { logger, onRenewed } = this.#dependencies;
-    const { certificateFile } = this.#used;
     const reading = await readTlsFiles(this.#used);
-    if (reading.kind === 'unusable') {
-      this.#onUnusable(reading.reason);
-      return;
-    }
-    this.#unusable = null;
-    const { certificate, key } = reading.tls;
-    if (certificate === this.#used.certificate && key === this.#used.key) return;
-    this.#used = reading.tls;
-    onRenewed(reading.tls);
-    logger.info({ certificateFile }, 'new connections use the renewed certificate');
+    // The two files are not replaced in the same instant, so only a problem that lasts until the next review counts.
+    const isLasting = this.#unusable !== null;
+    this.#unusable = reading.kind === 'unusable' ? reading.reason : null;
+    if (reading.kind === 'usable') this.#report(this.#renew(reading.tls));
+    else if (isLasting) this.#report(reading.reason);
   }
 
-  /** The two files are not replaced in the same instant, so only a problem that lasts until the next review is logged. */
-  #onUnusable(reason: string): void {
-    const known = this.#unusable?.reason === reason ? this.#unusable : null;
-    if (known !== null && !known.logged) {
-      const { certificateFile } = this.#used;
-      this.#dependencies.logger.warn(
-        { certificateFile, reason },
-        'the renewed certificate cannot be used, so the previous one stays in use: correct the files',
-      );
+  /** @returns why the files are not used; null if they are */
+  #renew(found: TlsConfig): string | null {
+    const { logger, onRenewed, now } = this.#dependencies;
+    const { certificateFile, certificate, key } = this.#used;
+    if (found.certificate === certificate && found.key === key) return null;
+    const validity = validityOf(found.certificate, now());
+    if (validity.kind === 'refused' && validityOf(certificate, now()).kind !== 'refused') {
+      return `the new certificate in ${certificateFile} ${validity.reason}`;
     }
-    this.#unusable = { reason, logged: known !== null };
+    this.#used = found;
+    onRenewed(found);
+    logger.info({ certificateFile }, 'new connections use the renewed certificate');
+    return null;
+  }
+
+  #report(notUsed: string | null): void {
+    const { reportCertificate, now } = this.#dependencies;
+    const validity = validityOf(this.#used.certificate, now());
+    const problems = [
+      ...(validity.kind === 'valid' ? [] : [`the certificate in use ${validity.reason}`]),
+      ...(notUsed === null ? [] : [`the previous certificate stays in use, because ${notUsed}`]),
+    ];
+    const next = `put a valid certificate into ${this.#used.certificateFile}`;
+    reportCertificate(problems.length === 0 ? null : [...problems, next].join('; '));
   }
 }

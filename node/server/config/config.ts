@@ -22,6 +22,8 @@ export interface NodeConfig {
   readonly bulk: Address;
   /** Multiaddrs or HOST:PORT under which peers reach this node, if they differ from the bound addresses. */
   readonly advertise: readonly string[];
+  /** The URL at which clients reach the HTTP API of this node; null to derive it from the bound address. */
+  readonly httpUrl: string | null;
   /** Host names that the Host header of a request may contain, in addition to the bound one and localhost. */
   readonly allowedHosts: readonly string[];
   /** Origins whose pages may use the API from a browser, in addition to this node's own. */
@@ -38,7 +40,20 @@ export interface NodeConfig {
   readonly firstTokens: 'values' | 'files';
   readonly logLevel: LogLevel;
   readonly timing: TimingConfig;
+  readonly history: SettingsHistory;
 }
+
+/** How the settings of this start relate to those of the last one. */
+export interface SettingsHistory {
+  /** `unknown`: an earlier version did not store them, or they cannot be read. */
+  readonly last: 'none' | 'unknown' | 'used' | 'replaced';
+  /** A sentence for each protection that only the last start had. */
+  readonly dropped: readonly string[];
+  /** What the data folder stores for the next start. It contains no tokens or keys. */
+  readonly next: Readonly<Record<string, unknown>>;
+}
+
+export const DEFAULT_COPIES = 2;
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];

@@ -7,10 +7,12 @@ import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';
-import { DEFAULT_TIMING, type NodeConfig, type TimingConfig } from './config.ts';
+import { SETTINGS_FILE } from '../storage/node-files.ts';
+import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
+import { withLastSettings } from './last-settings.ts';
 import { readLastStart, resolveAddress, type ServiceName } from './last-start.ts';
 import { FLAG_OF, type RawSettings, type Settings } from './settings.ts';
-import { checkEnvironment, checkFile, checkFlags } from './sources.ts';
+import { checkEnvironment, checkFile, checkFlags, mergeSources } from './sources.ts';
 
 export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
   http: { host: '127.0.0.1', port: 8750 },
@@ -18,7 +20,6 @@ export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
   grpc: { host: '127.0.0.1', port: 8752 },
 };
 
-const DEFAULT_COPIES = 2;
 const BULK_PORT = 8753;
 
 export interface ConfigRequest {
@@ -33,19 +34,33 @@ export interface ConfigRequest {
 }
 
 /**
- * Returns the configuration of a node. The order of precedence is flags, environment, configuration file, addresses of
- * the last start, defaults. A setting replaces the whole value of a source with lower precedence, also for lists.
+ * Returns the configuration of a node. The order of precedence is flags, environment, configuration file, the last
+ * start (as `withLastSettings` says, and always its addresses), defaults.
+ * A setting replaces the whole value of a source with lower precedence, also for lists.
  * @throws Rejection `invalidRequest`, `forbidden` with the flag, variable or setting at fault
  */
 export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig> {
-  const { mode, env } = request;
+  const { env } = request;
   const path = request.file ?? env['QUORATE_CONFIG'] ?? '';
-  const settings: Settings = {
-    ...(path === '' ? {} : await checkFile(path)),
-    ...(await checkEnvironment(env)),
-    ...(await checkFlags(request.flags)),
-  };
-  const dataDir = resolve(settings.data ?? request.defaultDataDir);
+  const file = path === '' ? [] : [await checkFile(path)];
+  const given = mergeSources(...file, await checkEnvironment(env), await checkFlags(request.flags));
+  const dataDir = resolve(given.settings.data ?? request.defaultDataDir);
+  const { settings, history } = await withLastSettings(given, dataDir, path === '' ? 'none' : 'given');
+  try {
+    return await configOf({ ...settings, data: dataDir }, history, request);
+  } catch (error) {
+    if (history.last !== 'used' || !(error instanceof Rejection)) throw error;
+    const origin = `this restart uses the settings of the last start, in ${join(dataDir, SETTINGS_FILE)}`;
+    throw new Rejection(error.code, `${error.message}; ${origin}`, { field: '--data' });
+  }
+}
+
+async function configOf(
+  settings: Settings & { readonly data: string },
+  history: SettingsHistory,
+  { mode, defaultLogLevel }: ConfigRequest,
+): Promise<NodeConfig> {
+  const dataDir = settings.data;
   const addresses = await addressesOf(settings, dataDir);
   const config: NodeConfig = {
     dataDir,
@@ -57,6 +72,7 @@ export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig
     grpcTls: await readTls(settings, 'grpc'),
     bulk: settings.bulk ?? defaultBulkAddress(addresses.p2p),
     advertise: settings.advertise ?? [],
+    httpUrl: settings.advertiseUrl ?? null,
     allowedHosts: settings.allowHosts ?? [],
     allowedOrigins: settings.allowOrigins ?? [],
     layers: {
@@ -70,8 +86,9 @@ export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig
     exec: settings.exec === false ? 'disabled' : 'allowed',
     onStop: (settings.killJobs ?? mode === 'dev') ? 'killJobs' : 'keepJobs',
     firstTokens: settings.printTokens === false ? 'files' : 'values',
-    logLevel: settings.logLevel ?? request.defaultLogLevel,
+    logLevel: settings.logLevel ?? defaultLogLevel,
     timing: timingOf(settings),
+    history,
   };
   checkTogether(config);
   return config;

@@ -83,6 +83,12 @@ const origin = z
     'must be an origin such as https://jobs.example, without a path',
   );
 
+const apiUrl = parsedBy((text) => {
+  const url = new URL(text);
+  if (!/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`) throw new TypeError('not only an origin');
+  return url.origin;
+}, 'a URL without a path, such as https://node-1.example:8750').pipe(z.string().max(LIMITS.nameLength));
+
 export const settingsSchema = z
   .strictObject({
     data: z.string().min(1),
@@ -112,6 +118,7 @@ export const settingsSchema = z
     /** Whether clients may start commands in running jobs. */
     exec: flag,
     advertise: z.array(advertised).max(16),
+    advertiseUrl: apiUrl,
     allowHosts: z.array(hostName).max(64),
     allowOrigins: z.array(origin).max(64),
     allowFetch: z.array(hostName).max(64),
@@ -161,6 +168,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   jobUser: '--job-user',
   exec: '--no-exec',
   advertise: '--advertise',
+  advertiseUrl: '--advertise-url',
   allowHosts: '--allow-host',
   allowOrigins: '--allow-origin',
   allowFetch: '--allow-fetch',

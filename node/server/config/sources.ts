@@ -17,8 +17,22 @@ import {
 const CONFIG_MAX_BYTES = 1024 * 1024;
 const TOKEN_FILE_MAX_BYTES = 16 * 1024;
 
+/** Settings as they were given, in the form of a configuration file, and their validated values. */
+export interface Source {
+  readonly raw: RawSettings;
+  readonly settings: Settings;
+}
+
+/** A setting of a later source replaces the whole value of an earlier one. */
+export function mergeSources(...sources: readonly Source[]): Source {
+  return {
+    raw: Object.assign({}, ...sources.map(({ raw }) => raw)) as RawSettings,
+    settings: Object.assign({}, ...sources.map(({ settings }) => settings)) as Settings,
+  };
+}
+
 /** Validates parsed command-line flags. Their values are text, lists of text, or true. */
-export function checkFlags(flags: RawSettings): Promise<Settings> {
+export function checkFlags(flags: RawSettings): Promise<Source> {
   return checkSource(flags, (name) => FLAG_OF[name]);
 }
 
@@ -26,7 +40,7 @@ export function checkFlags(flags: RawSettings): Promise<Settings> {
  * Validates environment variables. Empty variables count as not set. Lists are separated by commas, devices by
  * semicolons. QUORATE_NO_RUNNER turns the runner off.
  */
-export function checkEnvironment(env: Readonly<Record<string, string | undefined>>): Promise<Settings> {
+export function checkEnvironment(env: Readonly<Record<string, string | undefined>>): Promise<Source> {
   const raw: Partial<Record<SettingName, unknown>> = {};
   for (const name of SETTING_NAMES) {
     const text = plainValue(env[variableOf(name)] ?? '');
@@ -36,7 +50,7 @@ export function checkEnvironment(env: Readonly<Record<string, string | undefined
 }
 
 /** @throws Rejection `invalidRequest` when it cannot be read, is not JSON, or contains unknown or invalid settings */
-export async function checkFile(path: string): Promise<Settings> {
+export async function checkFile(path: string): Promise<Source> {
   const text = await readSmallFile(path, CONFIG_MAX_BYTES, 'the configuration file');
   let value: unknown;
   try {
@@ -53,9 +67,9 @@ export async function checkFile(path: string): Promise<Settings> {
   return checkSource(value, (name) => `${name} in ${path}`);
 }
 
-async function checkSource(raw: object, fieldOf: (name: SettingName) => string): Promise<Settings> {
+async function checkSource(raw: object, fieldOf: (name: SettingName) => string): Promise<Source> {
   const result = settingsSchema.safeParse(await withTokensOfFiles(raw));
-  if (result.success) return result.data;
+  if (result.success) return { raw, settings: result.data };
   const issue = result.error.issues[0];
   if (issue === undefined) throw new Rejection('invalidRequest', 'the configuration is not valid');
   const field = fieldOfIssue(issue, fieldOf);

@@ -1,10 +1,13 @@
 import { isIP } from 'node:net';
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { type Address, formatAddress } from '../../platform/net/address.ts';
+import type { ReportCertificate } from '../../platform/net/certificate-watch.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
 import { isOnLoopback } from '../../platform/net/loopback.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
 import { createApp, HEADERS_TIMEOUT_MS, type HttpDependencies } from './app.ts';
+import { WILDCARDS } from './requests/guard.ts';
 import { SecureConnections } from './requests/secure-connections.ts';
 
 export interface HttpOptions {
@@ -17,6 +20,8 @@ export interface HttpOptions {
   readonly auth?: 'required' | 'loopbackOpen';
   /** Null or absent to serve only HTTP. */
   readonly tls?: TlsConfig | null;
+  /** The URL for clients, whose host is allowed too. Null or absent to derive it from the address. */
+  readonly url?: string | null;
   /** Shown in /openapi.json. */
   readonly version?: string;
 }
@@ -34,9 +39,14 @@ export interface HttpServer {
 
 /** How long answers that have begun may take to finish. */
 const CLOSE_GRACE_MS = 2_000;
+/** A server that is bound to `::` accepts IPv4 too. */
+const LOOPBACK = '127.0.0.1';
 
 /** @throws Rejection `forbidden` for an open address, `conflict` when the port is in use; Fault `stopping` otherwise */
-export async function createHttpServer(dependencies: HttpDependencies, options: HttpOptions): Promise<HttpServer> {
+export async function createHttpServer(
+  dependencies: HttpDependencies & { readonly reportCertificate: ReportCertificate },
+  options: HttpOptions,
+): Promise<HttpServer> {
   const loopback = await isOnLoopback(options.address.host).catch((error: unknown) => {
     throw listenError('HTTP', hostOf(options), error);
   });
@@ -46,8 +56,8 @@ export async function createHttpServer(dependencies: HttpDependencies, options: 
       `without tokens the HTTP API is served on loopback only, not on ${hostOf(options)}`,
     );
   }
-  const { logger } = dependencies;
-  const { tls = null } = options;
+  const { logger, reportCertificate } = dependencies;
+  const { tls = null, url = null } = options;
   if (!loopback && tls === null) {
     const address = hostOf(options);
     logger.warn(
@@ -55,9 +65,10 @@ export async function createHttpServer(dependencies: HttpDependencies, options: 
       'the HTTP API is not encrypted, so others on the network can read tokens: set --http-tls-cert and --http-tls-key, or use a proxy with TLS',
     );
   }
-  const secure = tls === null ? null : new SecureConnections({ logger }, { tls, timeoutMs: HEADERS_TIMEOUT_MS });
+  const secure =
+    tls === null ? null : new SecureConnections({ logger, reportCertificate }, { tls, timeoutMs: HEADERS_TIMEOUT_MS });
   const app = await createApp(dependencies, {
-    allowedHosts: options.allowedHosts,
+    allowedHosts: [...options.allowedHosts, ...(url === null ? [] : [hostnameOf(url)])],
     allowedOrigins: options.allowedOrigins ?? [],
     anonymous: loopback ? 'asConfigured' : 'refused',
     version: options.version ?? '0.0.0',
@@ -73,10 +84,13 @@ export async function createHttpServer(dependencies: HttpDependencies, options: 
   const address = { host: options.address.host, port: bound.port };
   app.bind(address);
   logger.info({ address }, 'http server listening');
+  const isWildcard = WILDCARDS.has(address.host);
+  const reachable = isWildcard ? { ...address, host: machineAddress(address.host) } : address;
   return {
     address,
-    url: secure === null ? `http://${formatAddress(address)}` : urlOf(address, options.allowedHosts, secure),
-    localUrl: `http://${formatAddress(address)}`,
+    url:
+      url ?? (secure === null ? `http://${formatAddress(reachable)}` : urlOf(reachable, options.allowedHosts, secure)),
+    localUrl: `http://${formatAddress(isWildcard ? { ...address, host: LOOPBACK } : address)}`,
     async close() {
       app.stop();
       const force = setTimeout(() => {
@@ -88,6 +102,20 @@ export async function createHttpServer(dependencies: HttpDependencies, options: 
       secure?.close();
     },
   };
+}
+
+/** An address at which other machines probably reach a server that is bound to all addresses. */
+function machineAddress(wildcard: string): string {
+  let found: readonly NetworkInterfaceInfo[] = [];
+  try {
+    found = Object.values(networkInterfaces()).flatMap((addresses = []) =>
+      addresses.filter(({ internal }) => !internal),
+    );
+  } catch {
+    // Some sandboxes deny the list of interfaces.
+  }
+  const ipv6 = wildcard === '::' ? found.find(({ scopeid }) => scopeid === 0) : undefined;
+  return (found.find(({ family }) => family === 'IPv4') ?? ipv6)?.address ?? LOOPBACK;
 }
 
 /**

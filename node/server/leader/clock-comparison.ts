@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import type { NodeId } from '../../../src/base/ids.ts';
+import type { MemberPosition } from '../p2p/member-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { MemberInquiry } from '../cluster/member-inquiry.ts';
 import type { ClusterClock } from './cluster-clock.ts';
@@ -10,6 +11,8 @@ export interface ClockComparisonDependencies {
   readonly replica: Pick<Replica, 'consensus'>;
   readonly inquiry: Pick<MemberInquiry, 'positions'>;
   readonly clock: Pick<ClusterClock, 'compare'>;
+  /** Gets the answers of the other voters, which say more than their clocks. */
+  readonly answered: (positions: readonly MemberPosition[]) => void;
   readonly logger: Logger;
 }
 
@@ -41,17 +44,19 @@ export class ClockComparison {
   }
 
   async #compare(): Promise<void> {
-    const { self, replica, inquiry, clock, logger } = this.#parts;
+    const { self, replica, inquiry, clock, answered, logger } = this.#parts;
     const { voters } = replica.consensus.configuration;
     const others = voters.filter((id) => id !== self);
     if (others.length === 0) {
       // A node that is about to join knows no voters yet.
       if (voters.includes(self)) clock.compare({ voters: 1, others: [] });
+      answered([]);
       return;
     }
     try {
       const positions = await inquiry.positions(others);
       if (positions.size === 0) return;
+      answered([...positions.values()]);
       const clocks = [...positions.values()].flatMap((position) => position.clock ?? []);
       clock.compare({ voters: voters.length, others: clocks });
       this.#comparedAt = performance.now();

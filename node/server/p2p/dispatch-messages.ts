@@ -58,6 +58,8 @@ const position = z.object({
   /** Whether its jobs run as root because its operator configured no user. Absent in answers of older versions. */
   rootJobs: z.boolean().optional(),
   /** Absent in answers of older versions. */
+  settings: z.record(text, text).readonly().optional(),
+  /** Absent in answers of older versions. */
   warnings: z
     .array(z.object({ code: text, detail: z.string() }))
     .readonly()

@@ -61,6 +61,8 @@ export interface MemberPosition {
    * it.
    */
   readonly rootJobs: boolean;
+  /** Those that should be the same on all members, by their flags. Absent if its version does not report them. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
   /** Empty also if its version does not report them. */
   readonly warnings: readonly NodeWarning[];
 }

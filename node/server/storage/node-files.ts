@@ -6,6 +6,8 @@ import { storageError } from '../../platform/fs/storage-error.ts';
 
 /** Small files in a data folder, which the command line reads too while the node runs. */
 export const NODE_FILE = 'node.json';
+/** The settings of the last start, in the format of a configuration file. */
+export const SETTINGS_FILE = 'settings.json';
 
 /**
  * Readable by their owner only. `cluster.key`: the pre-shared key of the cluster's network; `introduction.json`: the
@@ -20,7 +22,8 @@ export type SecretName =
   | 'introduction.json'
   | 'removed.json'
   | 'wrong-state.json'
-  | 'rejoin.json';
+  | 'rejoin.json'
+  | typeof SETTINGS_FILE;
 
 /** Rewritten at each start as `node.json` in the data folder. */
 export interface NodeFile {

@@ -32,6 +32,7 @@ const NODE_FLAGS = defineFlags({
   '--job-user <USER>': "user that jobs run as, if the node runs as root (default: the node's user)",
   '--no-exec': 'disable exec and shell for the jobs on this machine',
   '--advertise <ADDR>': { help: 'HOST:PORT at which other nodes reach this one', repeatable: true },
+  '--advertise-url <URL>': 'URL at which clients reach the HTTP API of this node',
   '--allow-host <NAME>': { help: 'accept requests for this host name', repeatable: true },
   '--allow-origin <ORIGIN>': { help: 'allow browser requests from this origin', repeatable: true },
   '--allow-fetch <HOST>': { help: 'let Bazel fetch from this host, e.g. *.example.com', repeatable: true },
@@ -44,7 +45,7 @@ const NODE_FLAGS = defineFlags({
     help: 'environment variable of Bazel clients to store with the events of a build',
     repeatable: true,
   },
-  '--kill-jobs': 'kill the jobs on this machine when the node stops',
+  '--kill-jobs': 'end the jobs on this machine when the node stops, and queue them again',
   '--bulk <HOST:PORT>': 'listen address for blob transfers between nodes (default: the host of --p2p, port 8753)',
   '--blob-space <SIZE>': 'maximum disk space for blobs (default: 64GiB)',
   '--blob-copies <N>': 'number of nodes that store each blob; the same on all nodes (default: 2)',
@@ -80,7 +81,8 @@ export const UP = defineCommand({
   flags: NODE_FLAGS,
   epilog: `
 Precedence of settings: flags, variables named after them (QUORATE_DATA, QUORATE_HTTP, …), --config, and the addresses
-of the last start. A restart needs only --data, which defaults to $XDG_STATE_HOME/quorate or ~/.local/state/quorate.
+of the last start. A restart with --data alone uses all settings of the last start; a start with other settings uses
+only those. --data defaults to $XDG_STATE_HOME/quorate or ~/.local/state/quorate.
 
   quorate up --bootstrap               the first node; prints an admin token and a join token
   quorate up --join @join.token        each additional node

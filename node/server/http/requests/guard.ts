@@ -33,7 +33,7 @@ export interface GuardOptions {
 /** A client leaves them out of the Host header. */
 const DEFAULT_PORTS = { http: 80, https: 443 } as const;
 const SAFE_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
-const WILDCARDS = new Set(['0.0.0.0', '::']);
+export const WILDCARDS = new Set(['0.0.0.0', '::']);
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '[::1]'];
 
 export function createGuard(options: GuardOptions): Guard {

@@ -2,9 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import type { Server } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { createServer, type Server as TlsServer, TLSSocket } from 'node:tls';
-import type { Logger } from 'pino';
 import { assert } from '../../../../src/base/errors.ts';
-import { CertificateWatch } from '../../../platform/net/certificate-watch.ts';
+import { CertificateWatch, type CertificateWatchDependencies } from '../../../platform/net/certificate-watch.ts';
 import { isLoopbackAddress } from '../../../platform/net/loopback.ts';
 import type { TlsConfig } from '../../../platform/net/tls-config.ts';
 
@@ -25,14 +24,17 @@ export class SecureConnections {
 
   /** @param timeoutMs how long a client may take until its first byte, and then for the handshake */
   constructor(
-    { logger }: { readonly logger: Pick<Logger, 'info' | 'warn'> },
+    dependencies: Pick<CertificateWatchDependencies, 'logger' | 'reportCertificate'>,
     { tls, timeoutMs }: { readonly tls: TlsConfig; readonly timeoutMs: number },
   ) {
     const { certificate: cert, key } = tls;
     this.#timeoutMs = timeoutMs;
     this.#certificate = new X509Certificate(cert);
     this.#tls = createServer({ cert, key, ALPNProtocols: ['http/1.1'], handshakeTimeout: timeoutMs });
-    this.#watch = new CertificateWatch({ logger, onRenewed: (renewed) => this.#renew(renewed) }, tls);
+    this.#watch = new CertificateWatch(
+      { ...dependencies, now: Date.now, onRenewed: (renewed) => this.#renew(renewed) },
+      tls,
+    );
     this.#watch.start();
   }
 

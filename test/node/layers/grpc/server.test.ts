@@ -30,7 +30,10 @@ async function start(): Promise<GrpcServer> {
     noteRefusal: (request) => void refusals.push(request),
   });
   const logger = { info() {}, warn() {} };
-  return await startGrpcServer({ registrations, guard, logger }, { listen: { host: '127.0.0.1', port: 0 }, tls: null });
+  return await startGrpcServer(
+    { registrations, guard, logger, reportCertificate: () => undefined },
+    { listen: { host: '127.0.0.1', port: 0 }, tls: null },
+  );
 }
 
 beforeAll(async () => {

@@ -67,6 +67,7 @@ describe('the configuration of a node', () => {
       httpTls: null,
       grpcTls: null,
       advertise: [],
+      httpUrl: null,
       allowedHosts: [],
       allowedOrigins: [],
       layers: { fetchHosts: [], cacheProperties: [], clientEnv: [] },
@@ -84,6 +85,7 @@ describe('the configuration of a node', () => {
       firstTokens: 'values',
       logLevel: 'info',
       timing: DEFAULT_TIMING,
+      history: { last: 'none', dropped: [], next: {} },
     });
   });
 
@@ -104,6 +106,7 @@ describe('the configuration of a node', () => {
       cpu: '1.5',
       memory: '512MiB',
       logLevel: 'debug',
+      advertiseUrl: 'https://a.example:8750/',
       tick: '5ms',
       election: '1s',
       heartbeat: '100ms',
@@ -128,10 +131,11 @@ describe('the configuration of a node', () => {
       mirrors: [{ name: 'docker.io' }, { name: 'd.example:5000', origin: 'https://d.example:5000' }],
       grpc: { host: '::1', port: 3 },
       runner: { cpu: 1.5, memoryBytes: 512 * 2 ** 20, labels: { zone: 'a' } },
+      httpUrl: 'https://a.example:8750',
       onStop: 'killJobs',
       timing: { tickMs: 5, electionMs: 1000, heartbeatMs: 100, leaseMs: 5000, lostAfterMs: 6000, compareMs: 7000 },
     });
-    expect(await load({ env })).toEqual(byFlags);
+    expect(await load({ env })).toEqual({ ...byFlags, history: expect.anything() as unknown });
     expect(await load({ file: await configFile(flags) })).toEqual(byFlags);
   });
 
@@ -244,6 +248,7 @@ describe('an invalid setting', () => {
     [{ advertise: ['host:0'] }, '--advertise', /HOST:PORT/],
     [{ allowOrigins: ['*'] }, '--allow-origin', /https:/],
     [{ allowOrigins: ['https://jobs.example/page'] }, '--allow-origin', /without a path/],
+    [{ advertiseUrl: 'https://user:secret@a.example' }, '--advertise-url', /URL without a path/],
     [{ runnerLease: '-1s' }, '--runner-lease', /duration/],
     [{ labels: { 'bad name!': 'x' } }, '--label', /./],
     [{ bootstrap: true, join: ['qj1_x'] }, '--bootstrap', /one of them/],

@@ -3,7 +3,9 @@ import { checkEnvironment, checkFlags } from '../../../../node/server/config/sou
 import { deviceLabels, devicesOf } from '../../../../src/resources/devices.ts';
 
 it('reads resources, and devices whose labels clients can list', async () => {
-  const { devices = [], resources } = await checkEnvironment({
+  const {
+    settings: { devices = [], resources },
+  } = await checkEnvironment({
     QUORATE_DEVICE: 'android, model=Pixel 8,x=a=b,env.S=1; ios,env.U=2; android,env.S=3',
     QUORATE_RESOURCE: 'license=4,db=0.5',
   });

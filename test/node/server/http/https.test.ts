@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { createServer, request as requestHttp } from 'node:http';
 import { Agent, request as requestHttps } from 'node:https';
 import { type AddressInfo, connect as connectTcp, Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -99,6 +100,22 @@ describe('a node with a certificate', () => {
 describe('a node that other machines can reach', () => {
   const address = { host: '0.0.0.0', port: 0 };
 
+  it('names an address that clients and jobs can connect to', async () => {
+    const { server, port } = await serve(new FakeCore(), { address });
+    expect(server.localUrl).toBe(`http://127.0.0.1:${port}`);
+    const own = Object.values(networkInterfaces()).flatMap((all = []) =>
+      all.map((one) => `http://${one.address}:${port}`),
+    );
+    expect(own).toContain(server.url);
+  });
+
+  it('names its advertised URL, and accepts the host in it', async () => {
+    const { server, port } = await serve(new FakeCore(), { address, url: 'http://pod-1.test:80' });
+    expect(server.url).toBe('http://pod-1.test:80');
+    const statusAs = async (host: string) => (await ask(`http://127.0.0.1:${port}/healthz`, { host })).status;
+    expect([await statusAs('pod-1.test'), await statusAs('pod-2.test')]).toEqual([200, 403]);
+  });
+
   it('logs one warning while it has no certificate', async () => {
     const warnings = (text: string) => text.match(/not encrypted.*--http-tls-cert/g);
     expect(warnings((await serve(new FakeCore(), { address })).logged())).toHaveLength(1);
@@ -112,7 +129,7 @@ describe('connections', () => {
     const renewing = await makeTempFolder('https-renewal');
     onTestFinished(() => renewing.remove());
     const first = makeCertificate(renewing.path);
-    const { port, secure, lines } = await listen(first);
+    const { port, secure, problems } = await listen(first);
     const before = await handshake(port, first);
 
     const second = makeCertificate(renewing.path);
@@ -122,12 +139,9 @@ describe('connections', () => {
 
     await writeFile(first.certificateFile, first.certificate);
     await secure.review();
-    expect(lines.filter(({ level }) => level === 'warn')).toEqual([]);
+    expect(problems.at(-1)).toBeNull();
     await secure.review();
-    await secure.review();
-    expect(lines.filter(({ level }) => level === 'warn')).toMatchObject([
-      { fields: { reason: expect.stringContaining('belongs to another certificate') as string } },
-    ]);
+    expect(problems.at(-1)).toContain('belongs to another certificate');
     await handshake(port, second);
   });
 
@@ -153,18 +167,13 @@ describe('connections', () => {
   });
 });
 
-interface LogLine {
-  readonly level: 'info' | 'warn';
-  readonly fields: object;
-}
-
 async function listen(certificate: TlsConfig) {
-  const lines: LogLine[] = [];
-  const logger = {
-    info: (fields: object) => void lines.push({ level: 'info', fields }),
-    warn: (fields: object) => void lines.push({ level: 'warn', fields }),
+  const problems: (string | null)[] = [];
+  const dependencies = {
+    logger: { info: () => undefined },
+    reportCertificate: (problem: string | null) => void problems.push(problem),
   };
-  const secure = new SecureConnections({ logger }, { tls: certificate, timeoutMs: 60_000 });
+  const secure = new SecureConnections(dependencies, { tls: certificate, timeoutMs: 60_000 });
   const server = createServer((_request, response) => response.end());
   secure.serve(server);
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -172,7 +181,7 @@ async function listen(certificate: TlsConfig) {
     server.close();
     secure.close();
   });
-  return { port: (server.address() as AddressInfo).port, secure, server, lines };
+  return { port: (server.address() as AddressInfo).port, secure, server, problems };
 }
 
 /** A connection to a server that has this certificate; it fails for any other. */

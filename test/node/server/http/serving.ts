@@ -50,7 +50,7 @@ export async function serve(
   const registry = new Registry();
   const { blobs = new FakeBlobs(), layerRoutes = [], ...rest } = options;
   const server = await createHttpServer(
-    { core, blobs, metrics: registry, logger, layerRoutes },
+    { core, blobs, metrics: registry, logger, layerRoutes, reportCertificate: () => undefined },
     { address: { host: '127.0.0.1', port: 0 }, allowedHosts: [], ...rest },
   );
   onTestFinished(() => server.close());

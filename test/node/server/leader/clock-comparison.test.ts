@@ -16,6 +16,7 @@ async function compared(voters: readonly string[], clocks: Readonly<Record<strin
     replica: { consensus: { configuration: { voters } } } as unknown as Replica,
     inquiry: { positions: async (of) => new Map(answers.filter(([id]) => of.includes(id))) },
     clock: { compare: (result) => void found.push(result) },
+    answered: () => undefined,
     logger: pino({ level: 'silent' }),
   });
   await comparison.compare();

@@ -1,0 +1,54 @@
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { Rejection } from '../../../src/base/errors.ts';
+import { NODE_FILE, SETTINGS_FILE } from '../storage/node-files.ts';
+import type { SettingsHistory } from './config.ts';
+import { droppedProtections } from './dropped-protections.ts';
+import type { RawSettings, SettingName, Settings } from './settings.ts';
+import { checkFile, mergeSources, type Source } from './sources.ts';
+
+/** These concern only one start, and `join` is a secret. */
+const OF_ONE_START: readonly SettingName[] = ['data', 'join', 'bootstrap', 'printTokens'];
+/** A start that gives no others is a restart. */
+const OF_A_RESTART: readonly SettingName[] = [...OF_ONE_START, 'logLevel'];
+/** node.json has these with the ports that were chosen. */
+const ADDRESSES: readonly SettingName[] = ['http', 'p2p', 'grpc'];
+/** The next start may have another working directory. */
+const PATHS: readonly SettingName[] = ['httpTlsCert', 'httpTlsKey', 'grpcTlsCert', 'grpcTlsKey'];
+
+/**
+ * Returns the settings of this start. A restart has those of the last start. Any other start has only the given ones,
+ * because a setting could not be removed otherwise.
+ * @param file `given`: a configuration file holds the settings, even if it is empty
+ * @throws Rejection `invalidRequest` if a restart cannot read the settings of the last start
+ */
+export async function withLastSettings(
+  given: Source,
+  dataDir: string,
+  file: 'given' | 'none',
+): Promise<{ readonly settings: Settings; readonly history: SettingsHistory }> {
+  const isRestart = file === 'none' && namesOf(given.raw).every((name) => OF_A_RESTART.includes(name));
+  const path = join(dataDir, SETTINGS_FILE);
+  const result = ({ settings, raw }: Source, last: SettingsHistory['last'], dropped: readonly string[] = []) => ({
+    settings,
+    history: { last, dropped, next: storedOf(raw) },
+  });
+  if (!existsSync(path)) return result(given, isRestart && existsSync(join(dataDir, NODE_FILE)) ? 'unknown' : 'none');
+  try {
+    const last = await checkFile(path);
+    if (isRestart) return result(mergeSources(last, given), 'used');
+    return result(given, 'replaced', droppedProtections(last.settings, given.settings));
+  } catch (error) {
+    if (isRestart || !(error instanceof Rejection)) throw error;
+    return result(given, 'unknown');
+  }
+}
+
+function storedOf(raw: RawSettings): RawSettings {
+  const names = namesOf(raw).filter((name) => !OF_ONE_START.includes(name) && !ADDRESSES.includes(name));
+  return Object.fromEntries(names.map((name) => [name, PATHS.includes(name) ? resolve(String(raw[name])) : raw[name]]));
+}
+
+function namesOf(raw: RawSettings): readonly SettingName[] {
+  return (Object.keys(raw) as SettingName[]).filter((name) => raw[name] !== undefined);
+}
