@@ -8,6 +8,8 @@ export interface Invocation extends InvocationFacts {
   /** The principal that reported it first. No other principal may add events. */
   readonly owner: string;
   readonly events: KeptEvents;
+  /** Only the harmless part of its events was stored. Before level 3, a member may have stored credentials with them. */
+  readonly filtered?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
 }

@@ -29,7 +29,7 @@ afterAll(() => grpc.close());
 type Request = MessageInitShape<typeof PublishBuildToolEventStreamRequestSchema>;
 type Event = NonNullable<MessageInitShape<typeof BuildEventSchema>['event']>;
 
-/** The field `unstructured_command_line`, which the server stores without knowing its type. */
+/** The field `unstructured_command_line`, which the generated code does not know. */
 const COMMAND_LINE = new BinaryWriter()
   .tag(12, WireType.LengthDelimited)
   .fork()

@@ -64,6 +64,8 @@ export interface StateMoment {
   readonly result: Extract<CommandResult, { readonly ok: true }>;
   /** Whether the caller has the scope of the endpoint in a project. */
   readonly sees: (project: string) => boolean;
+  /** Whether the caller has the scope `admin`. */
+  readonly isAdmin?: boolean;
 }
 
 /**

@@ -1,11 +1,12 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { harmlessPattern } from '../../invocations/harmless-text.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { endpoint } from './endpoint.ts';
 import { consistency, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
-import { invocationView, startOf, toInvocationView } from '../views/invocation-view.ts';
+import { type InvocationView, invocationView, startOf, toInvocationView } from '../views/invocation-view.ts';
 
 /** Builds, as reported by the tools that run them. */
 
@@ -25,7 +26,7 @@ export const listInvocations = endpoint({
   summary: 'List builds, newest first',
   query: z.strictObject({ ...pageQuery, cursor, consistency }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(invocationView) } },
-  answer({ invocations }, { query }, { sees }) {
+  answer({ invocations }, { query }, { sees, isAdmin }) {
     const places = [...invocations.values()]
       .filter(({ project }) => sees(project))
       .map((invocation) => ({ place: cursorOf(invocation), invocation }))
@@ -33,7 +34,7 @@ export const listInvocations = endpoint({
       .toSorted((a, b) => (a.place < b.place ? 1 : -1));
     const page = places.slice(0, query.limit);
     return {
-      items: page.map(({ invocation }) => toInvocationView(invocation)),
+      items: page.map(({ invocation }) => viewFor({ isAdmin }, invocation)),
       nextCursor: places.length > query.limit ? (page.at(-1)?.place ?? null) : null,
     };
   },
@@ -48,7 +49,7 @@ export const getInvocation = endpoint({
   params,
   query: readQuery,
   responses: { 200: { description: 'The build.', schema: invocationView } },
-  answer: (state, { params: { id } }) => toInvocationView(findInvocation(state, id)),
+  answer: (state, { params: { id } }, caller) => viewFor(caller, findInvocation(state, id)),
 });
 
 export const readBuildEvents = endpoint({
@@ -72,6 +73,14 @@ export function findInvocation({ invocations }: ClusterState, id: string): Invoc
   const found = invocations.get(id);
   if (found === undefined) throw new Rejection('notFound', `no build has the invocation id ${id}`);
   return found;
+}
+
+/** Anyone who knows the hash of a blob can read it, so those of events that may hold credentials are not named. */
+function viewFor({ isAdmin }: { readonly isAdmin?: boolean | undefined }, invocation: Invocation): InvocationView {
+  const view = toInvocationView(invocation);
+  if (invocation.filtered === true || isAdmin === true) return view;
+  const command = view.command?.replaceAll(/(?<= )\S+/g, harmlessPattern) ?? null;
+  return { ...view, command, events: { ...view.events, blobs: [] } };
 }
 
 const TIME_DIGITS = 16;

@@ -23,7 +23,9 @@ export const invocationView = z
     cacheHits: z.int().nullable(),
     events: z
       .object({ count: z.int(), bytes: z.int(), blobs: z.array(z.object({ hash: z.string(), size: z.int() })) })
-      .describe('The number of events, their stored size, and the blobs that contain them, in order.'),
+      .describe(
+        'The number of events, their stored size, and the blobs that contain them, in order. Only administrators see the blobs of a build that began before level 3 of the cluster.',
+      ),
   })
   .meta({ id: 'Invocation' });
 /** A build, or another run of a build tool. What the tool has not reported is null. */

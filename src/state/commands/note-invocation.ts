@@ -37,6 +37,9 @@ export interface NoteInvocationCommand {
   readonly facts: InvocationFacts;
 }
 
+/** From this level on, no member stores more than the harmless part of an event. */
+const FILTERS_EVENTS = 3;
+
 const isEventPack = shape({ blob: isName, bytes: isCount } satisfies ChecksOf<EventPack>);
 const isFacts = partialShape({
   command: isName,
@@ -82,7 +85,8 @@ function note(
   if (last !== after)
     return refuse('conflict', `the next events of this invocation must follow event ${last}, not ${after}`);
   if (known === undefined) makeRoom(changes);
-  const first = known ?? { id, project, owner, createdAt: now.at };
+  const filtered = levelOf(state) >= FILTERS_EVENTS && { filtered: true as const };
+  const first = known ?? { id, project, owner, createdAt: now.at, ...filtered };
   changes.put(state.invocations, id, { ...first, ...facts, events, changedAt: now.at });
   return DONE;
 }

@@ -6,6 +6,7 @@ import type { InvocationView } from '../../../../src/api/views/invocation-view.t
 import type { Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
+import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import {
   type EventPack,
   INVOCATION_ID,
@@ -26,7 +27,6 @@ import type { CoreCalls } from '../../grpc/core-calls.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import type { EventPacks } from './event-packs.ts';
 import { inBatches } from './in-batches.ts';
-import { withoutEnvironment } from './without-environment.ts';
 
 export interface BuildEventsDependencies {
   readonly core: Pick<CoreCalls, 'invocation' | 'noteInvocation'>;
@@ -53,9 +53,11 @@ const TRIES = 10;
  */
 export class BuildEvents {
   readonly #parts: BuildEventsDependencies;
+  readonly #harmless: (event: Uint8Array) => Uint8Array | null;
 
   constructor(dependencies: BuildEventsDependencies) {
     this.#parts = dependencies;
+    this.#harmless = harmlessEvent(dependencies.clientEnv);
   }
 
   /** Acknowledges the events in order. */
@@ -103,9 +105,9 @@ export class BuildEvents {
       expectNoGap(fresh, last);
       const payloads = fresh
         .flatMap((event) => payloadOf(event) ?? [])
-        .map((payload) => withoutEnvironment(payload, this.#parts.clientEnv));
+        .map((payload) => withoutToken(this.#harmless(payload) ?? throwMalformed(), metadata));
       const facts: InvocationFacts = Object.assign({}, ...payloads.map(factsOfEvent));
-      const bytes = withoutToken(delimited(payloads), metadata);
+      const bytes = delimited(payloads);
       return { events: { last: last + fresh.length, packs: await this.#parts.packs.add(packs, bytes) }, facts };
     });
   }
@@ -149,6 +151,10 @@ function expectEvent(event: OrderedBuildEvent | undefined): OrderedBuildEvent {
   throw new Rejection('invalidRequest', 'the event is missing', { field: 'ordered_build_event' });
 }
 
+function throwMalformed(): never {
+  throw new Rejection('invalidRequest', 'the event is not a valid message', { field: 'bazel_event' });
+}
+
 function expectNoGap(events: readonly OrderedBuildEvent[], last: number): void {
   const gap = events.findIndex(({ sequenceNumber }, at) => Number(sequenceNumber) !== last + 1 + at);
   if (gap === -1) return;
@@ -188,10 +194,7 @@ function delimited(payloads: readonly Uint8Array[]): Uint8Array {
   return writer.finish();
 }
 
-/**
- * Events contain the flags of a build, including the token in the authorization header. Overwrites it with `*`
- * characters in place.
- */
+/** Overwrites the token of the call with `*` characters in place, in case it was given where a name belongs. */
 function withoutToken(bytes: Uint8Array, metadata: Metadata): Uint8Array {
   const [header = ''] = metadata.get('authorization');
   const token = /^bearer +(.+)$/i.exec(String(header))?.[1];

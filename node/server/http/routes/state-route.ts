@@ -1,4 +1,5 @@
 import { v7 as uuidv7 } from 'uuid';
+import { allows } from '../../../../src/access/auth.ts';
 import type { Endpoint, StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
@@ -15,11 +16,14 @@ export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpo
       const { scope } = endpoint;
       const sees = (project: string): boolean =>
         scope === 'public' || scope === 'anyToken' || allowsIn(identity, scope, project);
+      const caller = { sees, isAdmin: allows(identity.scopes, 'admin') };
       const input = { params, query, body };
       if (endpoint.command === undefined) {
         const { consistency = 'linearizable' } = (query ?? {}) as { readonly consistency?: Consistency };
         return json(
-          await core.state.read(consistency, (state, moment) => endpoint.answer?.(state, input, { ...moment, sees })),
+          await core.state.read(consistency, (state, moment) =>
+            endpoint.answer?.(state, input, { ...moment, ...caller }),
+          ),
         );
       }
       const command = endpoint.command(input, {
@@ -28,7 +32,7 @@ export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpo
         seal: (secret, value) => core.sealer.seal(secret, value),
       });
       return await core.state.propose(identity, command, (state, moment) =>
-        answerOf(endpoint, input, state, { ...moment, sees }),
+        answerOf(endpoint, input, state, { ...moment, ...caller }),
       );
     },
   };
