@@ -1,6 +1,7 @@
 import { closeSync, constants, fchownSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Logger } from 'pino';
+import { maskedLines } from '../../../src/access/secrets/secret.ts';
 import type { OutputStream } from '../../platform/attempts/output-times.ts';
 import { type AttemptLayout, FILE_MODE } from '../../platform/attempts/attempt-layout.ts';
 import { systemCode } from '../launch/launch-failure.ts';
@@ -116,13 +117,14 @@ export class JobOutput {
 
 /**
  * A job with the command line, such as every job of a pipeline, is expected to use its token and to get identity tokens
- * with it, so both are masked like its secrets. Other jobs without secrets do not pay for a mask.
+ * with it, and the token of a job with secrets can pass them on. So both kinds of tokens are masked like secrets. Other
+ * jobs pay only for a search for their token as it is, which `env` prints.
  */
 function maskedTextsOf({ secrets = {}, env = {}, commandLine }: Credentials): MaskedTexts | null {
   const values = Object.values(secrets);
-  if (commandLine === undefined) return values.length === 0 ? null : new MaskedTexts(values);
-  const token = env['QUORATE_TOKEN'];
-  return new MaskedTexts(token === undefined ? values : [...values, token], [IDENTITY_TOKEN_START]);
+  const token = maskedLines(env['QUORATE_TOKEN'] ?? '');
+  if (values.length === 0 && commandLine === undefined) return token.length === 0 ? null : new MaskedTexts([], token);
+  return new MaskedTexts([...values, ...token], [IDENTITY_TOKEN_START]);
 }
 
 interface Places {

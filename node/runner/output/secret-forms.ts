@@ -11,12 +11,14 @@ const PART_BYTES = 64;
 /** The encodings in which a secret may appear in an output, divided into parts. */
 export function formsOf(value: string): readonly Buffer[] {
   const texts = new Set<string>();
-  for (const line of maskedLines(value)) {
+  const lines = maskedLines(value);
+  for (const line of lines) {
     texts.add(line);
     texts.add(encodeURIComponent(line));
     texts.add(JSON.stringify(line).slice(1, -1));
   }
-  for (const text of base64Of(Buffer.from(value))) {
+  // The lines are encoded separately too: one secret holds all private variables of a GitLab job or a pipeline.
+  for (const text of [...new Set([value, ...lines])].flatMap((one) => base64Of(Buffer.from(one)))) {
     texts.add(text);
     texts.add(text.replaceAll('+', '-').replaceAll('/', '_'));
   }

@@ -10,7 +10,7 @@ export const IDENTITY_TOKEN_START = Buffer.from('{"alg":"ES256","typ":"JWT","kid
 /** The number of leading bytes that form the lookup key of a text; each text is longer. */
 const KEY_BYTES = 4;
 /** At most one of this many entries in the key table is used. */
-const PLACES_PER_TEXT = 16;
+const PLACES_PER_KEY = 32;
 const PLACE_BITS_MIN = 8;
 /** 2^32 divided by the golden ratio, for multiplicative hashing (Knuth, vol. 3, 6.4). */
 const SPREAD = 0x9e3779b1;
@@ -19,31 +19,57 @@ const SPREAD = 0x9e3779b1;
  * The texts to mask, indexed by their first bytes, so that the cost per byte of output hardly depends on their number.
  */
 export class MaskedTexts {
-  readonly #byKey = new Map<number, Buffer[]>();
+  /** In Latin-1. They are sorted at their first use, so that those which begin alike are next to each other. */
+  readonly #byKey = new Map<number, { texts: string[]; isSorted: boolean }>();
   /**
    * A hash table of keys with possible collisions. For most positions of an output it shows that no text starts there.
    */
-  readonly #places: Uint8Array;
-  readonly #shift: number;
+  #places = new Uint8Array(2 ** PLACE_BITS_MIN);
+  #shift = 32 - PLACE_BITS_MIN;
   /** All prefixes shorter than a key, in Latin-1, to detect a text that starts at the end of a chunk. */
   readonly #prefixes = new Set<string>();
-  readonly #tokenStarts: readonly Buffer[];
+  readonly #tokenStarts: readonly string[];
+  /** The key while there is only one, which the native search finds faster than the table. */
+  #onlyKey: Buffer | null = null;
 
-  /** @param tokenStarts each is masked together with the rest of the JSON Web Token that it begins */
+  /** @param tokenStarts each is masked together with the rest of the token that it begins */
   constructor(values: Iterable<string>, tokenStarts: readonly string[] = []) {
-    this.#tokenStarts = tokenStarts.map((start) => Buffer.from(start));
-    const texts = [...[...values].flatMap(formsOf), ...this.#tokenStarts].toSorted((a, b) => b.length - a.length);
-    const bits = Math.max(PLACE_BITS_MIN, Math.ceil(Math.log2(texts.length * PLACES_PER_TEXT)));
-    this.#places = new Uint8Array(2 ** bits);
-    this.#shift = 32 - bits;
-    for (const text of texts) {
-      const key = text.readInt32BE(0);
-      const others = this.#byKey.get(key);
-      if (others === undefined) this.#byKey.set(key, [text]);
-      else others.push(text);
-      this.#places[Math.imul(key, SPREAD) >>> this.#shift] = 1;
-      for (let length = 1; length < KEY_BYTES; length += 1) this.#prefixes.add(text.toString('latin1', 0, length));
+    this.#tokenStarts = tokenStarts;
+    for (const start of tokenStarts) this.#addText(Buffer.from(start));
+    for (const value of values) this.add(value);
+  }
+
+  /** Adds all forms of a secret. The largest one takes some tens of milliseconds. */
+  add(value: string): void {
+    for (const form of formsOf(value)) this.#addText(form);
+  }
+
+  #addText(form: Buffer): void {
+    const [key, text] = [form.readInt32BE(0), form.toString('latin1')];
+    const others = this.#byKey.get(key);
+    if (others !== undefined) {
+      others.texts.push(text);
+      others.isSorted = false;
+      return;
     }
+    this.#byKey.set(key, { texts: [text], isSorted: true });
+    this.#onlyKey = this.#byKey.size === 1 ? form.subarray(0, KEY_BYTES) : null;
+    for (let length = 1; length < KEY_BYTES; length += 1) this.#prefixes.add(text.slice(0, length));
+    const isFull = this.#byKey.size * PLACES_PER_KEY > this.#places.length;
+    if (isFull) {
+      this.#places = new Uint8Array(2 * this.#places.length);
+      this.#shift -= 1;
+    }
+    for (const one of isFull ? this.#byKey.keys() : [key]) this.#places[Math.imul(one, SPREAD) >>> this.#shift] = 1;
+  }
+
+  #textsWith(key: number): readonly string[] {
+    const found = this.#byKey.get(key);
+    if (found?.isSorted === false) {
+      found.texts = [...new Set(found.texts)].toSorted();
+      found.isSorted = true;
+    }
+    return found?.texts ?? [];
   }
 
   /** The next position at which a text may start, or the length of the output. */
@@ -51,7 +77,10 @@ export class MaskedTexts {
     const places = this.#places;
     const shift = this.#shift;
     const end = output.length - KEY_BYTES + 1;
-    if (from < end) {
+    if (this.#onlyKey !== null) {
+      const at = output.indexOf(this.#onlyKey, from);
+      if (at !== -1) return at;
+    } else if (from < end) {
       let key = output.readInt32BE(from) >> 8;
       for (let at = from; at < end; at += 1) {
         key = (key << 8) | (output[at + KEY_BYTES - 1] as number);
@@ -71,24 +100,44 @@ export class MaskedTexts {
   lengthAt(output: Buffer, at: number, then: 'goesOn' | 'ends'): number | 'more' {
     const left = output.length - at;
     if (left < KEY_BYTES) return then === 'goesOn' ? 'more' : 0;
-    for (const text of this.#byKey.get(output.readInt32BE(at)) ?? []) {
-      if (text.length > left && then === 'ends') continue;
-      const length = Math.min(text.length, left);
-      let same = KEY_BYTES;
-      while (same < length && text[same] === output[at + same]) same += 1;
-      if (same < length) continue;
-      if (length < text.length) return 'more';
-      return this.#tokenStarts.includes(text) ? tokenLengthAt(output, at, then) : length;
+    const texts = this.#textsWith(output.readInt32BE(at));
+    let longest = 0;
+    // The texts from `low` to `high` begin with the `same` bytes as the output.
+    for (let low = 0, high = texts.length, same = KEY_BYTES; low < high; same += 1) {
+      const first = texts[low] as string;
+      if (first.length === same) {
+        const length = this.#tokenStarts.includes(first) ? tokenLengthAt(output, at, then) : same;
+        if (length === 'more') return length;
+        longest = Math.max(longest, length);
+        low += 1;
+      }
+      if (same === left) return low < high && then === 'goesOn' ? 'more' : longest;
+      const byte = output[at + same] as number;
+      low = firstFrom(byte, same, texts, low, high);
+      high = firstFrom(byte + 1, same, texts, low, high);
     }
-    return 0;
+    return longest;
   }
 }
 
+/** The first of the sorted texts in a range that has at least this byte at a position, or the end of the range. */
+function firstFrom(byte: number, position: number, texts: readonly string[], from: number, to: number): number {
+  let [low, high] = [from, to];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((texts[middle] as string).charCodeAt(position) < byte) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** 1 for the characters of tokens. */
+const IN_TOKEN = Uint8Array.from({ length: 256 }, (_, byte) => Number(/[\w.-]/.test(String.fromCharCode(byte))));
+
 function tokenLengthAt(output: Buffer, at: number, then: 'goesOn' | 'ends'): number | 'more' {
-  const text = output.toString('latin1', at, at + LIMITS.identityTokenLength);
-  const end = text.search(/[^\w.-]/);
-  if (end !== -1) return end;
-  return then === 'goesOn' && text.length < LIMITS.identityTokenLength ? 'more' : text.length;
+  const most = Math.min(output.length - at, LIMITS.identityTokenLength);
+  for (let length = 0; length < most; length += 1) if (IN_TOKEN[output[at + length] as number] === 0) return length;
+  return then === 'goesOn' && most < LIMITS.identityTokenLength ? 'more' : most;
 }
 
 /** Masks one output that arrives in chunks. */

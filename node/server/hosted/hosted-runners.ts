@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
+import { secretKey } from '../../../src/access/secrets/secret.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, LiveJob, Outputs, Placement } from '../../../src/jobs/job.ts';
 import type { HostedRunner } from '../../../src/matching/hosted-runner.ts';
@@ -15,10 +17,10 @@ import { affectsPlacement } from '../leader/affects-placement.ts';
 import type { Leases } from '../leader/leases.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 import type { HostedFiles } from './hosted-files.ts';
 import type { Cuts, HostedLogs } from './hosted-logs.ts';
 import { JobSearch } from './job-search.ts';
+import { type LogMask, LogMasks, type Output } from './log-masks.ts';
 import { RunnerLeases } from './runner-leases.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
 import type { JobTokens } from '../identity/job-tokens.ts';
@@ -71,7 +73,12 @@ export interface HostedAttempt {
   readonly incarnation: Incarnation;
 }
 
-type Output = [pieces: readonly LogPiece[], before: LogOffsets];
+const UNKNOWN_VALUES =
+  'because a secret of the job was changed while it ran, and this node could not mask the old value';
+const WITHHELD: Cuts = new Map([
+  ['stdout', UNKNOWN_VALUES],
+  ['stderr', UNKNOWN_VALUES],
+]);
 
 /** How often an assignment is tried while `apply` refuses it because other nodes were faster. */
 const TRIES = 5;
@@ -89,6 +96,7 @@ export class HostedRunners {
   readonly #assigning = new Semaphore(1);
   readonly #leases: RunnerLeases;
   readonly #search = new JobSearch();
+  readonly #masks = new LogMasks();
   #change = Promise.withResolvers<void>();
   #pollers = 0;
   #isWakeScheduled = false;
@@ -159,8 +167,11 @@ export class HostedRunners {
       job !== undefined && isLive(job) && job.current.state === 'running' ? job.current.startedAt : null;
     const endedAt = this.#parts.now();
     const { logs } = this.#parts;
+    const mask = this.#masks.get(attempt);
+    const rest = mask === 'unknownValues' ? null : (mask?.end(new Date(endedAt).toISOString()) ?? null);
+    if (rest !== null) await logs.append(attempt, ...rest);
     const { stdout, stderr } = logs.sizes(attempt);
-    const cuts = logs.cuts(attempt);
+    const cuts = mask === 'unknownValues' ? WITHHELD : logs.cuts(attempt);
     const isSilent = stdout + stderr === 0 && cuts.size === 0;
     const log = isSilent ? { silent: true as const } : stdout + stderr > 0 && { logBytes: stdout + stderr };
     const reported = { ...withCuts(end, cuts), ...log };
@@ -172,9 +183,16 @@ export class HostedRunners {
     throwIfRefused(await this.#replica().propose({ kind: 'started', ...attempt, at: this.#parts.now(), outputs }));
   }
 
-  /** Stores output of an attempt that has started at this node, as `HostedLogs.append`. */
+  /**
+   * Masks and stores output of an attempt that has started at this node, as `HostedLogs.append`. Calls for one attempt
+   * must not overlap. Output that this node cannot mask is dropped, and the end of the attempt says so.
+   * @throws Rejection `staleAttempt`
+   */
   async appendLog(attempt: HostedAttempt, ...output: Output): ReturnType<HostedLogs['append']> {
-    return await this.#parts.logs.append(attempt, ...output);
+    const mask = this.#masks.get(attempt) ?? this.#recoverMask(attempt);
+    if (mask === 'unknownValues') return 'stored';
+    const masked = await mask.push(...output);
+    return masked === null ? 'gap' : await this.#parts.logs.append(attempt, ...masked);
   }
 
   /** The runner stops as planned: its jobs are queued again at once. */
@@ -197,9 +215,11 @@ export class HostedRunners {
     return this.parseToken(text) !== null || isRunnerToken(this.#parts.replica.state, text);
   }
 
+  /** The values for the runner of a job. This node masks them in the log from now on. */
   revealSecrets(job: LiveJob): RevealedSecrets {
-    const { replica, sealer } = this.#parts;
-    return revealSecrets((secret) => revealSecret({ state: replica.state, sealer }, secret), job);
+    const revealed = this.#reveal(job);
+    if (revealed.kind === 'ready') this.#addMask(job, revealed);
+    return revealed;
   }
 
   /** To be called for each request of a runner, with the jobs that it is about. */
@@ -216,6 +236,7 @@ export class HostedRunners {
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) {
       if (event.kind === 'job' && !isLive(event.job)) this.#leases.forget(event.job.id);
+      if (event.kind === 'job') this.#masks.changed(event.job);
       if (event.kind === 'runner' && event.runner === null) this.#leases.forget(event.id);
     }
     if (this.#isWakeScheduled || !events.some(affectsPlacement)) return;
@@ -243,6 +264,29 @@ export class HostedRunners {
       return job !== undefined && isLive(job) && job.current.attempt === next.attempt ? job : null;
     }
     return null;
+  }
+
+  #reveal(job: LiveJob): RevealedSecrets {
+    const { replica, sealer } = this.#parts;
+    return revealSecrets((secret) => revealSecret({ state: replica.state, sealer }, secret), job);
+  }
+
+  /** The runner got the job from another node, or from this one before a restart. The state has only current values. */
+  #recoverMask(attempt: HostedAttempt): LogMask | 'unknownValues' {
+    const { state } = this.#parts.replica;
+    const job = state.jobs.get(attempt.job);
+    if (job === undefined || !isLive(job) || job.current.attempt !== attempt.attempt) {
+      throw new Rejection('staleAttempt', 'the attempt has ended');
+    }
+    const isUnchanged = (name: string): boolean =>
+      (state.secrets.get(secretKey({ project: job.plan.project, name }))?.changedAt ?? Infinity) <
+      job.current.assignedAt;
+    return this.#addMask(job, (job.spec.secrets ?? []).every(isUnchanged) ? this.#reveal(job) : null);
+  }
+
+  #addMask(job: LiveJob, revealed: RevealedSecrets | null): LogMask | 'unknownValues' {
+    const values = revealed?.kind === 'ready' ? [...Object.values(revealed.values), this.formatToken(job)] : null;
+    return this.#masks.add({ job: job.id, attempt: job.current.attempt }, values);
   }
 
   #replica() {

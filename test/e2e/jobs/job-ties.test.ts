@@ -166,10 +166,10 @@ describe('a job that submits jobs', () => {
   it('has a token that is valid only while it runs, and only for its own jobs', async () => {
     const other = await anyNode().submit({ command: ['true'], ...small });
     await anyNode().waitFinal(other.id);
-    const script = `echo $QUORATE_TOKEN; ${QUORATE} status ${other.id}; ${QUORATE} runners; exit 0`;
+    const script = `echo $QUORATE_TOKEN | sed s/q/Q/; ${QUORATE} status ${other.id}; ${QUORATE} runners; exit 0`;
     const job = await anyNode().submit({ command: ['sh', '-c', script], ...small });
     await anyNode().waitFinal(job.id);
-    const token = (await anyNode().logs(job.id, 'stream=stdout')).trim();
+    const token = (await anyNode().logs(job.id, 'stream=stdout')).trim().replace('Q', 'q');
     expect(token).toMatch(/^qjob_/);
     const errors = (await anyNode().logs(job.id, 'stream=stderr')).match(/\(forbidden\)/g);
     expect(errors).toHaveLength(2);

@@ -48,9 +48,18 @@ describe('a secret in an output', () => {
     expect(mask([key], key.replaceAll('\n', '\r\n'))).toBe('***\r\n***\r\n}\r\n***\r\n');
   });
 
+  it('is masked in the base64 of one of its lines', () => {
+    expect(mask([`another line\n${TOKEN}\n`], base64(`u:${TOKEN}`))).toMatch(/^.{0,3}\*\*\*.{0,3}$/);
+  });
+
   it('is masked although another one has the same prefix', () => {
     expect(mask(['password', 'password-of-root'], 'password-of-root password-of-ro')).toBe('*** ***-of-ro');
     expect(mask(['aaaaaaab'], 'aaaaaaaaaaaaab')).toBe('aaaaaa***');
+  });
+
+  it('is masked among many that begin alike, and among many that do not', () => {
+    const lines = Array.from({ length: 500 }, (_, n) => [`same-${n}-end`, `${n}-${n}-other`]).flat();
+    expect(mask([lines.join('\n')], `${lines.join(' ')} same-500-end`)).toBe(`${'*** '.repeat(1000)}same-500-end`);
   });
 
   it('is masked however the output is divided, and nothing else is changed', () => {
@@ -87,6 +96,17 @@ describe('an identity token in an output', () => {
   it('holds back no more than the longest token', () => {
     const masked = new SecretMask(new MaskedTexts([], [IDENTITY_TOKEN_START]));
     expect(masked.push(Buffer.from(header.padEnd(LIMITS.identityTokenLength + 2, 'x'))).toString()).toBe('***xx');
+  });
+});
+
+describe('the token of a job without secrets', () => {
+  it('is masked however the output is divided', () => {
+    const output = Buffer.from('q qjob qjob_1_mac\nqjob_1_ma qjob_1_mac');
+    for (let cut = 0; cut <= output.length; cut += 1) {
+      const masked = new SecretMask(new MaskedTexts([], ['qjob_1_mac']));
+      const pieces = [masked.push(output.subarray(0, cut)), masked.push(output.subarray(cut)), masked.end()];
+      expect(Buffer.concat(pieces).toString()).toBe('q qjob ***\nqjob_1_ma ***');
+    }
   });
 });
 

@@ -1,10 +1,12 @@
 import { httpRoutes } from '../../../../../node/layers/gitlab/runner-api/http-routes.ts';
+import { HostedRunners } from '../../../../../node/server/hosted/hosted-runners.ts';
 import { type JobView, toJobView } from '../../../../../src/api/views/job-view.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
-import type { JobId, TokenId } from '../../../../../src/base/ids.ts';
+import type { JobId, NodeId, TokenId } from '../../../../../src/base/ids.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import type { RunnerTerms } from '../../../../../src/matching/hosted-runner.ts';
 import { jobId, submit } from '../../../../src/builders.ts';
+import { hostingParts, hostingReplica } from '../../../server/hosted/hosting-replica.ts';
 import { FakeCore } from '../../../server/http/fake-core.ts';
 import { serve, type Reply } from '../../../server/http/serving.ts';
 
@@ -16,6 +18,19 @@ class RunnerCore extends FakeCore {
   constructor() {
     super();
     this.jobs.get = (id) => this.#get(id);
+  }
+
+  /** Forgets what a node keeps only in memory. */
+  restart(): void {
+    const hosted = new HostedRunners({
+      self: 'node' as NodeId,
+      replica: hostingReplica(() => this.replica),
+      network: { request: async () => new Uint8Array() },
+      leases: { renew: () => 'renewed' },
+      ...hostingParts(this.hostedLogs, this.hostedTrees),
+      now: () => this.replica.at,
+    });
+    Object.assign(this, { hosted });
   }
 
   async #get(id: JobId): Promise<JobView> {
@@ -53,6 +68,7 @@ export async function serveRunners(limits?: { readonly archiveBytes: number }) {
   return {
     core,
     async restart(): Promise<void> {
+      core.restart();
       served = await serve(core, { layerRoutes: httpRoutes({ core }, limits) });
     },
     logged: (): string => served.logged(),
