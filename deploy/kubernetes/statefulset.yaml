@@ -52,12 +52,15 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # A node that stops ends its jobs and reports them, which takes up to about half a minute.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
+        # Otherwise each start makes all files of the volume readable by the group, also keys and tokens.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
@@ -93,6 +96,11 @@ spec:
             # The tokens of a new cluster are in /data/admin.token and /data/join.token, and not in the log of the pod.
             - { name: QUORATE_NO_PRINT_TOKENS, value: 'true' }
             - { name: QUORATE_ADVERTISE, value: '$(POD_NAME).quorate-peers:8751' }
+            - { name: QUORATE_ADVERTISE_URL, value: 'http://$(POD_NAME).quorate-peers.$(NAMESPACE).svc:8750' }
+            # Jobs cannot outlive the pod. They get their grace period and are queued again.
+            - { name: QUORATE_KILL_JOBS, value: 'true' }
+            # Jobs in this pod can read the keys of the cluster. Set 'true' unless all users are administrators.
+            - { name: QUORATE_NO_RUNNER, value: 'false' }
             # Requests with another Host header are refused. Change cluster.local if your cluster has another domain.
             - name: QUORATE_ALLOW_HOST
               value: >-

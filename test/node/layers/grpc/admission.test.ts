@@ -37,7 +37,7 @@ async function setUp() {
   });
   const guard = createCallGuard([service], { authenticate, noteRefusal() {} });
   const server = await startGrpcServer(
-    { registrations: [service], guard, logger: { info() {} } },
+    { registrations: [service], guard, logger: { info() {} }, reportCertificate() {} },
     { listen: { host: '127.0.0.1', port: 0 }, tls: null },
   );
   const client = new GrpcClient(`127.0.0.1:${server.port}`, 'leaver');
