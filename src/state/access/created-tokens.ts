@@ -1,6 +1,4 @@
 import type { TokenId } from '../../base/ids.ts';
-import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -47,15 +45,6 @@ export function handOverCreated(changes: ChangeSet, ids: ReadonlySet<TokenId>, c
   const isOrphan = ({ createdWith }: Created): boolean => createdWith !== undefined && ids.has(createdWith);
   for (const one of tokens.values()) if (isOrphan(one)) changes.put(tokens, one.id, adopted(one, creator));
   for (const one of joinTokens.values()) if (isOrphan(one)) changes.put(joinTokens, one.id, adopted(one, creator));
-}
-
-/** Tokens of pipelines and people who logged in have a limit of their own, so that they cannot displace others. */
-export function refuseMoreTokens({ tokens }: ClusterState): Refusal | null {
-  if (tokens.size < LIMITS.tokens) return null;
-  const created = [...tokens.values()].filter(({ provider }) => provider === undefined);
-  return created.length < LIMITS.tokens
-    ? null
-    : refuse('tooManyRequests', `the cluster has ${LIMITS.tokens} tokens (tokens)`);
 }
 
 function adopted<One extends Created>({ createdWith: _, ...rest }: One, creator: TokenId | undefined) {

@@ -1,9 +1,11 @@
+import { holderOf } from '../../access/holder.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { allows, type Scope, SCOPES } from '../../access/auth.ts';
 import type { Grant } from '../../access/grants.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import {
   type ChecksOf,
   isCount,
@@ -22,7 +24,6 @@ import { isGrant, isLabels } from '../checks/field-checks.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import type { RunnerTerms } from '../../matching/hosted-runner.ts';
 import { type Caller, permitDelegation } from '../access/permissions.ts';
-import { refuseMoreTokens } from '../access/created-tokens.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -89,7 +90,7 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
     }
     const similar = grants === undefined ? null : refuseSimilarProjects(changes.state, caller, projectsIn(grants));
     if (similar !== null) return similar;
-    const tooMany = refuseMoreTokens(changes.state);
+    const tooMany = refuseOverShare(changes.state, 'tokens', [holderOf({ scopes, grants: grants ?? [] }), 1]);
     if (tooMany !== null) return tooMany;
     const createdWith = levelOf(changes.state) >= 2 && caller.kind === 'token' ? caller.token : null;
     const origin = {

@@ -1,12 +1,14 @@
+import { holderOf } from '../../access/holder.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
-import { handOverCreated, refuseMoreTokens, withCreated } from '../access/created-tokens.ts';
+import { handOverCreated, withCreated } from '../access/created-tokens.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { type Caller, permitDelegation } from '../access/permissions.ts';
 import { permitControl, refuseLastAdmin } from '../access/token-control.ts';
 import { moveUses, usesOf } from '../access/token-uses.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isId, isTime, optional, positiveUpTo } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -60,7 +62,8 @@ function rotate(changes: ChangeSet, command: RotateTokenCommand, caller: Caller)
   if (old === undefined) return refuse('notFound', `no token has the id ${id}`);
   const { expiresAt = old.expiresAt } = command;
   const refusal =
-    refuseRotation(changes, caller, old, expiresAt) ?? (graceMs === undefined ? null : refuseMoreTokens(state));
+    refuseRotation(changes, caller, old, expiresAt) ??
+    (graceMs === undefined ? null : refuseOverShare(state, 'tokens', [holderOf(old), 1]));
   if (refusal !== null) return refusal;
   const { createdWith: _, firstId = id, ...same } = old;
   const createdWith = creatorOf(state, caller, old);
