@@ -121,6 +121,7 @@ done
 
 let temp: TempFolder;
 let node: NodeProcess;
+let teamToken: string;
 
 beforeAll(async () => {
   temp = await makeTempFolder('docs');
@@ -131,6 +132,7 @@ beforeAll(async () => {
     place: { prefix: [], env: { PATH: path }, socketPath: null },
   });
   await node.start('dev', ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0']);
+  teamToken = await node.api.teamToken('web');
 });
 
 afterAll(async () => {
@@ -146,7 +148,9 @@ async function follow(page: string, env: Readonly<Record<string, string>> = {}):
   await mkdir(join(folder, 'scripts'), { recursive: true });
   await writeFile(join(folder, 'scripts/quorate'), QUORATE_OF_READER);
   await chmod(join(folder, 'scripts/quorate'), 0o755);
-  await writeFile(join(folder, '.curlrc'), 'fail-with-body\nsilent\nshow-error\n');
+  const token = env['QUORATE_TOKEN'];
+  const header = token === undefined ? '' : `header = "Authorization: Bearer ${token}"\n`;
+  await writeFile(join(folder, '.curlrc'), `fail-with-body\nsilent\nshow-error\n${header}`);
   const shell = { folder, env: { QUORATE_URL: `http://${http}`, ...env } };
 
   const prepared = await runShell(before, shell);
@@ -199,7 +203,14 @@ const TOGETHER = ['README.md', 'docs/operations/running-a-cluster.md'];
 const ELSEWHERE = ['docs/guides/fan-out.md'];
 const others = PAGES.filter((page) => commandsOf(page) !== '' && ![...TOGETHER, ...ELSEWHERE].includes(page));
 
-it.concurrent.each(others)('the commands of %s work', async (page) => {
+/** Pages for users need no administrator, and no `--project`. */
+const isForUsers = (page: string): boolean => page.startsWith('docs/guides/') || page === 'docs/reference/api.md';
+
+it.concurrent.each(others.filter(isForUsers))("the commands of %s work with a team's token", async (page) => {
+  await follow(page, { QUORATE_TOKEN: teamToken });
+});
+
+it.concurrent.each(others.filter((page) => !isForUsers(page)))('the commands of %s work', async (page) => {
   await follow(page);
 });
 

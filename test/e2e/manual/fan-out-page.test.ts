@@ -22,11 +22,14 @@ async function example(heading: string): Promise<string> {
   return script;
 }
 
+/** With the token of a team, and without naming its project. */
 async function runAsJob(script: string, resources: object): Promise<JobView & { readonly stdout: string }> {
   const { api } = cluster().node(0);
-  const { id } = await api.submit({ command: ['sh', '-euc', script], env: { PATH }, resources });
+  const team = { authorization: `Bearer ${await api.teamToken('team')}` };
+  const { id } = await api.submit({ command: ['sh', '-euc', script], env: { PATH }, resources }, team);
   const job = await api.waitFinal(id);
   expect(job.state, await api.logs(id, 'stream=stderr')).toBe('succeeded');
+  expect(job.project).toBe('team');
   return { ...job, stdout: await api.logs(id, 'stream=stdout') };
 }
 

@@ -1,4 +1,14 @@
-import type { BatchLine, ClusterView, JobView, Page, Readiness, RunnerView } from '../../../src/api/views/views.ts';
+import { ROLES } from '../../../src/access/grants.ts';
+import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import type {
+  BatchLine,
+  ClusterView,
+  CreatedToken,
+  JobView,
+  Page,
+  Readiness,
+  RunnerView,
+} from '../../../src/api/views/views.ts';
 import { HttpClient, parseLines, type HttpAnswer } from '../http-client.ts';
 
 /** The job API of one node, with the shapes of the contract; anything but the expected status throws. */
@@ -42,6 +52,13 @@ export class NodeApi {
 
   async logs(id: string, query = ''): Promise<string> {
     return expectStatus(await this.http.get(`/v1/jobs/${id}/logs?${query}`), 200).text;
+  }
+
+  /** A token for one project, as a team has. Its jobs may be plain processes, because not every machine has sandboxes. */
+  async teamToken(project: string): Promise<string> {
+    const grant = { projects: [project], scopes: ROLES.maintainer, isolation: ISOLATIONS };
+    const answer = await this.http.post('/v1/tokens', { name: project, grants: [grant] });
+    return expectStatus(answer, 201).json<CreatedToken>().token;
   }
 
   async runners(): Promise<readonly RunnerView[]> {
