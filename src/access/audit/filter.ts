@@ -1,13 +1,14 @@
 import { isLaterLine } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 import type { AuditEntry } from './entry.ts';
+import { type AuditKind, canonicalKind } from './kinds.ts';
 
 /** All that are given must match. */
 export interface AuditFilter {
   /** Its name, as `token:ci` or `ci`, or the id of its token. */
   readonly principal?: string | undefined;
   readonly action?: string | undefined;
-  readonly kind?: string | undefined;
+  readonly kind?: AuditKind | undefined;
   /** An id or a name. */
   readonly object?: string | undefined;
   readonly project?: string | undefined;
@@ -21,7 +22,7 @@ export function matchesAudit(entry: AuditEntry, filter: AuditFilter): boolean {
   return (
     (principal === undefined || isBy(entry, principal)) &&
     (action === undefined || entry.action === action) &&
-    (kind === undefined || entry.kind === kind) &&
+    (kind === undefined || canonicalKind(entry.kind) === kind) &&
     (object === undefined || concerns(entry, object)) &&
     (project === undefined || entry.project === project) &&
     (outcome === undefined || (outcome === 'allowed') === (entry.refused === null)) &&

@@ -1,11 +1,13 @@
 import { z } from 'zod';
+import { AUDIT_KINDS, canonicalKind } from '../../access/audit/kinds.ts';
 import { parseAuditPosition } from '../../access/audit/position.ts';
+import { identifier, text } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { auditPage } from '../views/audit-view.ts';
 import { endpoint } from './endpoint.ts';
 import { consistency, pageQuery, time } from '../fields/fields.ts';
 
-const text = z.string().max(LIMITS.contentNameLength).optional();
+const name = text.min(1).max(LIMITS.contentNameLength).optional();
 const moment = time.transform((at) => Date.parse(at)).optional();
 const position = z
   .string()
@@ -14,11 +16,16 @@ const position = z
   .optional();
 
 const filter = {
-  principal: text.describe('A name such as `token:ci` or `ci`, or the id of a token.'),
-  action: text.describe('The name of an endpoint, such as `createToken`.'),
-  kind: text.describe('The kind of object, such as `secret`.'),
-  object: text.describe('The id or name of an object.'),
-  project: text,
+  principal: name.describe('A name such as `token:ci` or `ci`, or the id of a token.'),
+  action: name.describe('The name of an endpoint, such as `createToken`.'),
+  kind: z
+    .string()
+    .overwrite(canonicalKind)
+    .pipe(z.enum(AUDIT_KINDS))
+    .optional()
+    .describe(`The kind of object: ${AUDIT_KINDS.join(', ')}.`),
+  object: name.describe('The id or name of an object.'),
+  project: identifier.optional(),
   outcome: z.enum(['allowed', 'refused']).optional(),
 };
 

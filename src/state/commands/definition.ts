@@ -1,4 +1,5 @@
 import type { AuditChain } from '../../access/audit/entry.ts';
+import type { AuditKind } from '../../access/audit/kinds.ts';
 import type { Refusal } from '../../base/refusal.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type Check, type ChecksOf, shape } from '../checks/checks.ts';
@@ -13,7 +14,7 @@ interface AnyCommand {
 export interface AuditedCommand {
   /** The name of the endpoint in the API. */
   readonly action: string;
-  readonly kind: string;
+  readonly kind: AuditKind;
   /** Ids or names. A token has both. */
   readonly objects: readonly string[];
   /** Absent: each object is another thing. */

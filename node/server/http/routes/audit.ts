@@ -1,24 +1,41 @@
 import { holderOf } from '../../../../src/access/holder.ts';
 import { followAudit, listAudit } from '../../../../src/api/endpoints/audit.ts';
 import { parseAuditPosition } from '../../../../src/access/audit/position.ts';
+import { ENDPOINT_NAMES } from '../../../../src/api/endpoints/table.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
 import type { AuditItem } from '../../service/access/audit-log.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
+/** What is recorded without a request to an endpoint. */
+const OTHER_ACTIONS = ['joinCluster', 'recoverCluster', 'several', 'unreadable', 'useSecrets'];
+const ACTIONS = [...ENDPOINT_NAMES.values(), ...OTHER_ACTIONS].toSorted();
+/** Refused requests of other protocols are named by their route or their gRPC method. */
+const OF_OTHER_PROTOCOL = /^([A-Z]+ \/[!-~]*|[A-Z]\w*\.[A-Z]\w*)$/;
+
 export function auditRoutes(core: Core, followers: SharedLimit): readonly Route[] {
   return [
-    handle(listAudit, async ({ query: { limit, cursor = null, consistency, ...filter } }) =>
-      json(await core.audit.list({ filter, limit, cursor }, consistency)),
-    ),
+    handle(listAudit, async ({ query: { limit, cursor = null, consistency, ...filter } }) => {
+      expectAction(filter.action);
+      return json(await core.audit.list({ filter, limit, cursor }, consistency));
+    }),
     handle(followAudit, async ({ query, identity, headers, requestId, signal }) => {
+      expectAction(query.action);
       const after = lastEventId(headers, parseAuditPosition);
       const ended = signal();
       followers.takeUntil(holderOf(identity), ended);
       return serverSentEvents(encodeBatches(core.audit.follow(after, query, ended), encode, ended), requestId);
     }),
   ];
+}
+
+/** The table of endpoints cannot refer to its own names, so their schema does not check this. */
+function expectAction(action: string | undefined): void {
+  if (action === undefined || ACTIONS.includes(action) || OF_OTHER_PROTOCOL.test(action)) return;
+  const message = `action: must be one of ${ACTIONS.join(', ')}; or a route or a method of gRPC, as in "PUT /v2/*"`;
+  throw new Rejection('invalidRequest', message, { field: 'action' });
 }
 
 function encode({ id, entry }: AuditItem): string {

@@ -1,6 +1,17 @@
+import { globSync, readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { layerRoutes } from '../../../../../node/layers/layers.ts';
+import { refusedRequest } from '../../../../../node/server/http/requests/refused-request.ts';
+import type { AuditEntry } from '../../../../../src/access/audit/entry.ts';
+import { matchesAudit } from '../../../../../src/access/audit/filter.ts';
+import { Rejection } from '../../../../../src/base/errors.ts';
 import { FakeCore } from '../fake-core.ts';
+import { routesOfApp } from '../routes-of-app.ts';
 import { responseTo, serve } from '../serving.ts';
+
+const ROOT = join(import.meta.dirname, '../../../../..');
 
 it('lists the audit log with its filters', async () => {
   const { ask, core } = await serve();
@@ -29,4 +40,49 @@ it('streams the audit log from the last entry that the client has', async () => 
     { outcome: 'refused' },
   ]);
   call.destroy();
+});
+
+it.each(['/v1/audit', '/v1/audit/stream'])(
+  '%s refuses an unknown kind or action and names the valid ones',
+  async (path) => {
+    const { ask } = await serve();
+    expect((await ask('GET', `${path}?kind=secrets`)).problem()).toMatchObject({
+      status: 400,
+      field: 'kind',
+      detail: expect.stringContaining('"schedule"|"secret"') as string,
+    });
+    expect((await ask('GET', `${path}?action=createTokens`)).problem()).toMatchObject({
+      status: 400,
+      field: 'action',
+      detail: expect.stringContaining('createToken, ') as string,
+    });
+  },
+);
+
+it('accepts every action and kind that an entry can have', async () => {
+  const { ask } = await serve();
+  const sources = globSync(['src/state/**/*.ts', 'node/server/**/*.ts'], { cwd: ROOT });
+  const written = sources.flatMap((file) => [
+    ...readFileSync(join(ROOT, file), 'utf8').matchAll(/action: '(?<action>\w+)'(,\s+kind: '(?<kind>\w+)')?/g),
+  ]);
+  const routes = [...(await routesOfApp()), ...(await layerRoutes({ core: new FakeCore() } as never))];
+  const request = { raw: { socket: {} } as IncomingMessage, params: {}, principal: null };
+  const refused = routes
+    .filter(({ scope, protocol }) => scope !== 'public' || protocol !== undefined)
+    .map((route) => refusedRequest(new Rejection('forbidden', 'no'), route, request));
+  const entries = [
+    ...written.map(({ groups }) => groups),
+    ...refused,
+    { action: 'Execution.Execute', kind: 'service' },
+  ];
+  expect(written.length).toBeGreaterThan(30);
+  for (const entry of entries) {
+    const query = new URLSearchParams({ action: entry?.action ?? '', kind: entry?.kind || 'job' }).toString();
+    expect([query, (await ask('GET', `/v1/audit?${query}`)).status]).toEqual([query, 200]);
+  }
+});
+
+it('finds allowed and refused requests by the same kind', () => {
+  const matches = (kind: string): boolean => matchesAudit({ kind } as AuditEntry, { kind: 'identityProvider' });
+  expect(['identityProvider', 'identity-provider', 'token'].map(matches)).toEqual([true, true, false]);
 });
