@@ -26,6 +26,10 @@ function isIssuer(given: string): boolean {
 const jwk = z
   .object({ kty: z.enum(['RSA', 'EC', 'OKP'], 'must be a public key: RSA, EC or OKP') })
   .catchall(z.union([text, z.array(text), z.boolean(), z.number()]))
+  .refine(
+    (key) => Object.keys(key).every((name) => text.safeParse(name).success),
+    'must not have NUL or an unpaired surrogate in a name',
+  )
   .refine((key) => !('d' in key), 'must be a public key, not a private key');
 
 export const keySet = z.strictObject({ keys: z.array(jwk).min(1) });
