@@ -10,7 +10,7 @@ export interface Remote {
 /** Null for a remote that is a folder. */
 export function parseRemote(remote: string): Remote | null {
   const [, server, host, path] =
-    /^(\w+:\/\/(?:[^/]*@)?([^/]+)\/)(.+)$/.exec(remote) ?? /^((?:[^/]*@)?([^/:]+):)(?!\/\/)(.+)$/.exec(remote) ?? [];
+    /^(\w+:\/\/(?:[^/]*@)?([^/@]+)\/)(.+)$/.exec(remote) ?? /^((?:[^/]*@)?([^/:@]+):)(?!\/\/)(.+)$/.exec(remote) ?? [];
   if (server === undefined || host === undefined || path === undefined) return null;
   const web = URL.parse(/^https?:/.test(server) ? server : `https://${host.replace(/:\d+$/, '')}`)?.origin;
   return web === undefined ? null : { server, web, path: path.replaceAll(/^\/|(?:\.git)?\/?$/g, '') };

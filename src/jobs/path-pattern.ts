@@ -24,49 +24,53 @@ export function pathPattern(pattern: string): PathPattern | null {
 
 /** Unmatched braces, and braces without a comma, are literal. Returns null for too many alternatives. */
 export function expandBraces(pattern: string): readonly string[] | null {
-  for (let open = pattern.indexOf('{'); open !== -1; open = pattern.indexOf('{', open + 1)) {
-    const group = groupAt(pattern, open);
-    if (group === null) continue;
-    const tails = expandBraces(pattern.slice(group.end));
-    if (tails === null) return null;
-    const found: string[] = [];
-    for (const alternative of group.alternatives) {
-      const inner = expandBraces(alternative);
-      if (inner === null || found.length + inner.length * tails.length > LIMITS.patternAlternatives) return null;
-      for (const text of inner) for (const tail of tails) found.push(pattern.slice(0, open) + text + tail);
-    }
-    return found;
+  const groups = groupsIn(pattern);
+  // Each group adds at least one alternative.
+  if (groups.length >= LIMITS.patternAlternatives) return null;
+  const [first] = groups.toSorted((a, b) => a.open - b.open);
+  if (first === undefined) return [pattern];
+  const tails = expandBraces(pattern.slice(first.close + 1));
+  if (tails === null) return null;
+  const found: string[] = [];
+  let from = first.open;
+  for (const to of [...first.commas, first.close]) {
+    const inner = expandBraces(pattern.slice(from + 1, to));
+    if (inner === null || found.length + inner.length * tails.length > LIMITS.patternAlternatives) return null;
+    for (const text of inner) for (const tail of tails) found.push(pattern.slice(0, first.open) + text + tail);
+    from = to;
   }
-  return [pattern];
+  return found;
 }
 
-function groupAt(pattern: string, open: number): { readonly alternatives: string[]; readonly end: number } | null {
-  const alternatives: string[] = [];
-  let depth = 0;
-  let from = open + 1;
-  for (let at = open; at < pattern.length; at += 1) {
-    const char = pattern[at];
-    if (char === '{') depth += 1;
-    else if (char === ',' && depth === 1) {
-      alternatives.push(pattern.slice(from, at));
-      from = at + 1;
-    } else if (char === '}') {
-      depth -= 1;
-      if (depth > 0) continue;
-      if (alternatives.length === 0) return null;
-      return { alternatives: [...alternatives, pattern.slice(from, at)], end: at + 1 };
+/** The positions of a pair of braces, and of the commas directly between them. */
+interface Group {
+  readonly open: number;
+  readonly commas: number[];
+  readonly close: number;
+}
+
+function groupsIn(pattern: string): readonly Group[] {
+  const groups: Group[] = [];
+  const unclosed: Omit<Group, 'close'>[] = [];
+  for (const { 0: char, index } of pattern.matchAll(/[{,}]/g)) {
+    if (char === '{') unclosed.push({ open: index, commas: [] });
+    else if (char === ',') unclosed.at(-1)?.commas.push(index);
+    else {
+      const group = unclosed.pop();
+      if (group !== undefined && group.commas.length > 0) groups.push({ ...group, close: index });
     }
   }
-  return null;
+  return groups;
 }
 
 function readPart(text: string): Part {
   if (text === '**') return 'anyParts';
   const tokens: Token[] = [];
   const chars = Array.from(text);
+  const lastClose = chars.lastIndexOf(']');
   for (let at = 0; at < chars.length; at += 1) {
     const char = chars[at] ?? '';
-    const set = char === '[' ? readSet(chars, at) : null;
+    const set = char === '[' && at < lastClose ? readSet(chars, at) : null;
     if (set !== null) {
       tokens.push(set.token);
       at = set.end;

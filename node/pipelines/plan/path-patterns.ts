@@ -5,6 +5,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 /** With more pairs of a path and a pattern, GitLab assumes that one matches. */
 const MAX_COMPARISONS = 50_000;
 const MAX_GLOB_LENGTH = 4096;
+const MAX_ALTERNATIVES = 1000;
 const REGEXP_TIMEOUT_MS = 2000;
 const FNMATCH = { dot: true, nobrace: true, noext: true, nonegate: true, nocomment: true, platform: 'linux' } as const;
 
@@ -14,9 +15,22 @@ export function globMatcher(glob: string): (path: string) => boolean {
     throw new Rejection('tooLarge', `has a pattern of more than ${MAX_GLOB_LENGTH} characters`);
   }
   // Unlike a shell, Ruby expands braces without a comma, has no ranges, and treats a final `**` as `*`.
-  const alternatives = braceExpand(glob.replaceAll(/(?<!\\)\{([^{},]*)\}/g, '$1'));
-  const patterns = alternatives.map((one) => new Minimatch(one.replace(/\*\*$/, '*'), FNMATCH));
+  const alternatives = braceExpand(glob.replaceAll(/(?<!\\)\{([^{},]*)\}/g, '$1'), {
+    braceExpandMax: MAX_ALTERNATIVES + 1,
+  });
+  if (alternatives.length > MAX_ALTERNATIVES) {
+    throw new Rejection('tooLarge', `has a pattern whose braces expand to more than ${MAX_ALTERNATIVES} patterns`);
+  }
+  const patterns = alternatives
+    .filter(closesItsBrackets)
+    .map((one) => new Minimatch(one.replace(/\*\*$/, '*'), FNMATCH));
   return (path) => patterns.some((pattern) => pattern.match(path));
+}
+
+/** In Ruby, other patterns match nothing. Minimatch would need seconds for many open brackets. */
+function closesItsBrackets(glob: string): boolean {
+  const names = glob.replaceAll(/\\./g, '_').split('/');
+  return names.every((name) => name.lastIndexOf('[') <= name.lastIndexOf(']'));
 }
 
 export function matchesGlobs(paths: readonly string[], globs: readonly string[]): boolean {

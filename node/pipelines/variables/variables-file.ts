@@ -1,5 +1,5 @@
 import { parseEnv } from 'node:util';
-import { parseDocument } from 'yaml';
+import { LineCounter, parseDocument } from 'yaml';
 import { z } from 'zod';
 import { MASKED_BYTES_MIN, maskedLines } from '../../../src/access/secrets/secret.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -73,14 +73,19 @@ function parseDotenv(text: string, file: string): readonly Variable[] {
 
 /** Numbers stay as they are written, so that `1.10` is not `1.1`. */
 function parseData(text: string, file: string): unknown {
+  const lineCounter = new LineCounter();
   const document = parseDocument(text, {
+    lineCounter,
+    prettyErrors: false,
     schema: 'failsafe',
     customTags: /^\s*\[/.test(text) ? ['null'] : [],
     merge: true,
   });
   const [error] = document.errors;
-  const place = error?.linePos === undefined ? '' : `:${error.linePos[0].line}:${error.linePos[0].col}`;
-  if (error !== undefined) throw new UsageError(`${file}${place}: not dotenv, YAML or JSON (${error.code})`);
+  if (error !== undefined) {
+    const { line, col } = lineCounter.linePos(error.pos[0]);
+    throw new UsageError(`${file}:${line}:${col}: not dotenv, YAML or JSON (${error.code})`);
+  }
   try {
     return document.toJS();
   } catch {

@@ -7,7 +7,8 @@ import { readNames } from './read-lines.ts';
 const COMMENT = /\s#(\s.*)?$/;
 /** As on pytest's command line, the id of a function stands for all its parameters. */
 const PYTEST_PARAMETERS = /(::\w+)\[.*\]$/s;
-const GO_SUBTEST = /^([^#]*#)((?:Test|Fuzz)[\p{L}\d_]*\/\S*)$/u;
+/** The length is limited, because all parents of a subtest together grow with its square. */
+const GO_SUBTEST = /^([^#]{0,1024}#)((?:Test|Fuzz)[\p{L}\d_]{0,1024}\/\S{0,2048})$/u;
 
 /** Reads a file with the id of a test, or the name of a case, a suite or a file in each line. `*` matches any text. */
 export async function readQuarantine(file: string): Promise<VerdictRules['isQuarantined']> {

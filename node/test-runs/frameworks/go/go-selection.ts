@@ -54,7 +54,7 @@ function alternativesOf(pattern: string): readonly Alternative[] {
 function splitOutsideOfBrackets(pattern: string, separator: string): readonly string[] {
   const parts: string[] = [];
   let [start, depth] = [0, 0];
-  for (const { 0: token, index } of pattern.matchAll(/\\.|\[(?:\[:\w+:\]|\\.|[^\]\\])*\]|./g)) {
+  for (const { 0: token, index } of pattern.matchAll(/\\.|\[(?:\[:\w+:\]|\\.|[^\]\\])*\]?|./g)) {
     if (token === '(') depth += 1;
     if (token === ')') depth -= 1;
     if (token !== separator || depth > 0) continue;

@@ -15,7 +15,10 @@ export const QUICK_JVM = '-XX:TieredStopAtLevel=1';
 export async function readClasses(result: StepResult): Promise<readonly Test[]> {
   const lines = new Set(await listedLines(result));
   const outer = [...lines].filter((line) => !line.includes('$') || !lines.has(outerOf(line)));
-  const classes = outer.map((line) => ({ group: line.replace(/ \S*$/, ''), suite: line.replace(/.* /, '') }));
+  const classes = outer.map((line) => {
+    const space = line.lastIndexOf(' ');
+    return { group: line.slice(0, Math.max(space, 0)), suite: line.slice(space + 1) };
+  });
   const bySuite = Map.groupBy(classes, ({ suite }) => suite);
   return classes.map(({ group, suite }) => {
     const id = bySuite.get(suite)?.length === 1 ? suite : `${suite} (${group})`;

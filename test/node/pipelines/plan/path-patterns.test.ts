@@ -13,6 +13,7 @@ test.each([
   ['*.{c}', 'a.c', true],
   ['{1..3}', '2', false],
   ['[!a]?', 'bc', true],
+  ['[a', '[a', false],
   ['./a', 'a', false],
   ['/a', 'a', false],
   ['src/', 'src/a', false],
@@ -21,6 +22,11 @@ test.each([
   ['\\[id\\].{c,h}', '[id].c', true],
 ])('%s against %s is %s', (glob, path, expected) => {
   expect(globMatcher(glob)(path)).toBe(expected);
+});
+
+test('refuses braces with too many alternatives instead of ignoring the last ones', () => {
+  expect(globMatcher('{a,b}'.repeat(9))('b'.repeat(9))).toBe(true);
+  expect(() => globMatcher('{a,b}'.repeat(20))).toThrow('expand to more than 1000 patterns');
 });
 
 test('assumes a match after too many comparisons, except for exact paths and extensions', () => {
