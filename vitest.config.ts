@@ -9,7 +9,7 @@ const shared = { isolate: false, setupFiles: ['test/support/setup.ts'] };
 
 const unit = {
   ...shared,
-  include: ['test/{raft,src,node,tooling,sim,support,releases}/**/*.test.ts'],
+  include: ['test/{raft,src,node,parsers,tooling,sim,support,releases}/**/*.test.ts'],
   maxWorkers: '100%',
   testTimeout: 30_000,
   hookTimeout: 30_000,

@@ -1,0 +1,295 @@
+import { createHash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
+import { z } from 'zod';
+import {
+  decodeDispatchAnswer,
+  decodeDispatchRequest,
+  encodeDispatchAnswer,
+  encodeDispatchRequest,
+} from '../../node/server/p2p/dispatch-messages.ts';
+import {
+  decodeBulk,
+  decodeHoldings,
+  decodeProgress,
+  encodeHoldings,
+  encodeProgress,
+  decodeHead as decodeBlobHead,
+  encodeBulk,
+  encodeHead as encodeBlobHead,
+} from '../../node/blobs/peers/bulk-messages.ts';
+import {
+  decodeLogOffsets,
+  decodeLogPieces,
+  decodeOpen,
+  encodeLogFrame,
+  encodeLogOffsets,
+  encodeLogPiece,
+  encodeOpen,
+} from '../../node/server/p2p/open-messages.ts';
+import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
+import { decodeJoinToken, encodeJoinToken, JOIN_TOKEN_PREFIX } from '../../node/server/p2p/join-token.ts';
+import { decodeMessage, encodeMessage } from '../../node/server/p2p/raft-codec.ts';
+import {
+  decodeControlAnswer,
+  decodeControlRequest,
+  decodeSnapshotMeta,
+  encodeControl,
+  encodeSnapshotMeta,
+} from '../../node/server/replica/control-messages.ts';
+import { type BackupHead, encodeBackup, readBackup } from '../../node/server/storage/backup-codec.ts';
+import { decodeBlock, decodeEntries, encodeBlock, encodeEntries } from '../../node/server/storage/block-codec.ts';
+import { encodeDump, readDump } from '../../node/server/storage/dump-codec.ts';
+import {
+  decodeHead,
+  decodeSnapshot,
+  EMPTY_HEAD,
+  encodeHead,
+  encodeSnapshot,
+} from '../../node/server/storage/log-layout.ts';
+import { seal, unseal } from '../../node/server/storage/sealed.ts';
+import type { Row } from '../../node/server/storage/state-database.ts';
+import type { NodeId } from '../../raft/types.ts';
+import { SYSTEM } from '../../src/access/auth.ts';
+import { Fault } from '../../src/base/errors.ts';
+import type { TokenId } from '../../src/base/ids.ts';
+import {
+  decodeEntry,
+  decodeProposal,
+  decodeRecord,
+  encodeEntry,
+  encodeProposal,
+  encodeRecord,
+} from '../../src/state/codec.ts';
+import { jobId, job } from '../node/server/storage/state-builders.ts';
+import { configuration, data, meta } from '../node/server/storage/log-builders.ts';
+import { nameBytes, readName } from '../../node/blobs/local/blob-keys.ts';
+import {
+  decodeAssignment,
+  decodeResult,
+  decodeShort,
+  decodeShortBlob,
+  encodeAssignment,
+  encodeResult,
+  encodeShort,
+  encodeShortBlob,
+} from '../../node/blobs/peers/short-messages.ts';
+import { BadFrame, FrameDecoder, joinFrames } from '../../node/platform/libp2p/framing.ts';
+import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-frames.ts';
+import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
+import { decodeGrowth } from '../../node/server/logs/log-growth.ts';
+import { decodeSegment, encodeSegment } from '../../node/test-runs/history/segment-codec.ts';
+import { decodeDirectory, encodeDirectory } from '../../src/content/cas/directory.ts';
+import { describeParsers, inPieces } from './describe-parsers.ts';
+
+const NODE = 'node-a' as NodeId;
+const BLOB = { function: 'sha256', hash: 'ab'.repeat(32) } as const;
+const entries = [data(7), { kind: 'noop', index: 8, term: 2 } as const, changeAt(9)];
+function changeAt(index: number) {
+  return { kind: 'configuration', index, term: 2, configuration: configuration('a', 'b') } as const;
+}
+const proposal = {
+  principal: SYSTEM,
+  origin: 'o',
+  sequence: 1,
+  commands: [{ kind: 'cancel', job: jobId(1), mode: 'any' } as const, { kind: 'clock' } as const],
+};
+const joinToken = encodeJoinToken({
+  clusterId: 'c',
+  key: Buffer.alloc(32, 7),
+  addresses: ['127.0.0.1:8751'],
+  id: 'i' as TokenId,
+  secret: 's',
+  expiresAt: 1,
+});
+const head: BackupHead = {
+  level: 2,
+  clusterId: 'c',
+  node: 'n',
+  version: '1',
+  madeAt: '2030-01-01T00:00:00Z',
+  snapshot: meta(9),
+};
+
+async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const all: Uint8Array[] = [];
+  for await (const chunk of chunks) all.push(chunk);
+  return Buffer.concat(all);
+}
+
+async function* rows(): AsyncGenerator<Row> {
+  for (let at = 0; at < 5; at++) yield [`j${jobId(at)}`, Buffer.from(`value ${at}`)];
+}
+
+async function drain(items: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of items);
+}
+
+const crcOverRest = (bytes: Buffer): Uint8Array => {
+  if (bytes.length >= 5) bytes.writeUInt32LE(crc32(bytes.subarray(5)), 1);
+  return bytes;
+};
+
+const dump = await bytesOf(encodeDump(9, rows()));
+describeParsers([
+  { name: 'entries', samples: [encodeEntries(entries)], parse: decodeEntries },
+  {
+    name: 'a block of the log',
+    samples: [encodeBlock(entries, { sequence: 3, previous: 2 })],
+    parse: decodeBlock,
+    repair: crcOverRest,
+  },
+  { name: "the log's head", samples: [encodeHead(EMPTY_HEAD)], parse: decodeHead, repair: crcOverRest },
+  { name: "the log's snapshot record", samples: [encodeSnapshot(meta(3))], parse: decodeSnapshot, repair: crcOverRest },
+  {
+    name: 'a sealed record',
+    samples: [seal({ term: 3, vote: 'x' })],
+    parse: (bytes) => unseal(bytes, z.strictObject({ term: z.int(), vote: z.string() }), 'it'),
+    repair: crcOverRest,
+  },
+  {
+    name: 'a snapshot',
+    samples: [dump],
+    parse: async (bytes) => drain((await readDump(inPieces(bytes))).frames),
+    repair: (bytes) => {
+      if (bytes.length >= 4) bytes.writeUInt32LE(crc32(bytes.subarray(0, -4)), bytes.length - 4);
+      return bytes;
+    },
+  },
+  {
+    name: 'a backup',
+    samples: [await bytesOf(encodeBackup(head, inPieces(dump)))],
+    parse: async (bytes) => drain((await readDump((await readBackup(inPieces(bytes))).dump)).frames),
+    repair: (bytes) => Buffer.concat([bytes, createHash('sha256').update(bytes).digest()]),
+  },
+  {
+    name: 'a Raft message',
+    samples: [
+      encodeMessage({
+        kind: 'appendEntries',
+        from: NODE,
+        to: NODE,
+        term: 3,
+        prevLogIndex: 6,
+        prevLogTerm: 1,
+        entries,
+        leaderCommit: 5,
+        session: 's',
+      }),
+    ],
+    parse: decodeMessage,
+  },
+  {
+    name: 'a Raft snapshot message',
+    samples: [encodeMessage({ kind: 'installSnapshot', from: NODE, to: NODE, term: 3, snapshot: meta(9) })],
+    parse: decodeMessage,
+  },
+  {
+    name: 'a join token',
+    samples: [Buffer.from(joinToken.slice(JOIN_TOKEN_PREFIX.length), 'base64url')],
+    parse: (bytes) => decodeJoinToken(JOIN_TOKEN_PREFIX + Buffer.from(bytes).toString('base64url')),
+    repair: (bytes) => {
+      createHash('sha256').update(bytes.subarray(6)).digest().copy(bytes, 0, 0, 6);
+      return bytes;
+    },
+  },
+  {
+    name: 'a control request',
+    samples: [
+      encodeControl({
+        kind: 'propose',
+        proposals: [Buffer.from('abc')],
+        tokens: [{ id: 'a' as TokenId, secret: 'b' }],
+      }),
+    ],
+    parse: decodeControlRequest,
+  },
+  {
+    name: 'a control answer',
+    samples: [encodeControl({ kind: 'members', members: [[NODE, ['/a']]] })],
+    parse: decodeControlAnswer,
+  },
+  { name: 'the meta of a snapshot on its way', samples: [encodeSnapshotMeta(meta(9))], parse: decodeSnapshotMeta },
+  {
+    name: 'a dispatch answer',
+    samples: [encodeDispatchAnswer('renewed')],
+    parse: (bytes) => decodeDispatchAnswer('renewLease', bytes),
+  },
+  { name: 'a request of a stream', samples: [encodeOpen({ kind: 'snapshot' })], parse: decodeOpen },
+  {
+    name: 'a request of the bulk network',
+    samples: [encodeBulk({ kind: 'have', names: [{ function: 'sha256', hash: 'ab'.repeat(32) }], keepMs: 5 })],
+    parse: decodeBulk,
+  },
+  { name: 'the head of a blob', samples: [encodeBlobHead(7)], parse: decodeBlobHead },
+  {
+    name: 'a part of a log',
+    samples: [encodeLogPiece({ stream: 'stdout', at: '2030-01-01T00:00:00Z', data: Buffer.from('x'), offset: 7 })],
+    parse: (bytes) => drain(decodeLogPieces(inPieces(bytes))),
+  },
+  { name: 'an error of a peer', samples: [encodeError(new Fault('noLeader', 'none'))], parse: decodeError },
+  { name: 'a proposal', samples: [encodeProposal(proposal)], parse: decodeProposal },
+  {
+    name: 'an entry of the log',
+    samples: [encodeEntry({ at: 1, proposals: [proposal, proposal] })],
+    parse: decodeEntry,
+  },
+  {
+    name: 'a record of the state',
+    samples: [encodeRecord('job', job(jobId(1), 'running'))],
+    parse: (bytes) => decodeRecord('job', bytes),
+  },
+  {
+    name: 'a dispatch request',
+    samples: [encodeDispatchRequest({ kind: 'getAttemptWait', job: jobId(1), attempt: 1 })],
+    parse: decodeDispatchRequest,
+  },
+  { name: 'offsets in a log', samples: [encodeLogOffsets({ stdout: 1, stderr: 2 })], parse: decodeLogOffsets },
+  {
+    name: 'the growth of logs',
+    samples: [encodeLogFrame([0, 'stdout', '2030-01-01T00:00:00Z', Buffer.from('x'), 7])],
+    parse: (bytes) => drain(decodeGrowth(inPieces(bytes))),
+  },
+  {
+    name: 'a short request for a blob',
+    samples: [encodeShort({ kind: 'read', name: BLOB, start: 0, end: 9 })],
+    parse: decodeShort,
+  },
+  {
+    name: 'an assignment of pieces',
+    samples: [encodeAssignment({ assigned: [{ piece: 1, from: NODE }], receivers: 2 })],
+    parse: decodeAssignment,
+  },
+  { name: 'a short blob', samples: [encodeShortBlob({ size: 1, bytes: Buffer.from('x') })], parse: decodeShortBlob },
+  { name: 'a cached result', samples: [encodeResult(Buffer.from('x'))], parse: decodeResult },
+  { name: 'holdings of blobs', samples: [encodeHoldings(['none'])], parse: decodeHoldings },
+  { name: 'the progress of a copy', samples: [encodeProgress('durable')], parse: decodeProgress },
+  { name: 'a key of the blob index', samples: [nameBytes(BLOB)], parse: readName },
+  { name: 'a frame of a request', samples: [encodeRpcFrame('request', 7, Buffer.from('x'))], parse: decodeRpcFrame },
+  {
+    name: 'frames between members',
+    samples: joinFrames([Buffer.from('one'), Buffer.from('two')]),
+    parse: (bytes) => new FrameDecoder(() => {}, { maxFrameBytes: 1024 }).push(bytes),
+    refusal: BadFrame,
+  },
+  {
+    name: 'frames of the runner',
+    samples: [encodeFrame({ kind: 'stop', jobs: [1, 'two'] })],
+    parse: (bytes) => createFrameDecoder().push(bytes),
+  },
+  {
+    name: 'a folder of a tree',
+    samples: [
+      encodeDirectory({
+        files: [{ name: 'a', digest: { ...BLOB, size: 3 }, executable: true, mode: 0o700 }],
+        directories: [{ name: 'b', digest: { ...BLOB, size: 9 } }],
+        symlinks: [{ name: 'c', target: 'a' }],
+      }),
+    ],
+    parse: (bytes) => decodeDirectory(bytes, 'sha256'),
+  },
+  {
+    name: 'a segment of a test history',
+    samples: [encodeSegment({ runs: [{ id: 'r', at: 1, pool: 'p' }], series: new Map([['t', [0, 21]]]) })],
+    parse: decodeSegment,
+  },
+]);

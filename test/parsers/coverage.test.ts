@@ -1,0 +1,38 @@
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+
+const ROOT = join(import.meta.dirname, '../..');
+const EXPORTED_PARSER = /^export (?:async )?function\*? ((?:parse|decode)[A-Z]\w*)/gm;
+
+/** Parsers that no test names, with the parser that they are tested as a part of, or the library that does their work. */
+const TESTED_OTHERWISE: Readonly<Record<string, string>> = {
+  decodeAnswer: 'decodeHoldings',
+  decodeContent: 'decodeRecord',
+  decodeLogFrames: 'decodeLogPieces',
+  decodeRequest: 'decodeShort',
+  decodeVersioned: 'decodeShort',
+  parseCount: 'LCOV',
+  parseMarathonfile: 'readMarathonfile',
+  parseVariables: 'indexOf',
+  decodeBase64: 'atob',
+  decodeNodeKey: '@libp2p/crypto',
+  parseMessage: '@bufbuild/protobuf',
+  parseObject: 'JSON.parse',
+  parseRunnerOptions: 'JSON.parse',
+};
+
+function contentsOf(pattern: string): string {
+  const files = globSync(pattern, { cwd: ROOT, exclude: ['**/coverage.test.ts'] });
+  return files.map((file) => readFileSync(join(ROOT, file), 'utf8')).join('\n');
+}
+
+test('every exported function that parses or decodes has a property test in this folder', () => {
+  const parsers = new Set(
+    contentsOf('{raft,src,node}/**/*.ts')
+      .matchAll(EXPORTED_PARSER)
+      .map(([, name]) => name!),
+  );
+  const tested = new Set(contentsOf('test/parsers/*.test.ts').match(/\w+/g));
+  expect([...parsers.difference(tested)].toSorted()).toEqual(Object.keys(TESTED_OTHERWISE).toSorted());
+});

@@ -1,0 +1,125 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { Readable } from 'node:stream';
+import { parseRemote } from '../../node/client/git-remote.ts';
+import { Variables as ServerVariables } from '../../node/layers/gitlab/connector/translation/variables.ts';
+import { BEGINNING, readLog, readLogEnd } from '../../node/layers/gitlab/runner-api/translation/log-lines.ts';
+import { unzip, writeZip } from '../../node/layers/gitlab/zip.ts';
+import { expandVariables } from '../../node/pipelines/config/interpolate.ts';
+import { parseYaml } from '../../node/pipelines/config/parse-yaml.ts';
+import { plainScalar } from '../../node/pipelines/config/plain-scalar.ts';
+import { durationMs } from '../../node/pipelines/plan/duration.ts';
+import { globMatcher } from '../../node/pipelines/plan/path-patterns.ts';
+import { planPipeline } from '../../node/pipelines/plan/plan-pipeline.ts';
+import { parseDotenvReport } from '../../node/pipelines/run/job-outputs.ts';
+import { parseExpression, parsePattern } from '../../node/pipelines/variables/expression.ts';
+import { parseVariablesFile } from '../../node/pipelines/variables/variables-file.ts';
+import { Variables } from '../../node/pipelines/variables/variables.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import { requestOf } from '../node/pipelines/plan/planning.ts';
+import { describeParsers, text } from './describe-parsers.ts';
+import { inFiles } from './in-files.ts';
+
+const AT = { file: 'ci.yml', line: 1, column: 1 };
+const REFERENCES = 'a $A ${B} %A% $$ $FILE/b';
+const VARIABLES = [
+  { key: 'A', value: 'one $B' },
+  { key: 'B', value: 'two' },
+  { key: 'FILE', value: 'three', file: true as const },
+];
+const EXAMPLES = ['extends-anchors', 'matrix', 'expressions', 'only-except', 'caches'].map((name) =>
+  readFileSync(join(import.meta.dirname, '../pipelines', name, '.gitlab-ci.yml')),
+);
+const WITH_INPUTS = `spec:
+  inputs:
+    name: { default: one, regex: ^o }
+---
+$[[ inputs.name | truncate(0,2) ]]:
+  script: ["echo $[[ inputs.name | expand_vars ]]", !reference [.a, b]]
+.a: { b: make }
+`;
+
+const archive = await buffer(
+  writeZip(
+    [
+      { kind: 'directory', path: 'a', size: 0 },
+      { kind: 'file', path: 'a/b', size: 3, permissions: 0o755, open: async () => Readable.from([Buffer.from('abc')]) },
+      { kind: 'symlink', path: 'c', size: 3, target: async () => 'a/b' },
+    ],
+    { mtime: new Date(1980, 0, 1) },
+  ),
+);
+
+describeParsers([
+  {
+    name: 'YAML',
+    samples: ['a: &x [1, "b", {c: d}]\ne: *x\n<<: {f: !reference [a, b]}\ng: |\n  h\n---\n- i\n'],
+    parse: text((yaml) => parseYaml(yaml, 'ci.yml')),
+  },
+  {
+    name: 'plain scalars of YAML',
+    samples: ['-1_000.5e+3', '0x1F', '1:30:00', 'yes'],
+    parse: text((scalar) => plainScalar(scalar, AT)),
+  },
+  { name: '.gitlab-ci.yml', samples: [...EXAMPLES, WITH_INPUTS], parse: text((yaml) => planPipeline(requestOf(yaml))) },
+  {
+    name: 'conditions',
+    samples: [`($A == "a" || !$B) && $A =~ /^a\\/(b|c)+$/i && $B != null && $A !~ 'c'`],
+    parse: text((condition) => parseExpression(condition)(new Variables(VARIABLES))),
+  },
+  { name: 'patterns in conditions', samples: ['/^(a|b){2}[c-d]*$/i'], parse: text(parsePattern) },
+  { name: 'durations of GitLab', samples: ['3 weeks and two days, 1.5h', '1:30:00'], parse: text(durationMs) },
+  {
+    name: 'globs of GitLab',
+    samples: ['src/**/{a,b}*.[ch]?'],
+    parse: text((glob) => globMatcher(glob)(`src/${'a/'.repeat(30)}${'a'.repeat(60)}.cc`)),
+  },
+  {
+    name: 'variables in includes',
+    samples: [REFERENCES],
+    parse: text((value) => expandVariables(value, AT, (key) => key)),
+  },
+  {
+    name: 'variables of pipelines',
+    samples: [REFERENCES],
+    parse: text((value) => new Variables([...VARIABLES, { key: 'C', value }]).parts('$C')),
+  },
+  {
+    name: 'variables of GitLab servers',
+    samples: [REFERENCES],
+    parse: text((value) => new ServerVariables([]).expand(value)),
+  },
+  {
+    name: 'variables files',
+    samples: [
+      '# a\nexport A = "b c"\nD=e # f\nG=\'h\ni\'\n',
+      'A: 1.10\nB: {values: {"*": c}, masked: false}\n',
+      '[{"key":"A","value":"b","raw":true}]',
+    ],
+    parse: text((file) => parseVariablesFile(file, 'variables')),
+  },
+  {
+    name: 'dotenv reports',
+    samples: ['# a\n A = b c\nD=\n'],
+    parse: text((report) => parseDotenvReport(report, 'it')),
+    maxBytes: LIMITS.pipelineDotenvBytes,
+  },
+  { name: 'git remotes', samples: ['https://a:b@host:1/c/d.git/', 'git@host:c/d.git'], parse: text(parseRemote) },
+  {
+    name: 'logs of gitlab-runner',
+    samples: ['2030-01-01T00:00:00.000000Z 00O section_start:1:a\r\u001B[0Kb\n2030-01-01T00:00:00.000000Z 01E+c\n'],
+    parse: (log) => readLogEnd(readLog(BEGINNING, log, 0).reading, 0),
+  },
+  {
+    name: 'zip archives',
+    samples: [archive],
+    parse: inFiles('archive.zip', ({ file, folder }) =>
+      unzip(file, join(folder, 'content'), {
+        maxBytes: 1024 * 1024,
+        tooLarge: () => new Rejection('tooLarge', 'too large'),
+      }),
+    ),
+  },
+]);

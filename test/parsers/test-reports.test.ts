@@ -1,0 +1,151 @@
+import { CoverageMerger } from '../../node/test-runs/coverage/coverage-merger.ts';
+import type { Framework, StepResult } from '../../node/test-runs/frameworks/common/framework.ts';
+import * as plugin from '../../node/test-runs/frameworks/common/plugin-events.ts';
+import { linesIn } from '../../node/test-runs/frameworks/common/lines-in.ts';
+import { detectFramework } from '../../node/test-runs/frameworks/detect-framework.ts';
+import { fillTemplate, placeholdersOf } from '../../node/test-runs/frameworks/generic/command-template.ts';
+import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
+import { readGoOutput } from '../../node/test-runs/frameworks/go/go-output.ts';
+import { GoSelection } from '../../node/test-runs/frameworks/go/go-selection.ts';
+import { readGradleEvents } from '../../node/test-runs/frameworks/java/gradle-events.ts';
+import { readClasses } from '../../node/test-runs/frameworks/java/java-classes.ts';
+import { readSurefireReports } from '../../node/test-runs/frameworks/java/surefire-reports.ts';
+import { readMarathonfile } from '../../node/test-runs/marathon/read-marathonfile.ts';
+import { readJunit } from '../../node/test-runs/results/read-junit.ts';
+import { readQuarantine } from '../../node/test-runs/settings/quarantine.ts';
+import { describeParsers, type Parser, text } from './describe-parsers.ts';
+import { inFiles } from './in-files.ts';
+
+const TEST = { id: 'Suite.TestA', suite: 'Suite', name: 'TestA', group: 'g' };
+const CASE = { suite: 'Suite', name: 'TestA', status: 'failed', ms: 1 } as const;
+
+const framework = (...command: string[]): Promise<Framework> =>
+  detectFramework({ command, folder: '/project', name: null, list: null, split: null });
+const gtest = await framework('tests', '--gtest_shuffle');
+const nextest = await framework('cargo', 'nextest', 'run');
+
+function ofStep(name: string, read: (step: StepResult) => unknown, others?: Record<string, string>): Parser['parse'] {
+  return inFiles(name, ({ folder }) => read({ exitCode: 0, output: '', folder, root: '/project' }), others);
+}
+
+const coverage = ofStep('coverage', async (step) => {
+  const merger = new CoverageMerger();
+  await merger.add(step);
+  const events = await merger.write(step.folder);
+  return events.some(({ kind }) => kind === 'coverageWritten') ? events : null;
+});
+
+const jsonLines = (...values: object[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join('');
+
+describeParsers([
+  {
+    name: 'JUnit XML',
+    samples: [
+      '<?xml version="1.0" encoding="UTF-8"?><testsuites><testsuite name="s"><testcase classname="c" name="a" time="1,000.5"><failure message="m &amp; n"><![CDATA[t\n at u]]></failure><system-out>o</system-out></testcase><testcase name="b"><skipped/></testcase></testsuite></testsuites>',
+    ],
+    parse: inFiles('report.xml', ({ file }) => readJunit(file)),
+  },
+  {
+    name: 'TAP',
+    samples: ['TAP version 13\n1..2\nok 1 - a # SKIP b\nnot ok 2 - c\n  ---\n  d: e\n  ...\n'],
+    parse: inFiles('report.tap', ({ file }) => readTap(file)),
+  },
+  {
+    name: 'LCOV',
+    samples: ['TN:\nSF:a.c\nFN:1,3,f\nFNDA:2,f\nFNL:0,1\nFNA:0,2,g\nDA:1,2\nBRDA:1,0,0,-\nend_of_record\n'],
+    parse: coverage,
+  },
+  { name: 'Go coverage profiles', samples: ['mode: count\na/b.go:1.2,3.4 5 6\n'], parse: coverage },
+  {
+    name: 'Cobertura and JaCoCo XML',
+    samples: [
+      '<coverage><sources><source>/project</source></sources><class filename="a.py"><lines><line number="1" hits="2" condition-coverage="50% (1/2)"/></lines></class></coverage>',
+      '<report><package name="p"><sourcefile name="A.java"><line nr="1" mi="0" ci="2" mb="1" cb="1"/></sourcefile></package></report>',
+    ],
+    parse: coverage,
+  },
+  {
+    name: 'the lists of plugins',
+    samples: [jsonLines({ event: 'list', tests: [TEST] })],
+    parse: ofStep('events.jsonl', plugin.readList),
+  },
+  {
+    name: 'the events of plugins',
+    samples: [
+      jsonLines(
+        { event: 'start', test: TEST.id },
+        { event: 'end', test: TEST.id, ms: 1, cases: [{ ...CASE, message: ' m\nn' }] },
+      ),
+    ],
+    parse: ofStep('events.jsonl', (step) => plugin.readResults([TEST], step)),
+  },
+  {
+    name: 'the output of Go',
+    samples: [
+      '\u0016=== RUN   TestA\n\u0016=== RUN   TestA/b\n    a_test.go:1: c\n\u0016--- FAIL: TestA/b (0.01s)\n\u0016--- FAIL: TestA (0.01s)\n',
+    ],
+    parse: inFiles('go.log', async ({ file }) => (await readGoOutput([TEST], linesIn(file))).conclude(1)),
+  },
+  {
+    name: 'the flags of Go',
+    samples: ['-test.run=^Test(A|B)$/[c/]\n-test.skip=D|E/f'],
+    parse: text((flags) => new GoSelection(flags.split('\n'))),
+  },
+  {
+    name: 'the lists of GoogleTest',
+    samples: ['started Suite.  # TypeParam = int\n  TestA  # GetParam() = 1\n'],
+    parse: ofStep('list', (step) => gtest.readList(step)),
+  },
+  {
+    name: 'the output of GoogleTest',
+    samples: ['[ RUN      ] Suite.TestA\na.cc:1: Failure\nb\n[  FAILED  ] Suite.TestA, where GetParam() = 1 (2 ms)\n'],
+    parse: ofStep('gtest.log', (step) => gtest.readResults([TEST], step), { 'gtest.exit': '1' }),
+  },
+  {
+    name: 'the lists of nextest',
+    samples: [jsonLines({ 'rust-suites': { s: { testcases: { a: { 'filter-match': { status: 'matches' } } } } } })],
+    parse: ofStep('list', (step) => nextest.readList(step)),
+  },
+  {
+    name: 'the output of nextest',
+    samples: [
+      '       START [         ] (1/1) Suite.TestA\nrunning 1 test\n  TRY 1 FAIL [   0.004s] (1/1) Suite.TestA\n',
+    ],
+    parse: ofStep('nextest.log', (step) => nextest.readResults([TEST], step), { 'nextest.exit': '100' }),
+  },
+  { name: 'lists of Java classes', samples: ['g a.Suite\ng a.Suite$Inner\n'], parse: ofStep('list', readClasses) },
+  {
+    name: 'the events of Gradle',
+    samples: [
+      jsonLines(
+        { kind: 'started', task: 'g', owner: 'Suite' },
+        { kind: 'case', task: 'g', owner: 'Suite', ...CASE, text: 'Error: a\n\tat b' },
+      ),
+    ],
+    parse: ofStep('events', (step) => readGradleEvents([TEST], step)),
+  },
+  {
+    name: 'the output of Maven',
+    samples: [
+      '[INFO] Running Suite\n[ERROR] Tests run: 1, Failures: 1, Errors: 0, Skipped: 0, Time elapsed: 0.1 s <<< FAILURE! -- in Suite\n',
+    ],
+    parse: ofStep('maven.log', (step) => readSurefireReports([TEST], step), { events: 'g started\ng failed\n' }),
+  },
+  {
+    name: 'command templates',
+    samples: ['run --only={test} {junit}'],
+    parse: text((command) => [placeholdersOf(command.split(' ')), fillTemplate(command.split(' '))]),
+  },
+  {
+    name: 'quarantine files',
+    samples: ['# a\np#TestA/b/c # flaky\na.py::test_*[1]\n'],
+    parse: inFiles('quarantine', async ({ file }) => (await readQuarantine(file))(TEST, CASE)),
+  },
+  {
+    name: 'Marathonfiles',
+    samples: [
+      'name: ${NAME:-a}\nbatchingStrategy:\n  type: fixed-size\n  size: 5\n  timeLimit: -PT1H\nfilteringConfiguration:\n  allowlist:\n    - type: simple-class-name\n      regex: ".*a"\n',
+    ],
+    parse: inFiles('Marathonfile', ({ file }) => readMarathonfile(file, { env: {}, now: 0 })),
+  },
+]);
