@@ -1,6 +1,7 @@
 /**
  * Every limit that a user can reach, under the name that errors report. docs/reference/limits.md is generated from the
- * comments, and its units from the suffixes of the names: `Bytes`, `Ms`, `Length` and `Characters`.
+ * comments, and its units from the suffixes of the names: `Bytes`, `Ms`, `Length` and `Characters`. Each also needs an entry in
+ * test/tooling/shared-limits/sharing.ts, which says why no project can use it up for the others.
  */
 export const LIMITS = {
   /** A job spec as JSON. */
@@ -103,7 +104,7 @@ export const LIMITS = {
   retentionMs: 7 * 24 * 60 * 60 * 1000,
   /** The largest `retention`. */
   retentionMaxMs: 365 * 24 * 60 * 60 * 1000,
-  /** Final jobs that are kept, approximately. Above it, those whose retention ends first are removed first. */
+  /** Final jobs that are kept, approximately. Above it, those of the projects with most are removed, by the end of their retention. */
   finalJobs: 1_000_000,
   /** The largest `maxRunning` of a group. */
   groupRunningMax: 1_000_000,
@@ -113,7 +114,7 @@ export const LIMITS = {
   cronLength: 256,
   /** The largest `catchUp` of a schedule. */
   catchUpMaxMs: 365 * 24 * 60 * 60 * 1000,
-  /** Builds that the cluster remembers. Above it, the least recently updated ones are removed first. */
+  /** Builds that the cluster remembers. Above it, the project with most loses its least recently updated one. */
   invocations: 10_000,
   /** How long a build is remembered. */
   invocationTtlMs: 7 * 24 * 60 * 60 * 1000,
