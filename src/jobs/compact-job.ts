@@ -1,7 +1,7 @@
 import type { JobLimits } from '../access/grants.ts';
 import { Memo } from '../base/memo.ts';
 import { type Job, NO_PAST } from './job.ts';
-import { planOf, sharePlan } from './plan.ts';
+import { confinePriority, planOf, sharePlan } from './plan.ts';
 import type { JobSpec } from './spec.ts';
 
 const submitters = new Memo<string>(1024);
@@ -21,12 +21,13 @@ export function compactSpec(spec: JobSpec): JobSpec {
  */
 export function compactJob(stored: Job): Job {
   const spec = compactSpec(stored.spec);
-  const { submittedBy, past, limits } = stored;
+  const { submittedBy, past, limits, priorityScope } = stored;
+  const plan = planOf(spec);
   return {
     ...stored,
     ...(limits && { limits: allLimits.get(JSON.stringify(limits), () => limits) }),
     spec,
-    plan: sharePlan(planOf(spec)),
+    plan: priorityScope === undefined ? sharePlan(plan) : confinePriority(plan),
     submittedBy: submitters.get(submittedBy, () => submittedBy),
     past: past.length === 0 ? NO_PAST : past,
   };

@@ -178,6 +178,8 @@ interface JobBase {
   readonly fromOtherProject?: true;
   /** Its token is limited to projects: its children belong to the same project and have the same limits. Absent: no. */
   readonly limits?: JobLimits;
+  /** Against other projects it has the default priority, not the higher one of its spec. Absent: that counts everywhere. */
+  readonly priorityScope?: 'project';
   /** The log index of the entry that last changed it. */
   readonly index: number;
 }

@@ -23,7 +23,7 @@ import {
   type WaitingJob,
   type ScheduleOrigin,
 } from './job.ts';
-import type { Dependency, JobPlan } from './plan.ts';
+import { type Dependency, type JobPlan, ownPriority } from './plan.ts';
 import { allowsRetryOf, retryDelayMs, type RetryRules } from './retry.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -46,6 +46,7 @@ export interface Submission {
   readonly shared?: Shared;
   readonly fromOtherProject?: true;
   readonly limits?: JobLimits;
+  readonly priorityScope?: 'project';
 }
 
 export function submitJob(submission: Submission, now: Moment): QueuedJob | WaitingJob {
@@ -184,7 +185,7 @@ export function startJob(job: Job, report: StartReport, now: Moment): LiveJob | 
 
 /** Requests that the runner stops the attempt to make room for another job. This job is then queued again. */
 export function preemptJob(job: LiveJob, by: Pick<QueuedJob, 'id' | 'plan'>, now: Moment): LiveJob {
-  return { ...job, index: now.index, preempt: { at: now.at, by: by.id, priority: by.plan.priority } };
+  return { ...job, index: now.index, preempt: { at: now.at, by: by.id, priority: ownPriority(by.plan) } };
 }
 
 /** Reserves resources of this runner for the job while attempts are preempted for it. */
@@ -359,7 +360,7 @@ function finish(job: Job, state: FinalState, reason: string | null, now: Moment)
 
 function baseOf(job: Job, now: Moment) {
   const { id, spec, plan, submittedBy, submittedAt, sequence, depth = 0, past, revivals = 0 } = job;
-  const { schedule, shared, fromOtherProject, limits } = job;
+  const { schedule, shared, fromOtherProject, limits, priorityScope } = job;
   const base = { id, spec, plan, submittedBy, submittedAt, sequence, depth, past, revivals, index: now.index };
   return {
     ...base,
@@ -367,6 +368,7 @@ function baseOf(job: Job, now: Moment) {
     ...(shared && { shared }),
     ...(fromOtherProject && { fromOtherProject }),
     ...(limits && { limits }),
+    ...(priorityScope && { priorityScope }),
   };
 }
 

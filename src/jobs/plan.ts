@@ -14,7 +14,10 @@ import type { JobSpec } from './spec.ts';
 export interface JobPlan {
   readonly project: string;
   readonly queue: string;
+  /** What counts against the jobs of all projects. */
   readonly priority: number;
+  /** The higher priority of the spec, if that counts only against jobs of the same project. Absent: it is `priority`. */
+  readonly projectPriority?: number;
   readonly demand: Resources;
   readonly constraints: readonly Constraint[];
   /** How long one attempt may run; null: no limit. */
@@ -86,6 +89,27 @@ export function planOf(spec: JobSpec): JobPlan {
     withParent: spec.detach === true ? 'detached' : 'cancelled',
     resourceGroup: spec.resourceGroup ?? null,
   };
+}
+
+/** The plan of a job whose priority is above the default and has the scope `project`. */
+export function confinePriority(plan: JobPlan): JobPlan {
+  return sharePlan({ ...plan, priority: DEFAULT_PRIORITY, projectPriority: plan.priority });
+}
+
+/** The priority that the spec asks for. */
+export function ownPriority({ priority, projectPriority }: Pick<JobPlan, 'priority' | 'projectPriority'>): number {
+  return projectPriority ?? priority;
+}
+
+/** Whether a job has a higher priority than another. */
+export function outranks(a: JobPlan, b: JobPlan): boolean {
+  if (a.priority !== b.priority) return a.priority > b.priority;
+  return a.project === b.project && ownPriority(a) > ownPriority(b);
+}
+
+/** Whether a job outranks any job with this `priority`, in some project. */
+export function mayOutrank({ priority, projectPriority }: JobPlan, other: number): boolean {
+  return priority > other || (priority === other && projectPriority !== undefined);
 }
 
 const sharedPlans = new Memo<JobPlan>(1024);

@@ -1,6 +1,6 @@
 import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
-import type { JobPlan } from '../jobs/plan.ts';
+import { DEFAULT_PRIORITY, type JobPlan, ownPriority } from '../jobs/plan.ts';
 import { LIMITS } from '../base/limits.ts';
 import { formatConstraint } from '../resources/constraint.ts';
 import { SortedRun } from './sorted-run.ts';
@@ -86,7 +86,7 @@ export class Lane {
       let next = jobs.first();
       while (next !== undefined) {
         yield next;
-        next = jobs.valuesFrom(firstKeyOf(next.plan.priority - 1)).next().value;
+        next = jobs.valuesFrom(orderKey(next) - next.sequence + SEQUENCES).next().value;
       }
     }
     return undefined;
@@ -121,17 +121,19 @@ export class Lane {
 
 export interface Ordered {
   readonly sequence: number;
-  readonly plan: Pick<JobPlan, 'priority'>;
+  readonly plan: Pick<JobPlan, 'priority' | 'projectPriority'>;
 }
 
-/** A unique key that orders the jobs of a lane. */
-export function orderKey(job: Ordered): number {
-  return firstKeyOf(job.plan.priority) + job.sequence;
+/** A unique key that orders the jobs of a lane. Jobs of the default priority are ordered by that in their project. */
+export function orderKey({ plan, sequence }: Ordered): number {
+  const within = plan.priority === DEFAULT_PRIORITY ? LIMITS.priorityMax - ownPriority(plan) : 0;
+  return firstKeyOf(plan.priority) + within * SEQUENCES + sequence;
 }
 
 /** The smallest possible key of this priority. It is larger than all keys of higher priorities. */
 export function firstKeyOf(priority: number): number {
-  return (LIMITS.priorityMax - priority) * SEQUENCES;
+  const projectPriorities = priority < DEFAULT_PRIORITY ? LIMITS.priorityMax - DEFAULT_PRIORITY : 0;
+  return (LIMITS.priorityMax - priority + projectPriorities) * SEQUENCES;
 }
 
 function classKey({ demand, constraints }: JobPlan): string {

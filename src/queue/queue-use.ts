@@ -11,7 +11,7 @@ import {
   type SharingSettings,
   weightOfShare,
 } from './share-account.ts';
-import { type Capacity, dominantShare, NO_USE, type Use, withOneLess, withOneMore } from './use.ts';
+import { type Capacity, dominantShare, NO_USE, type Use, useOfOne, withOneLess, withOneMore } from './use.ts';
 
 /** The usage of one project in one queue. */
 export interface ProjectInQueue extends Account {
@@ -123,7 +123,7 @@ export class QueueUse {
   /** Advances the virtual time once for each attempt, between `open` and `close`. */
   charge({ queue, project, demand }: JobPlan): void {
     const [, own] = this.#accountsOf({ queue, project });
-    const cost = dominantShare({ running: 1, taken: demand }, this.#capacity);
+    const cost = dominantShare(useOfOne(demand), this.#capacity);
     let { above } = own;
     above.now = Math.max(above.now, own.served);
     own.served += cost;

@@ -1,8 +1,7 @@
 import { DEFAULT_NAME } from '../jobs/plan.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
 import type { ProjectSettings } from '../projects/project-settings.ts';
-import { add, subtract } from '../resources/resources.ts';
-import { NO_USE, type Use } from './use.ts';
+import { addUse, NO_USE, subtractUse, type Use } from './use.ts';
 
 /** The usage of one owner of jobs. */
 export interface Account {
@@ -65,7 +64,7 @@ export function weightOfShare({ queues, projects }: SharingSettings, { name, abo
 export function countIn(share: ShareAccount, { use, jobs }: Account): void {
   for (let one: ShareAccount | null = share; one !== null; one = one.above) {
     one.jobs += jobs;
-    one.use = { running: one.use.running + use.running, taken: add(one.use.taken, use.taken) };
+    one.use = addUse(one.use, use);
   }
 }
 
@@ -73,7 +72,7 @@ export function countIn(share: ShareAccount, { use, jobs }: Account): void {
 export function countOut(share: ShareAccount, { use, jobs }: Account): void {
   for (let one: ShareAccount | null = share; one !== null; one = one.above) {
     one.jobs -= jobs;
-    one.use = { running: one.use.running - use.running, taken: subtract(one.use.taken, use.taken) };
+    one.use = subtractUse(one.use, use);
     if (one.jobs === 0) one.above?.below.delete(one.name);
   }
 }

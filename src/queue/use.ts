@@ -2,20 +2,54 @@ import type { QueueLimits } from '../jobs/queue-settings.ts';
 import { LIMITS } from '../base/limits.ts';
 import { add, amountOf, type Resources, subtract, ZERO } from '../resources/resources.ts';
 
+const COUNTED = { countedCpuMilli: 100, countedMemoryBytes: 64 * 1024 * 1024 };
+
 /** The number of live attempts, and the resources that they use. */
 export interface Use {
   readonly running: number;
   readonly taken: Resources;
+  /** What they count for beyond `taken`, because they request less than `countedCpuMilli` … */
+  readonly extraCpuMilli: number;
+  /** … or less than `countedMemoryBytes`. */
+  readonly extraMemoryBytes: number;
 }
 
-export const NO_USE: Use = { running: 0, taken: ZERO };
+export const NO_USE: Use = { running: 0, taken: ZERO, extraCpuMilli: 0, extraMemoryBytes: 0 };
 
-export function withOneMore({ running, taken }: Use, demand: Resources): Use {
-  return { running: running + 1, taken: add(taken, demand) };
+/** The use of one attempt. */
+export function useOfOne(demand: Resources): Use {
+  return {
+    running: 1,
+    taken: demand,
+    extraCpuMilli: Math.max(0, COUNTED.countedCpuMilli - demand.cpuMilli),
+    extraMemoryBytes: Math.max(0, COUNTED.countedMemoryBytes - demand.memoryBytes),
+  };
 }
 
-export function withOneLess({ running, taken }: Use, demand: Resources): Use {
-  return { running: running - 1, taken: subtract(taken, demand) };
+export function addUse(a: Use, b: Use): Use {
+  return {
+    running: a.running + b.running,
+    taken: add(a.taken, b.taken),
+    extraCpuMilli: a.extraCpuMilli + b.extraCpuMilli,
+    extraMemoryBytes: a.extraMemoryBytes + b.extraMemoryBytes,
+  };
+}
+
+export function subtractUse(a: Use, b: Use): Use {
+  return {
+    running: a.running - b.running,
+    taken: subtract(a.taken, b.taken),
+    extraCpuMilli: a.extraCpuMilli - b.extraCpuMilli,
+    extraMemoryBytes: a.extraMemoryBytes - b.extraMemoryBytes,
+  };
+}
+
+export function withOneMore(use: Use, demand: Resources): Use {
+  return addUse(use, useOfOne(demand));
+}
+
+export function withOneLess(use: Use, demand: Resources): Use {
+  return subtractUse(use, useOfOne(demand));
 }
 
 /** The total resources of all runners. */
@@ -26,12 +60,13 @@ export interface Capacity {
 
 /**
  * The dominant share: the largest share in use of any resource (dominant resource fairness, Ghodsi et al. 2011). The
- * maximum number of attempts of the runners counts as a resource, so that jobs without any demand have a share too.
+ * maximum number of attempts of the runners counts as a resource, so that jobs have a share even where no resources are
+ * counted.
  */
-export function dominantShare({ running, taken }: Use, { runners, total }: Capacity): number {
+export function dominantShare({ running, taken, extraCpuMilli }: Use, { runners, total }: Capacity): number {
   let share = Math.max(
     part(running, runners * LIMITS.runnerAttempts),
-    part(taken.cpuMilli, total.cpuMilli),
+    part(taken.cpuMilli + extraCpuMilli, total.cpuMilli),
     part(taken.memoryBytes, total.memoryBytes),
     part(taken.gpu, total.gpu),
     part(taken.diskBytes, total.diskBytes),
@@ -50,13 +85,42 @@ export interface LimitInTheWay {
   readonly most: number;
 }
 
+/**
+ * How jobs count against limits. `roundedUp`: as at least `countedCpuMilli` and `countedMemoryBytes`, so that a limit
+ * also holds for jobs that request little or nothing.
+ */
+export type Counting = 'requested' | 'roundedUp';
+
 /** The first limit that one more job would exceed; null: none. */
-export function limitInTheWay(use: Use, limits: QueueLimits, demand: Resources): LimitInTheWay | null {
+export function limitInTheWay(
+  { running, taken, extraCpuMilli, extraMemoryBytes }: Use,
+  limits: QueueLimits,
+  demand: Resources,
+  counting: Counting,
+): LimitInTheWay | null {
+  function passingAmount(limit: 'cpuMilli' | 'memoryBytes', minimum: number, extra: number): LimitInTheWay | null {
+    const most = limits[limit];
+    if (most === null) return null;
+    // A limit below the minimum still allows one job, unless it is 0.
+    const least = counting === 'requested' ? 0 : Math.min(minimum, Math.max(most, 1));
+    // Larger jobs are not held by what was rounded up: a parent that requests nothing would block its own children.
+    if (demand[limit] >= least) return passing(limit, demand[limit], taken[limit], most);
+    return passing(limit, least, taken[limit] + extra, most);
+  }
   return (
-    passing('running', 1, use.running, limits.running) ??
-    passing('cpuMilli', demand.cpuMilli, use.taken.cpuMilli, limits.cpuMilli) ??
-    passing('memoryBytes', demand.memoryBytes, use.taken.memoryBytes, limits.memoryBytes)
+    passing('running', 1, running, limits.running) ??
+    passingAmount('cpuMilli', COUNTED.countedCpuMilli, extraCpuMilli) ??
+    passingAmount('memoryBytes', COUNTED.countedMemoryBytes, extraMemoryBytes)
   );
+}
+
+/**
+ * Jobs that request no processor always fit on a runner, so fair share never holds them back. This is the limit that keeps
+ * what one project's jobs were rounded up by within the processors of the cluster; null: it is not in the way.
+ */
+export function capacityInTheWay({ extraCpuMilli }: Use, { total }: Capacity, demand: Resources): LimitInTheWay | null {
+  if (total.cpuMilli < COUNTED.countedCpuMilli) return null;
+  return passing('cpuMilli', useOfOne(demand).extraCpuMilli, extraCpuMilli, total.cpuMilli);
 }
 
 /** Whether no further job may start, whatever its demand is. */
@@ -64,10 +128,7 @@ export function isFull({ running }: Use, limits: QueueLimits): boolean {
   return limits.running !== null && running >= limits.running;
 }
 
-/**
- * The limit of a resource does not apply to a job that uses none of it, even if the limit was lowered below the current
- * usage.
- */
+/** A limit does not apply to a job that wants nothing of it, even if it was lowered below the current usage. */
 function passing(limit: keyof QueueLimits, wanted: number, used: number, most: number | null): LimitInTheWay | null {
   return most === null || wanted === 0 || used + wanted <= most ? null : { limit, wanted, used, most };
 }

@@ -7,7 +7,7 @@ import { countPreemptions } from '../jobs/retry.ts';
 import { LIMITS } from '../base/limits.ts';
 import { formatConstraint, matches } from '../resources/constraint.ts';
 import { type Allocation, type ClusterState, isLive, projectSettingsOf, settingsOf } from '../state/tables/state.ts';
-import { projectLimitInTheWay } from '../state/placement/project-limits.ts';
+import { projectLimitInTheWay, countingOf } from '../state/placement/project-limits.ts';
 import { roomFor } from '../state/placement/claims.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { boundsOf, couldHold, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
@@ -198,7 +198,7 @@ function explainQueued(state: ClusterState, job: QueuedJob): Explanation {
     reasons,
     turn: turnOf(state, plan),
     claim: claimOf(state, job),
-    lower: lowerPriority(state, plan.priority),
+    lower: lowerPriority(state, plan),
     preempted: preemptedOf(job.past),
   };
 }
@@ -233,9 +233,9 @@ function queueReasons(state: ClusterState, plan: JobPlan, runners: number): Reas
   const { queue, project, demand } = plan;
   const settings = settingsOf(state, queue);
   const reasons: Reason[] = settings.state === 'paused' ? [{ kind: 'paused', queue, runners }] : [];
-  const ofQueue = limitInTheWay(state.use.useOf(queue), settings.limits, demand);
+  const ofQueue = limitInTheWay(state.use.useOf(queue), settings.limits, demand, countingOf(state));
   if (ofQueue !== null) reasons.push({ kind: 'limit', of: 'queue', name: queue, ...ofQueue, runners });
-  const ofProject = limitInTheWay(state.use.useOfProject(plan), settings.projectLimits, demand);
+  const ofProject = limitInTheWay(state.use.useOfProject(plan), settings.projectLimits, demand, countingOf(state));
   if (ofProject !== null) reasons.push({ kind: 'limit', of: 'project', name: project, ...ofProject, runners });
   const ofAll = projectLimitInTheWay(state, plan);
   if (ofAll !== null) {

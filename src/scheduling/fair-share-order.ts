@@ -18,7 +18,10 @@ import { type OpenedLane, type OpenedShare, SharesInRound } from './shares-in-ro
 const MOST_HELD = 256;
 
 /** The queued jobs, the settings of queues and projects, their usage, and the order that follows from these. */
-export type QueueState = Pick<ClusterState, 'queue' | 'queues' | 'projects' | 'use' | 'projectUse' | 'turns'>;
+export type QueueState = Pick<
+  ClusterState,
+  'cluster' | 'queue' | 'queues' | 'projects' | 'use' | 'projectUse' | 'turns'
+>;
 
 /** The next job in fair-share order. */
 export interface Turn {

@@ -2,9 +2,10 @@ import type { JobPlan } from '../jobs/plan.ts';
 import type { QueueLimits } from '../jobs/queue-settings.ts';
 import type { Owner, ShareTurn } from '../queue/turn-order.ts';
 import { isFull, limitInTheWay, NO_USE, type Use } from '../queue/use.ts';
+import { countingOf, ownLimitInTheWay } from '../state/placement/project-limits.ts';
 import type { ClusterState } from '../state/tables/state.ts';
 
-type Limited = Pick<ClusterState, 'queues' | 'projects' | 'use' | 'projectUse'>;
+type Limited = Pick<ClusterState, 'cluster' | 'queues' | 'projects' | 'use' | 'projectUse'>;
 type Change = (use: Use, demand: JobPlan['demand']) => Use;
 
 /** What has a limit that keeps a job from starting. `lane`: its queue, for each project. */
@@ -39,12 +40,12 @@ export class LimitsInRound {
 
   /** Finds what keeps such a job from starting now; null: no limit does. */
   inTheWay(owner: Owner, demand: JobPlan['demand']): Holder | null {
-    return this.#find(owner, (limits, account) => limitInTheWay(this.#useOf(account), limits, demand) !== null);
+    return this.#find(owner, (limits, account, of) => this.#exceeds(of, this.#useOf(account), limits, demand));
   }
 
   /** Whether such a job may start if nothing else runs. */
   couldAllow(owner: Owner, demand: JobPlan['demand']): boolean {
-    return this.#find(owner, (limits) => limitInTheWay(NO_USE, limits, demand) !== null) === null;
+    return this.#find(owner, (limits, _, of) => this.#exceeds(of, NO_USE, limits, demand)) === null;
   }
 
   /** Whether no further job of this project in this queue may start, whatever its demand is. */
@@ -61,21 +62,27 @@ export class LimitsInRound {
     return limits !== undefined && isFull(this.#useOf(account), limits);
   }
 
+  #exceeds(of: Holder['of'], use: Use, limits: QueueLimits, demand: JobPlan['demand']): boolean {
+    if (of === 'project') return ownLimitInTheWay(this.#state, use, limits, demand) !== null;
+    return limitInTheWay(use, limits, demand, countingOf(this.#state)) !== null;
+  }
+
   #find(
     { queue, project }: Owner,
-    isHeldBy: (limits: QueueLimits, account: { readonly use: Use } | undefined) => boolean,
+    isHeldBy: (limits: QueueLimits, account: { readonly use: Use } | undefined, of: Holder['of']) => boolean,
   ): Holder | null {
     const { queues, projects, use, projectUse } = this.#state;
     const settings = queues.get(queue);
     if (settings !== undefined) {
       const account = use.queues.get(queue);
-      if (isHeldBy(settings.limits, account)) return { of: 'queue', name: queue };
-      if (isHeldBy(settings.projectLimits, account?.projects.get(project))) return { of: 'lane', name: project };
+      if (isHeldBy(settings.limits, account, 'queue')) return { of: 'queue', name: queue };
+      if (isHeldBy(settings.projectLimits, account?.projects.get(project), 'lane'))
+        return { of: 'lane', name: project };
     }
     if (projects.size === 0) return null;
     for (let account = projectUse.accounts.get(project); account !== undefined; account = account.above ?? undefined) {
       const own = projects.get(account.name)?.limits;
-      if (own !== undefined && isHeldBy(own, account)) return { of: 'project', name: account.name };
+      if (own !== undefined && isHeldBy(own, account, 'project')) return { of: 'project', name: account.name };
     }
     return null;
   }

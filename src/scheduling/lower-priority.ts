@@ -1,3 +1,4 @@
+import { type JobPlan, mayOutrank, outranks } from '../jobs/plan.ts';
 import { type ClusterState, isLive } from '../state/tables/state.ts';
 import { type Spared, sparedBecause } from '../state/placement/victims.ts';
 
@@ -12,14 +13,14 @@ export interface LowerPriority {
   readonly spared: Readonly<Record<Spared, number>>;
 }
 
-export function lowerPriority(state: ClusterState, priority: number): LowerPriority {
+export function lowerPriority(state: ClusterState, plan: JobPlan): LowerPriority {
   const spared: Record<Spared, number> = { queue: 0, retryNever: 0, preemptions: 0, ending: 0 };
   let preemptible = 0;
-  if (!runsLower(state, priority)) return { preemptible, spared };
+  if (!runsLower(state, plan)) return { preemptible, spared };
   for (const { jobs } of state.allocationList) {
     for (const id of jobs) {
       const job = state.jobs.get(id);
-      if (job === undefined || !isLive(job) || job.plan.priority >= priority) continue;
+      if (job === undefined || !isLive(job) || !outranks(plan, job.plan)) continue;
       const because = sparedBecause(state, job);
       if (because === null) preemptible += 1;
       else spared[because] += 1;
@@ -29,9 +30,9 @@ export function lowerPriority(state: ClusterState, priority: number): LowerPrior
 }
 
 /** Answers from the counts per priority, without a scan of the attempts. */
-function runsLower({ use }: ClusterState, priority: number): boolean {
+function runsLower({ use }: ClusterState, plan: JobPlan): boolean {
   for (const { livePriorities } of use.queues.values()) {
-    for (const live of livePriorities.keys()) if (live < priority) return true;
+    for (const live of livePriorities.keys()) if (mayOutrank(plan, live)) return true;
   }
   return false;
 }

@@ -33,7 +33,7 @@ const NO_LOAD: LoadOf = () => 0;
 const NEW_JOB = '' as JobId;
 
 /** What the scheduler reads: queued jobs, the current usage, and the runners. */
-export type Schedulable = QueueState & Pick<ClusterState, 'allocationList' | 'cluster'>;
+export type Schedulable = QueueState & Pick<ClusterState, 'allocationList'>;
 
 export interface ScheduleOptions {
   /** The maximum number of assignments. */

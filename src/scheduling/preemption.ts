@@ -1,5 +1,6 @@
 import type { LiveJob, QueuedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
+import { mayOutrank, outranks } from '../jobs/plan.ts';
 import { add, fits, type Resources, ZERO } from '../resources/resources.ts';
 import type { Command } from '../state/proposal.ts';
 import { type Allocation, type ClusterState, isLive } from '../state/tables/state.ts';
@@ -20,7 +21,7 @@ const MOST_PREEMPTIONS = 16;
  */
 export const MOST_LOOKED_AT = 20_000;
 
-type Preemptable = QueueState & Pick<ClusterState, 'jobs' | 'allocationList' | 'cluster' | 'successors'>;
+type Preemptable = QueueState & Pick<ClusterState, 'jobs' | 'allocationList' | 'successors'>;
 
 /** The result of a round of the scheduler. */
 export interface Outlook {
@@ -48,11 +49,11 @@ export function preempt(state: Preemptable, { offers, order, unplaced, random }:
   const commands: Preempt[] = [];
   const stopping = new Set<LiveJob>();
   const lowest = lowestPriority(state);
-  const classes = unplaced.filter(({ job }) => job.plan.priority > lowest).map(({ jobClass }) => jobClass);
+  const classes = unplaced.filter(({ job }) => mayOutrank(job.plan, lowest)).map(({ jobClass }) => jobClass);
   for (const jobClass of classes) {
     const search: VictimSearch = { offers, stopping, random, left: MOST_LOOKED_AT / classes.length };
     for (const job of jobClass.jobs.values()) {
-      if (job.plan.priority <= lowest || commands.length >= MOST_PREEMPTIONS) break;
+      if (!mayOutrank(job.plan, lowest) || commands.length >= MOST_PREEMPTIONS) break;
       if (job.claim !== undefined) continue;
       if (order.strategyFor(job.plan, job.plan) === null) break;
       const choice = chooseRunner(state, job, search);
@@ -83,7 +84,7 @@ export function lowestPriority({ queues, use }: QueueState): number {
 function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch): Choice | null {
   const { offers, stopping, random } = search;
   const { allocationList, jobs, cluster } = state;
-  const { demand, priority } = job.plan;
+  const { demand } = job.plan;
   const ancestors = ancestorsOf({ jobs }, job);
   const offset = Math.floor(random() * allocationList.length);
   let best: Choice | null = null;
@@ -99,7 +100,7 @@ function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch):
     if (fits(demand, room)) return null;
     const candidates = held.filter(
       (other) =>
-        other.plan.priority < priority &&
+        outranks(job.plan, other.plan) &&
         !stopping.has(other) &&
         !ancestors.has(other.id) &&
         sparedBecause(state, other) === null,

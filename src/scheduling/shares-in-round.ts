@@ -10,7 +10,7 @@ import {
   type ShareTurn,
   type TurnOrder,
 } from '../queue/turn-order.ts';
-import { type Capacity, type Use, withOneLess, withOneMore } from '../queue/use.ts';
+import { type Capacity, type Use, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
 import type { LimitsInRound } from './limits-in-round.ts';
 
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] };
@@ -196,7 +196,7 @@ export class SharesInRound {
   }
 
   #costOf(demand: JobPlan['demand']): number {
-    return shareOf({ running: 1, taken: demand }, this.#capacity);
+    return shareOf(useOfOne(demand), this.#capacity);
   }
 }
 

@@ -6,7 +6,7 @@ import { add, amountOf, type Resources, ZERO } from '../resources/resources.ts';
 import { projectAbove } from '../projects/project-settings.ts';
 import { pathOfShare, type ShareAccount } from '../queue/share-account.ts';
 import { compareTurns, type LaneTurn, type ShareTurn, TurnOrder } from '../queue/turn-order.ts';
-import type { Use } from '../queue/use.ts';
+import { NO_USE, type Use, withOneMore } from '../queue/use.ts';
 import { type Allocation, type ClusterState, isLive } from './tables/state.ts';
 
 /** Checks that the queue, the accounts of queues and projects, and the room of runners agree with the jobs. */
@@ -169,10 +169,14 @@ function checkProjectUse({ projectUse, jobs }: ClusterState): void {
   }
 }
 
-function isUseOf({ running, taken }: Use, own: readonly UnfinishedJob[]): boolean {
-  const live = own.filter(isLive);
-  const sum = live.reduce((all, { plan }) => add(all, plan.demand), ZERO);
-  return running === live.length && amountsOf(ZERO, sum, taken).every(({ total, free }) => total === free);
+function isUseOf({ running, taken, extraCpuMilli, extraMemoryBytes }: Use, own: readonly UnfinishedJob[]): boolean {
+  const sum = own.filter(isLive).reduce((all, { plan }) => withOneMore(all, plan.demand), NO_USE);
+  return (
+    running === sum.running &&
+    extraCpuMilli === sum.extraCpuMilli &&
+    extraMemoryBytes === sum.extraMemoryBytes &&
+    amountsOf(ZERO, sum.taken, taken).every(({ total, free }) => total === free)
+  );
 }
 
 function checkClaims(state: ClusterState): void {

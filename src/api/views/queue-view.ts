@@ -53,7 +53,8 @@ export type QueueView = Wire<typeof queueView>;
 
 export function toQueueView(state: ClusterState, name: string): QueueView {
   const { weight, state: mode, strategy, preemption, limits, projectLimits, isolation } = settingsOf(state, name);
-  const { running, taken } = state.use.useOf(name);
+  const use = state.use.useOf(name);
+  const { running, taken } = use;
   return {
     name,
     weight,
@@ -67,7 +68,7 @@ export function toQueueView(state: ClusterState, name: string): QueueView {
     queued: state.queue.queues.get(name)?.size ?? 0,
     running,
     used: toResourcesView(taken),
-    share: dominantShare({ running, taken }, state.use.capacity),
+    share: dominantShare(use, state.use.capacity),
     projects: projectsOf(state, name),
     index: state.queues.get(name)?.index ?? null,
   };

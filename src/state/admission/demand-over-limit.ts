@@ -19,7 +19,7 @@ export function demandOverLimit(state: ClusterState, { queue, project, demand }:
   if (levelOf(state) < REFUSED) return null;
   function over(limits: QueueLimits, whose: string): Infeasible | null {
     // A limit of no running jobs is a pause.
-    const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand);
+    const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand, 'requested');
     if (found === null || found.limit === 'running') return null;
     const { field, what, perUnit } = UNITS[found.limit];
     const [wanted, most] = [found.wanted / perUnit, found.most / perUnit];

@@ -2,6 +2,7 @@ import type { JobId } from '../../base/ids.ts';
 import type { LiveJob, Placement, QueuedJob } from '../../jobs/job.ts';
 import { attemptOf, claimRoom, preemptJob } from '../../jobs/lifecycle.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { outranks } from '../../jobs/plan.ts';
 import { add, fits } from '../../resources/resources.ts';
 import { roomFor } from '../placement/claims.ts';
 import { ancestorsOf, comingFree, MAX_VICTIMS, sparedBecause } from '../placement/victims.ts';
@@ -71,8 +72,7 @@ function findVictims(state: ClusterState, { placement, victims }: PreemptCommand
     }
     if (victim.current.runner !== placement.runner) return refuse('conflict', `the job ${id} runs elsewhere`);
     if (ancestors.has(id)) return refuse('conflict', `the job ${id} is one of its ancestors`);
-    if (victim.plan.priority >= job.plan.priority)
-      return refuse('conflict', `the job ${id} does not have a lower priority`);
+    if (!outranks(job.plan, victim.plan)) return refuse('conflict', `the job ${id} does not have a lower priority`);
     const spared = sparedBecause(state, victim);
     if (spared !== null) return refuse('conflict', `the job ${id} cannot be preempted (${spared})`);
     found.add(victim);

@@ -8,6 +8,7 @@ import type { JobPlan } from '../../jobs/plan.ts';
 import { keptUntil } from '../../jobs/retention.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { scopePriority } from '../admission/priority-scope.ts';
 import { isPast } from '../checks/attempt-end-checks.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import {
@@ -117,8 +118,9 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
   if ('code' in spec) return spec;
   const plan = planOrRefuse(spec);
   if ('code' in plan) return plan;
-  const { limits } = limited;
-  const final: FinalJob = { ...record, spec, plan, ...(limits && { limits }) };
+  const { limits = record.limits } = limited;
+  const { priorityScope: _, ...kept } = record;
+  const final: FinalJob = { ...kept, spec, ...scopePriority(state, plan, limits), ...(limits && { limits }) };
   if (keptUntil(final) <= now.at) return refuse('notFound', 'the retention time of the job has passed');
   const missing = levelOf(state) < RETRY_WITH_DEPENDENCIES ? null : missingOf(state, plan, outcomes);
   if (missing !== null && 'code' in missing) return missing;

@@ -9,6 +9,7 @@ import type { JobSpec } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
+import { scopePriority } from '../admission/priority-scope.ts';
 import { type BatchKey, isBatchKey, lineUnderKey, noteLine, repeatedLine } from '../jobs/batch-keys.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { isId, isNewJobId, listOf, oneOf, optional, orNull, shape } from '../checks/checks.ts';
@@ -134,7 +135,11 @@ export function submitAs(
   if ('code' in ties) return ties;
   const { depth, missing, outcomes } = ties;
   const shared = command.shareKey === undefined ? {} : { shared: { key: command.shareKey, holders: 1 } };
-  const fresh = submitJob({ id, spec, plan, submittedBy: by.id, sequence, depth, missing, ...origin, ...shared }, now);
+  const scoped = scopePriority(state, plan, origin.limits);
+  const fresh = submitJob(
+    { id, spec, ...scoped, submittedBy: by.id, sequence, depth, missing, ...origin, ...shared },
+    now,
+  );
   const job = meetDependencies(fresh, outcomes, now);
   const noted = noteKey(changes, command, by, id);
   if (noted !== null) return noted;

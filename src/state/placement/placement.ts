@@ -8,7 +8,7 @@ import { roomFor } from './claims.ts';
 import type { QueueOfLanes } from '../../queue/queue-order.ts';
 import { accepts, hasRoom, maxAttemptsOf } from '../../matching/feasibility.ts';
 import { isFull, limitInTheWay } from '../../queue/use.ts';
-import { projectLimitInTheWay } from './project-limits.ts';
+import { projectLimitInTheWay, countingOf } from './project-limits.ts';
 import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
 
 /**
@@ -72,10 +72,10 @@ export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
   const { queue, project, demand } = plan;
   const { state: mode, limits, projectLimits } = settingsOf(state, queue);
   if (mode === 'paused') return refuse('wrongState', `the queue ${queue} is paused`);
-  if (limitInTheWay(state.use.useOf(queue), limits, demand) !== null) {
+  if (limitInTheWay(state.use.useOf(queue), limits, demand, countingOf(state)) !== null) {
     return refuse('conflict', `it would exceed a limit of the queue ${queue}`);
   }
-  if (limitInTheWay(state.use.useOfProject(plan), projectLimits, demand) !== null) {
+  if (limitInTheWay(state.use.useOfProject(plan), projectLimits, demand, countingOf(state)) !== null) {
     return refuse('conflict', `it would exceed a limit of the project ${project} in the queue ${queue}`);
   }
   const inTheWay = projectLimitInTheWay(state, plan);

@@ -1,11 +1,41 @@
 import { DEFAULT_NAME, type JobPlan } from '../../jobs/plan.ts';
+import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { projectAbove, type ProjectLimits } from '../../projects/project-settings.ts';
-import { type LimitInTheWay, limitInTheWay, NO_USE } from '../../queue/use.ts';
+import {
+  capacityInTheWay,
+  type Counting,
+  type LimitInTheWay,
+  limitInTheWay,
+  NO_USE,
+  type Use,
+} from '../../queue/use.ts';
 import { type Refusal, refuseOver } from '../../base/refusal.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 type ProjectState = Pick<ClusterState, 'projects' | 'projectUse'>;
+type CountingState = Pick<ClusterState, 'cluster' | 'use'>;
+
+/** At lower levels, jobs that request nothing of a resource pass its limits. */
+const ROUNDED_UP = 3;
+
+export function countingOf(state: Pick<ClusterState, 'cluster'>): Counting {
+  return levelOf(state) < ROUNDED_UP ? 'requested' : 'roundedUp';
+}
+
+/** The first limit of one project with settings that one more job would exceed; null: none. */
+export function ownLimitInTheWay(
+  state: CountingState,
+  use: Use,
+  limits: QueueLimits,
+  demand: JobPlan['demand'],
+): LimitInTheWay | null {
+  const counting = countingOf(state);
+  const found = limitInTheWay(use, limits, demand, counting);
+  if (found !== null || counting === 'requested' || limits.cpuMilli !== null) return found;
+  return capacityInTheWay(use, state.use.capacity, demand);
+}
 
 /** A limit of a project that one more job would exceed. */
 export interface ProjectLimitInTheWay extends LimitInTheWay {
@@ -14,11 +44,11 @@ export interface ProjectLimitInTheWay extends LimitInTheWay {
 
 /** The first limit of the project, or of one that contains it, that keeps such a job from starting; null: none. */
 export function projectLimitInTheWay(
-  { projects, projectUse }: ProjectState,
+  state: ProjectState & CountingState,
   { project, demand }: Pick<JobPlan, 'project' | 'demand'>,
 ): ProjectLimitInTheWay | null {
-  return findAbove({ projects }, project, (name, limits) => {
-    const found = limitInTheWay(projectUse.accounts.get(name)?.use ?? NO_USE, limits, demand);
+  return findAbove(state, project, (name, limits) => {
+    const found = ownLimitInTheWay(state, state.projectUse.accounts.get(name)?.use ?? NO_USE, limits, demand);
     return found === null ? null : { project: name, ...found };
   });
 }

@@ -1,6 +1,7 @@
 import type { Timestamp } from '../../base/time.ts';
 import type { JobId } from '../../base/ids.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
+import { ownPriority } from '../../jobs/plan.ts';
 import { countPreemptions } from '../../jobs/retry.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { add, amountOf, fits, type Resources, subtract, ZERO } from '../../resources/resources.ts';
@@ -103,11 +104,11 @@ function relieves(given: Resources, wanted: Resources, room: Resources): boolean
 }
 
 function compareHarm(a: LiveJob, b: LiveJob): number {
-  return a.plan.priority - b.plan.priority || beganAt(b) - beganAt(a) || b.sequence - a.sequence;
+  return ownPriority(a.plan) - ownPriority(b.plan) || beganAt(b) - beganAt(a) || b.sequence - a.sequence;
 }
 
 function highest(victims: readonly LiveJob[]): number {
-  return Math.max(...victims.map(({ plan }) => plan.priority));
+  return Math.max(...victims.map(({ plan }) => ownPriority(plan)));
 }
 
 function earliest(victims: readonly LiveJob[]): Timestamp {

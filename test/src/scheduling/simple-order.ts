@@ -1,7 +1,8 @@
 import type { QueuedJob } from '../../../src/jobs/job.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
 import type { ShareAccount } from '../../../src/queue/share-account.ts';
-import { dominantShare, limitInTheWay, NO_USE, type Use, withOneMore } from '../../../src/queue/use.ts';
+import { dominantShare, limitInTheWay, NO_USE, type Use, withOneMore, useOfOne } from '../../../src/queue/use.ts';
+import { countingOf, ownLimitInTheWay } from '../../../src/state/placement/project-limits.ts';
 import { type ClusterState, isLive, settingsOf } from '../../../src/state/tables/state.ts';
 
 type Decision = 'serve' | 'pass';
@@ -85,12 +86,12 @@ export function simpleOrder(
     const ofProject = useOf((other) => other.queue === queue && other.project === project);
     return (
       mode === 'open' &&
-      limitInTheWay(ofQueue, limits, demand) === null &&
-      limitInTheWay(ofProject, projectLimits, demand) === null &&
+      limitInTheWay(ofQueue, limits, demand, countingOf(state)) === null &&
+      limitInTheWay(ofProject, projectLimits, demand, countingOf(state)) === null &&
       namesOf(project).every((name) => {
         const own = state.projects.get(name)?.limits;
         const use = useOf((other) => namesOf(other.project).includes(name));
-        return own === undefined || limitInTheWay(use, own, demand) === null;
+        return own === undefined || ownLimitInTheWay(state, use, own, demand) === null;
       })
     );
   };
@@ -110,7 +111,7 @@ export function simpleOrder(
       continue;
     }
     left = left.filter((job) => job !== next);
-    const cost = shareOf({ running: 1, taken: plan.demand });
+    const cost = shareOf(useOfOne(plan.demand));
     for (let end = 1; end <= pathOf(plan).length; end += 1) {
       const path = pathOf(plan).slice(0, end);
       served.set(JSON.stringify(path), servedOf(path, plan) + cost / weightOf(path, plan));

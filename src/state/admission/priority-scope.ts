@@ -1,0 +1,23 @@
+import type { JobLimits } from '../../access/grants.ts';
+import type { Job } from '../../jobs/job.ts';
+import { confinePriority, DEFAULT_PRIORITY, type JobPlan } from '../../jobs/plan.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** At lower levels, every priority counts against all projects. */
+const PRIORITY_SCOPES = 3;
+
+/**
+ * Priorities come before shares, so a team could take the whole cluster with a high one. Unless its grant names a highest
+ * priority, what a limited token asks for above the default therefore counts only within the project (ADR 67).
+ */
+export function scopePriority(
+  state: ClusterState,
+  plan: JobPlan,
+  limits: JobLimits | undefined,
+): Pick<Job, 'plan' | 'priorityScope'> {
+  const isConfined = limits !== undefined && limits.priority === undefined && plan.priority > DEFAULT_PRIORITY;
+  return isConfined && levelOf(state) >= PRIORITY_SCOPES
+    ? { plan: confinePriority(plan), priorityScope: 'project' }
+    : { plan };
+}
