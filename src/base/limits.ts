@@ -56,6 +56,10 @@ export const LIMITS = {
   envVariables: 1024,
   /** Each of `/tmp` and `/dev/shm` in a sandbox. They are kept in memory. */
   sandboxTmpBytes: 1024 * 1024 * 1024,
+  /** Files, folders and links in `/etc` and similar folders that a node without root copies for its sandboxes. */
+  sandboxSettingsEntries: 20_000,
+  /** One such file. Sandboxes do not see larger ones. */
+  sandboxSettingsFileBytes: 16 * 1024 * 1024,
   /** The path in `workdir`. */
   workdirBytes: 1024,
   /** One component of the path in `workdir`; file systems have the same limit. */
