@@ -57,7 +57,8 @@ function create(changes: ChangeSet, command: CreateGroupCommand, by: Caller): Co
   if (known !== null) return known;
   if (groups.has(id)) return refuse('conflict', 'the id is already in use');
   const refusal =
-    refuseOverShare(changes.state, 'groups', [spec.project, 1]) ?? noteRequest(changes, idempotency, by, { group: id });
+    refuseOverShare(changes.state, 'groups', [spec.project, 1]) ??
+    noteRequest(changes, idempotency, by, { group: id }, spec.project);
   if (refusal !== null) return refusal;
   const { name, project, labels, maxRunning, onFailure } = spec;
   changes.putGroup(newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now));

@@ -141,7 +141,7 @@ export function submitAs(
     now,
   );
   const job = meetDependencies(fresh, outcomes, now);
-  const noted = noteKey(changes, command, by, id);
+  const noted = noteKey(changes, command, by, job);
   if (noted !== null) return noted;
   state.cluster = { ...cluster, submissions: sequence };
   changes.putJob(null, placeAtOnce(changes, changes.admit(null, job), command.placement));
@@ -162,9 +162,9 @@ function knownSubmission(state: ClusterState, command: SubmitCommand, by: KeyOwn
   return knownRequest(state, idempotency, keyOwnerOf(command, by), 'job') ?? id;
 }
 
-function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, id: JobId): Refusal | null {
-  if (command.batch !== undefined) return noteLine(changes, command.batch, by);
-  return noteRequest(changes, command.idempotency, keyOwnerOf(command, by), { job: id });
+function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, { id, plan }: Job): Refusal | null {
+  if (command.batch !== undefined) return noteLine(changes, command.batch, by, plan.project);
+  return noteRequest(changes, command.idempotency, keyOwnerOf(command, by), { job: id }, plan.project);
 }
 
 function meetDependencies(job: Job, outcomes: ReadonlyMap<JobId, FinalState>, now: Moment): Job {

@@ -1,3 +1,4 @@
+import { NO_PROJECT } from '../../base/shares.ts';
 import { projectsOfSchedule } from '../access/projects.ts';
 import type { JobId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
@@ -46,7 +47,8 @@ export const triggerSchedule: CommandDefinition<TriggerScheduleCommand> = {
 function trigger(changes: ChangeSet, command: TriggerScheduleCommand, caller: Caller): CommandResult {
   const { name, job, idempotency = null } = command;
   const known = knownRequest(changes.state, idempotency, caller, 'job');
-  const refusal = known ?? refuseKey(changes.state, idempotency);
+  const [project = NO_PROJECT] = projectsOfSchedule(changes.state, command);
+  const refusal = known ?? refuseKey(changes.state, idempotency, project);
   if (refusal !== null) return refusal;
   const schedule = findSchedule(changes.state, name);
   if ('code' in schedule) return schedule;
@@ -58,5 +60,5 @@ function trigger(changes: ChangeSet, command: TriggerScheduleCommand, caller: Ca
     return refuse('scheduleBusy', `a job of ${name} is not final yet, and its overlap is ${schedule.overlap}`);
   }
   changes.putSchedule(name, fired);
-  return noteRequest(changes, idempotency, caller, { job }) ?? { ok: true, job };
+  return noteRequest(changes, idempotency, caller, { job }, project) ?? { ok: true, job };
 }

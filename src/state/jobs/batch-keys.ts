@@ -1,6 +1,7 @@
 import { type JobId, lineId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { chargedTo } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ChecksOf, isNewJobId, positiveUpTo, shape } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
@@ -39,20 +40,22 @@ export function lineUnderKey(state: ClusterState, { key, line, base }: BatchKey,
   return hasNumber(known.lines, line) ? { ok: true, job: id, existed: true } : id;
 }
 
-export function noteLine(changes: ChangeSet, given: BatchKey, by: KeyOwner): Refusal | null {
+export function noteLine(changes: ChangeSet, given: BatchKey, by: KeyOwner, project: string): Refusal | null {
   const { state, now } = changes;
   const { line, base } = given;
   const key = idempotencyKey(state, by, given.key);
   const known = state.idempotency.get(key);
   if (known === undefined) {
-    const refusal = refuseKey(state, given);
+    const refusal = refuseKey(state, given, project);
     if (refusal !== null) return refusal;
   }
   const before = known !== undefined && 'batch' in known ? known : null;
   const expiresAt = before?.expiresAt ?? now.at + LIMITS.idempotencyTtlMs;
   const lines = withNumber(before?.lines ?? [], line);
   if (lines.length > 2 * MAX_GAPS) lines.splice(1, 2);
-  changes.put(state.idempotency, key, { batch: before?.batch ?? base, lines, expiresAt });
+  // The key counts for the project of its first line.
+  const charged = chargedTo(state, before?.project ?? project);
+  changes.put(state.idempotency, key, { batch: before?.batch ?? base, lines, expiresAt, ...charged });
   return null;
 }
 

@@ -1,6 +1,7 @@
 import type { GroupId, JobId, TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { chargedTo, refuseOverShare } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ChecksOf, isId, shape, textOf } from '../checks/checks.ts';
 import { levelOf } from '../tables/cluster-level.ts';
@@ -60,13 +61,13 @@ export function knownRequest(
   return refuse('idempotencyConflict', 'the key was used for another request', 'Idempotency-Key');
 }
 
-/** Refuses a request if no further key can be remembered. */
-export function refuseKey({ idempotency: keys }: ClusterState, given: Pick<Idempotency, 'key'> | null): Refusal | null {
-  if (given === null || keys.size < LIMITS.idempotencyKeys) return null;
-  return refuse(
-    'tooManyRequests',
-    `the cluster has reached its limit of ${LIMITS.idempotencyKeys} idempotency keys (idempotencyKeys)`,
-  );
+/** Refuses a request if no further key of its project can be remembered. */
+export function refuseKey(
+  state: ClusterState,
+  given: Pick<Idempotency, 'key'> | null,
+  project: string,
+): Refusal | null {
+  return given === null ? null : refuseOverShare(state, 'idempotencyKeys', [project, 1]);
 }
 
 /** Remembers for a day what was created under a key. */
@@ -75,14 +76,15 @@ export function noteRequest(
   idempotency: Idempotency | null,
   by: KeyOwner,
   made: Created,
+  project: string,
 ): Refusal | null {
   if (idempotency === null) return null;
   const { state, now } = changes;
-  const refusal = refuseKey(state, idempotency);
+  const refusal = refuseKey(state, idempotency, project);
   if (refusal !== null) return refusal;
   const key = idempotencyKey(state, by, idempotency.key);
   const record = { ...made, bodyHash: idempotency.bodyHash, expiresAt: now.at + LIMITS.idempotencyTtlMs };
-  changes.put(state.idempotency, key, record);
+  changes.put(state.idempotency, key, { ...record, ...chargedTo(state, project) });
   return null;
 }
 
