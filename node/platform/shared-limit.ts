@@ -4,6 +4,7 @@ import { Shares } from '../../src/base/shares.ts';
 
 const COUNTED = {
   httpInflight: 'requests in progress',
+  hostedRequests: 'requests of hosted runners in progress',
   batchesInFlight: 'batches in progress',
   batchRefs: 'refs of batches in use',
   logFollowers: 'requests that follow logs',

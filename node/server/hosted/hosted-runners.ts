@@ -5,6 +5,7 @@ import { secretKey } from '../../../src/access/secrets/secret.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import { NO_PROJECT } from '../../../src/base/shares.ts';
 import type { AttemptEnd, LiveJob, Outputs, Placement } from '../../../src/jobs/job.ts';
 import type { HostedRunner } from '../../../src/matching/hosted-runner.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
@@ -56,9 +57,12 @@ export type Hosting = Pick<
   | 'leave'
   | 'formatToken'
   | 'parseToken'
-  | 'isToken'
+  | 'holderOfToken'
   | 'revealSecrets'
 >;
+
+/** The projects of final jobs are not in memory, so their tokens have one share together. */
+const ENDED_JOBS = '*ended';
 
 export interface HostedRegistration extends Placement {
   readonly total: Resources;
@@ -210,9 +214,15 @@ export class HostedRunners {
     return this.#parts.tokens.parse(text);
   }
 
-  /** Whether this is a token of a runner or of a job, as far as this node knows. */
-  isToken(text: string): boolean {
-    return this.parseToken(text) !== null || isRunnerToken(this.#parts.replica.state, text);
+  /**
+   * Whose share of `hostedRequests` the token of a runner or of a job uses, as far as this node knows.
+   * Null: it is neither.
+   */
+  holderOfToken(text: string): string | null {
+    const { state } = this.#parts.replica;
+    const attempt = this.parseToken(text);
+    if (attempt !== null) return state.jobs.get(attempt.id)?.plan.project ?? ENDED_JOBS;
+    return isRunnerToken(state, text) ? NO_PROJECT : null;
   }
 
   /** The values for the runner of a job. This node masks them in the log from now on. */

@@ -154,6 +154,8 @@ function createFastify(routes: readonly Route[], serving: Serving, secure: Secur
   });
   app.server.on('request', (request, response) => answers.set(request.socket, response));
   app.server.maxConnections = LIMITS.httpConnections;
+  // A client that leaves its connections open must not keep others out.
+  app.server.on('drop', () => app.server.closeIdleConnections());
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, _payload, done) => done(null));
   return app;

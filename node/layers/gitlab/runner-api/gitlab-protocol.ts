@@ -13,7 +13,7 @@ export class RunnerAnswer extends Error {
 }
 
 /** GitLab's errors. Tokens are in several headers and in bodies, so the handlers check them. */
-export const gitlabProtocol: Omit<RouteProtocol, 'isHostedRunner'> = {
+export const gitlabProtocol: Omit<RouteProtocol, 'hostedHolder'> = {
   tokenOf: () => null,
   errorAnswer(error, problem) {
     const own = error instanceof RunnerAnswer ? error : null;

@@ -10,7 +10,7 @@ import { gitlabProtocol } from './gitlab-protocol.ts';
 import { LogIntake } from './log-intake.ts';
 import { receiveLog, reportBody, reportState } from './report-job.ts';
 import { leave, requestJob, runnerBody } from './request-job.ts';
-import { attemptOf, checkTokens, hasToken, runnerToken, type RunnerToken } from './runner-access.ts';
+import { attemptOf, checkTokens, holderIn, runnerToken, type RunnerToken } from './runner-access.ts';
 
 const summary = 'Serve the protocol between GitLab and its runners';
 /** The handlers check the tokens, which are not where those of other clients are. */
@@ -76,7 +76,7 @@ export function httpRoutes(
   const upload = endpoint({ method: 'POST', ...files, body });
   const protocol = {
     ...gitlabProtocol,
-    isHostedRunner: (headers: IncomingHttpHeaders) => hasToken(core, headers),
+    hostedHolder: (headers: IncomingHttpHeaders) => holderIn(core, headers),
     checkTokens: (headers: IncomingHttpHeaders) => checkTokens(core, headers),
   };
   return [

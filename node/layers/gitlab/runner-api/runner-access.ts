@@ -28,9 +28,13 @@ function tokenIn(kind: keyof typeof HEADERS, body: string | undefined, headers: 
   throw new RunnerAnswer(403, 'Forbidden: a token is required');
 }
 
-/** Whether the headers have a valid token, as far as this node knows. Only old runners have theirs in the body alone. */
-export function hasToken(core: Core, headers: IncomingHttpHeaders): boolean {
-  return tokensIn(headers).some((text) => core.hosted.isToken(text));
+/** See `RouteProtocol.hostedHolder`. Only old runners have their token in the body alone. */
+export function holderIn(core: Core, headers: IncomingHttpHeaders): string | null {
+  return (
+    tokensIn(headers)
+      .map((text) => core.hosted.holderOfToken(text))
+      .find((holder) => holder !== null) ?? null
+  );
 }
 
 /** @throws Rejection `unauthenticated`, `tokenExpired` */

@@ -8,11 +8,6 @@ import type { Route } from './route.ts';
 
 export type Group = 'withToken' | 'publicWrite' | 'publicRead' | 'hosted';
 
-const LIMIT_OF = {
-  publicWrite: 'httpPublicInflight',
-  hosted: 'hostedRequests',
-} as const;
-
 /** A request in flight. */
 export interface Admitted {
   readonly group: Group;
@@ -28,29 +23,31 @@ export interface Admitted {
  */
 export class Admission {
   readonly #inFlight = { withToken: 0, publicWrite: 0, publicRead: 0, hosted: 0 };
-  readonly #withToken = new SharedLimit('httpInflight');
+  readonly #shared = { withToken: new SharedLimit('httpInflight'), hosted: new SharedLimit('hostedRequests') };
 
   get inFlight(): number {
     return Object.values(this.#inFlight).reduce((sum, count) => sum + count, 0);
   }
 
   enter(route: Route, headers: IncomingHttpHeaders): Admitted {
-    const group = groupOf(route, headers);
+    const hosted = route.protocol?.hostedHolder?.(headers) ?? null;
+    const group = hosted === null ? groupOf(route) : 'hosted';
+    const limit = group === 'withToken' || group === 'hosted' ? this.#shared[group] : null;
     this.#inFlight[group] += 1;
     let project: string | null = null;
     let hasLeft = false;
     return {
       group,
       chargeTo: (identity) => {
-        if (group !== 'withToken' || hasLeft) return;
-        const holder = holderOf(identity);
-        this.#withToken.take(holder);
+        if (limit === null || hasLeft) return;
+        const holder = hosted ?? holderOf(identity);
+        limit.take(holder);
         project = holder;
       },
       leave: () => {
         hasLeft = true;
         this.#inFlight[group] -= 1;
-        if (project !== null) this.#withToken.release(project);
+        if (project !== null) limit?.release(project);
       },
     };
   }
@@ -59,22 +56,14 @@ export class Admission {
   check(group: Group, stopping: Fault | null): void {
     if (group === 'publicRead') return;
     if (stopping !== null) throw stopping;
-    if (group === 'withToken') return;
-    const name = LIMIT_OF[group];
-    const value = LIMITS[name];
-    if (this.#inFlight[group] <= value) return;
-    const what = WHAT[group];
-    throw new Rejection('tooManyRequests', `this node has too many ${what} in progress`, { limit: { name, value } });
+    const limit = { name: 'httpPublicInflight', value: LIMITS.httpPublicInflight };
+    if (group !== 'publicWrite' || this.#inFlight[group] <= limit.value) return;
+    throw new Rejection('tooManyRequests', 'this node has too many requests without a token in progress', { limit });
   }
 }
 
-const WHAT = {
-  publicWrite: 'requests without a token',
-  hosted: 'requests of hosted runners',
-} as const satisfies Record<keyof typeof LIMIT_OF, string>;
-
-function groupOf({ scope, method, protocol }: Route, headers: IncomingHttpHeaders): Group {
-  if (protocol?.isHostedRunner !== undefined) return protocol.isHostedRunner(headers) ? 'hosted' : 'publicWrite';
+function groupOf({ scope, method, protocol }: Route): Group {
+  if (protocol?.hostedHolder !== undefined) return 'publicWrite';
   if (scope !== 'public') return 'withToken';
   return method === 'POST' ? 'publicWrite' : 'publicRead';
 }

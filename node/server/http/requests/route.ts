@@ -41,10 +41,10 @@ export type Route = Endpoint & {
 /** How clients of another system send their token and read errors. */
 export interface RouteProtocol {
   /**
-   * For the protocol of hosted runners, whose requests have a limit of their own (`hostedRequests`): whether the
-   * headers have a valid token. Other requests count as those without a token.
+   * For the protocol of hosted runners, whose requests have a limit of their own (`hostedRequests`): whose share of
+   * it the token in the headers uses. Null: they have no valid one, and the request counts as one without a token.
    */
-  isHostedRunner?(headers: IncomingHttpHeaders): boolean;
+  hostedHolder?(headers: IncomingHttpHeaders): string | null;
   /** For routes whose handlers find the tokens: checks them again while a request is open. @throws Rejection */
   checkTokens?(headers: IncomingHttpHeaders): Promise<void>;
   /** The token in the Authorization header; null when there is none. @throws Rejection `unauthenticated` */
