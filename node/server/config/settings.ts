@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { identifier, labelValue } from '../../../src/base/fields.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { expandSizeUnit, parseDuration, parseSize } from '../../../src/base/units.ts';
@@ -63,11 +64,10 @@ const duration = parsedBy((text) => parseDuration(text), 'a duration, such as 30
 
 const COPIES = `must be a number of copies, from 1 to ${LIMITS.blobCopies}`;
 
-const LABEL_NAME = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/;
 const labels = z
-  .record(z.string(), z.string().max(LIMITS.nameLength))
+  .record(z.string(), labelValue)
   .refine(
-    (all) => Object.keys(all).every((name) => LABEL_NAME.test(name)),
+    (all) => Object.keys(all).every((name) => identifier.safeParse(name).success),
     'must have names of letters, digits and ._/-',
   )
   .refine((all) => Object.keys(all).length <= LIMITS.labels, `must be at most ${LIMITS.labels} labels`);

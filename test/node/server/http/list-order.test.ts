@@ -48,6 +48,6 @@ it('no list depends on the order in which a member has loaded or received its re
   expect(tooShort, 'the state needs two items for each list').toEqual([]);
   const tables = [...Object.values(state), ...Object.values(state.gitlab)].filter((part) => part instanceof Table);
   for (const table of tables) reverse(table);
-  for (const { jobs } of state.allocations.values()) reverse(jobs as Set<unknown>);
+  for (const { jobs } of state.allocations.values()) reverse(jobs);
   expect(await readAll()).toEqual(before);
 });
