@@ -4,6 +4,13 @@ import type { Logger } from 'pino';
 export const NODE_WARNING_CODES = [
   'limitsNotEnforced',
   'isolationMissing',
+  'sandboxPathMissing',
+  'keyInSandbox',
+  'jobUserBlocked',
+  'runnerOutdated',
+  'commandLineMissing',
+  'credentialsLeft',
+  'noLogReserve',
   'protectionDropped',
   'certificateProblem',
   'settingDiffers',

@@ -5,9 +5,11 @@ import { parseArgs } from 'node:util';
 import { pino } from 'pino';
 import type { Logger } from 'pino';
 import { sleep } from '../../src/async/sleep.ts';
+import { withTimeout } from '../../src/async/with-timeout.ts';
 import { assert, Fault } from '../../src/base/errors.ts';
 import type { Incarnation } from '../../src/base/ids.ts';
 import { STOPPED_RUNNER } from './attempts/job-process.ts';
+import { createTryEnclosure } from './attempts/try-enclosure.ts';
 import { openJobGroups } from './cgroups/open-job-groups.ts';
 import { closeInheritedDescriptors } from './system/close-inherited.ts';
 import { chooseLauncher } from './launch/choose-launcher.ts';
@@ -18,7 +20,6 @@ import { diskUsageAsRoot, openContainerRoot, removeAsRoot } from './isolation/co
 import { detectEnclosures } from './isolation/detect.ts';
 import { bootClockMs, createLease } from './connection/lease.ts';
 import { identifyProcess } from './processes/process-identity.ts';
-import type { JobProcessesFactory } from './launch/job-processes.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from './system/make-pipe.ts';
 import { searchProcesses } from './processes/process-search.ts';
 import { recover } from './attempts/recover.ts';
@@ -50,7 +51,7 @@ async function main(): Promise<void> {
   const logger = pino({ level: options.logLevel, base: { pid: process.pid } }, logOutput());
   const own = lockFolder(layout, options.incarnation ?? (randomUUID() as string as Incarnation));
 
-  const { runner, server, processes } = await startRunner(logger, layout, own, options);
+  const { runner, server, close } = await startRunner(logger, layout, own, options);
   logger.info({ incarnation: own.incarnation, inherited }, 'the runner process has started');
   void removeDeadSockets().catch((err: unknown) =>
     logger.warn({ err }, 'sockets of dead runner processes could not be removed'),
@@ -58,8 +59,7 @@ async function main(): Promise<void> {
   const why = await runUntilEnd(runner, server, () => ownerOfRunnerFile(layout.lockFile, own) === 'other', options);
   logger.info({ why, live: runner.live }, 'the runner process is exiting');
   await stopJobs(runner, why, options.graceMs);
-  await processes.close();
-  await server.close();
+  await close();
   removeSocket(own.socket);
   if (ownerOfRunnerFile(layout.lockFile, own) === 'self') rmSync(layout.lockFile, { force: true });
   process.exit(0);
@@ -89,7 +89,7 @@ async function startRunner(
   layout: RunnerLayout,
   own: RunnerFile,
   options: RunnerOptions,
-): Promise<{ readonly runner: Runner; readonly server: RunnerServer; readonly processes: JobProcessesFactory }> {
+): Promise<{ readonly runner: Runner; readonly server: RunnerServer; readonly close: () => Promise<void> }> {
   const launcher = await chooseLauncher({ logger }, { prefer: options.launcher, orphans: 'adopt' });
   const makePipe = await chooseMakePipe();
   const makeInputPipe = await chooseMakeInputPipe();
@@ -103,12 +103,16 @@ async function startRunner(
   const recovered = recover({ logger, remover, retention }, { folder: layout.attempts, silentList: layout.silentList });
   const spares = createSpareFolders({ remover }, { folder: layout.attempts });
   const silentList = openSilentList(layout.silentList, { linesMax: options.kept.attempts });
-  const groups = options.processes === 'groups' ? openJobGroups({ logger, launcher }, layout.root) : null;
+  const { groups, unenforced } =
+    options.processes === 'groups'
+      ? openJobGroups({ logger, launcher }, layout.root)
+      : { groups: null, unenforced: null };
   const processes = groups ?? searchProcesses({ launcher });
   logger.info({ launcher: launcher.name, recovered: recovered.length }, 'jobs can be started');
   const lease = createLease({ clockMs: bootClockMs });
+  const tryEnclosure = createTryEnclosure({ logger, launcher, processes, makePipe, remover }, layout.root);
   const { enclosures, missing, complete } = detectEnclosures(
-    { logger, launcher, remover, root },
+    { logger, launcher, remover, root, tryEnclosure },
     { folder: layout.attempts, dataDir: dirname(layout.root) },
   );
   const serving = Promise.withResolvers<void>();
@@ -118,6 +122,7 @@ async function startRunner(
       launcher,
       enclosures,
       missing,
+      unenforced,
       detection: Promise.all([complete, serving.promise]).then(() => {}),
       processes,
       makePipe,
@@ -143,7 +148,13 @@ async function startRunner(
     own,
   );
   serving.resolve();
-  return { runner, server, processes };
+  const close = async (): Promise<void> => {
+    // A trial that still runs would leave its folder and its control group.
+    await withTimeout(complete, KILL_MARGIN_MS);
+    await processes.close();
+    await server.close();
+  };
+  return { runner, server, close };
 }
 
 function runUntilEnd(

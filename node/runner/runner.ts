@@ -33,6 +33,8 @@ export interface RunnerDependencies {
   readonly enclosures: Enclosures;
   /** What is missing for others. */
   readonly missing: ReadonlyMap<Isolation, string>;
+  /** As in `OfferedIsolations`; null if all limits hold. */
+  readonly unenforced: string | null;
   /** Resolves once each isolation is in `enclosures` or `missing`. */
   readonly detection: Promise<void>;
   readonly processes: JobProcessesFactory;
@@ -163,8 +165,12 @@ export class Runner {
   #sendWelcome(): void {
     const { incarnation } = this.#options;
     const { held } = this.#attempts;
-    const isolations = [...this.#dependencies.enclosures.keys()];
-    const offered = { isolations, missing: Object.fromEntries(this.#dependencies.missing) };
+    const { enclosures, missing, unenforced } = this.#dependencies;
+    const offered = {
+      isolations: [...enclosures.keys()],
+      missing: Object.fromEntries(missing),
+      ...(unenforced !== null && { unenforced }),
+    };
     this.#dependencies.send({ kind: 'welcome', incarnation, pid: process.pid, held, level: LATEST_LEVEL, ...offered });
   }
 

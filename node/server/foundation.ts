@@ -45,7 +45,8 @@ export async function openFoundation(
   shutdown: AsyncDisposableStack,
   onFatal: (error: unknown) => void,
 ): Promise<Foundation> {
-  const room = new LogRoom({ logger, room: () => roomNow(config.dataDir) }, { dataDir: config.dataDir });
+  const warnings = new NodeWarnings(logger);
+  const room = new LogRoom({ logger, warnings, room: () => roomNow(config.dataDir) }, { dataDir: config.dataDir });
   const runner = runnerLayout(runnerRoot(config.dataDir));
   await room.prepareStart(() => removeInterrupted({ logger, remove: removeFolder }, runner));
   const folder = shutdown.adopt(await openDataFolder(config.dataDir), (opened) => opened.close());
@@ -58,7 +59,6 @@ export async function openFoundation(
   const metrics = createRegistry();
   shutdown.defer(() => metrics.stop());
   const { registry } = metrics;
-  const warnings = new NodeWarnings(logger);
   registerWarningMetrics(registry, warnings);
   await beginWithSettings({ config, folder, logger, warnings });
   const { clusterKey, clusterId } = founding;

@@ -12,7 +12,7 @@ export interface ReadinessSources {
 export function readinessOf(
   { config, network }: ReadinessSources,
   replica: Pick<Replica, 'leader' | 'state'>,
-  runner: Pick<RunnerHost, 'isRegistered' | 'obstacle'> | null,
+  runner: Pick<RunnerHost, 'isRegistered' | 'obstacle' | 'isProbing'> | null,
 ): Readiness {
   const missing: string[] = [];
   const foreign = replica.leader === null ? network.foreign() : [];
@@ -25,6 +25,8 @@ export function readinessOf(
   const isAble = obstacle === null || obstacle.kind === 'outdated';
   if (config.runner !== null && (runner?.isRegistered !== true || !isAble)) {
     missing.push(obstacle?.reason ?? 'the runner has no live session yet');
+  } else if (runner?.isProbing === true) {
+    missing.push('the ways to isolate jobs are still being tried');
   }
   return { ready: missing.length === 0, missing };
 }

@@ -31,9 +31,10 @@ export async function startRunner(
   url: string,
   shutdown: AsyncDisposableStack,
 ): Promise<StartedRunner | null> {
-  const { config, logger, registry, reactions } = foundation;
-  await removeTemporaryImages(imagesFolder(config.dataDir)).catch((err: unknown) => {
-    logger.warn({ err }, 'temporary files of images could not be removed; they may contain credentials');
+  const { config, logger, registry, reactions, warnings } = foundation;
+  await removeTemporaryImages(imagesFolder(config.dataDir)).catch((error: unknown) => {
+    const detail = 'temporary files of images could not be removed, and may contain credentials for registries';
+    warnings.set('credentialsLeft', `${detail}: ${String(error)}`);
   });
   if (config.runner === null) return null;
   if (hasRootJobs(config)) {
@@ -44,9 +45,10 @@ export async function startRunner(
   const { blobs, waits, jobs } = services;
   const archiver = archiveLogs(foundation, replica, services, shutdown);
   const control = controlOf(foundation, replica, services, url);
+  const keyFiles = [config.httpTls, config.grpcTls].flatMap((tls) => tls?.keyFile ?? []);
   const host = await openWorker(
-    { control, blobs, waits, findJob: (id) => jobs.find(id), logger, registry },
-    { ...config.runner, dataDir: config.dataDir, leaseMs: config.timing.leaseMs },
+    { control, blobs, waits, findJob: (id) => jobs.find(id), logger, registry, warnings },
+    { ...config.runner, dataDir: config.dataDir, leaseMs: config.timing.leaseMs, keyFiles },
     shutdown,
   );
   reactions.connectRunner({ host, archiver });

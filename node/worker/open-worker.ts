@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { roomNow } from '../platform/fs/disk-room.ts';
+import type { NodeWarnings } from '../platform/node-warnings.ts';
 import { RunnerHost } from './attempts/runner-host.ts';
 import type { Control } from './control/control.ts';
 import { installCommandLine } from './files/install-command-line.ts';
@@ -8,8 +9,12 @@ import { JobCaches, type JobCachesDependencies } from './files/job-caches.ts';
 import { JobCommandLine } from './files/job-command-line.ts';
 import { JobFiles, type JobFilesDependencies } from './files/job-files.ts';
 import { ClusterImages, type ClusterImagesDependencies } from './images/cluster-images.ts';
+import { EngineCheck } from './images/engine-check.ts';
+import { imagesFolder } from './images/image-engine.ts';
 import { JobImages } from './images/images.ts';
-import { openImageEngine } from './images/open-image-engine.ts';
+import { openImageEngine, tryImageEngine } from './images/open-image-engine.ts';
+import { checkSettings } from './machine/check-settings.ts';
+import { MachineOffer } from './machine/machine-offer.ts';
 import { machineLabels, machineResources, type RunnerConfig } from './machine/machine.ts';
 import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 
@@ -21,26 +26,36 @@ export interface WorkerDependencies extends Pick<JobFilesDependencies, 'findJob'
   readonly blobs: JobFilesDependencies['trees'] & JobCachesDependencies['blobs'] & ClusterImagesDependencies['blobs'];
   readonly logger: Logger;
   readonly registry: Registry;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
 }
 
 export interface WorkerOptions extends RunnerConfig {
   readonly dataDir: string;
   readonly leaseMs: number;
+  /** As in `CheckedSettings`. */
+  readonly keyFiles: readonly string[];
 }
 
 /** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */
 export async function openWorker(
-  { control, blobs, findJob, waits, logger, registry }: WorkerDependencies,
+  { control, blobs, findJob, waits, logger, registry, warnings }: WorkerDependencies,
   options: WorkerOptions,
   shutdown: AsyncDisposableStack,
 ): Promise<RunnerHost> {
   const { dataDir } = options;
   const { level } = control.assignments;
+  const engineCheck = shutdown.adopt(new EngineCheck(() => tryImageEngine(imagesFolder(dataDir))), (check) =>
+    check.stop(),
+  );
+  // It then runs while the runner process starts.
+  if (process.platform === 'linux' && options.isolations.includes('image')) engineCheck.start();
+  await checkSettings(warnings, options);
   const caches = new JobCaches({ trees: blobs, blobs, names: control.caches, logger });
   const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, logger }, dataDir);
   const images = new JobImages(
     {
       openEngine: openImageEngine,
+      engineCheck,
       registry: new ClusterImages({ names: control.images, mirror: control.mirror, blobs }),
       secret: control.secrets.reveal,
       waits,
@@ -54,9 +69,10 @@ export async function openWorker(
     clearInterval,
   );
   const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir });
-  const commandLine = new JobCommandLine({ install: installCommandLine, logger }, options);
+  const commandLine = new JobCommandLine({ install: installCommandLine, warnings }, options);
+  const offer = new MachineOffer({ engine: engineCheck, warnings, logger }, options);
   const host = new RunnerHost(
-    { ...control, supervisor, files, images, commandLine, logger },
+    { ...control, supervisor, files, images, commandLine, offer, logger },
     { ...options, total: await machineResources(options, dataDir), labels: machineLabels(options) },
   );
   return shutdown.adopt(host, () => host.stop('keep'));

@@ -15,6 +15,16 @@ export interface AttemptLimits {
   readonly processes: number | null;
 }
 
+/** As in `limits` of the spec. */
+export const LIMIT_NAMES = ['memory', 'cpu', 'processes'] as const;
+export type LimitName = (typeof LIMIT_NAMES)[number];
+
+/** The limits that are set. */
+export function limitNames({ memoryBytes, cpuQuotaMilli, processes }: AttemptLimits): readonly LimitName[] {
+  const values = { memory: memoryBytes, cpu: cpuQuotaMilli, processes };
+  return LIMIT_NAMES.filter((name) => values[name] !== null);
+}
+
 /** Those of a job that asks for nothing. */
 export const USUAL_LIMITS: AttemptLimits = {
   cpuShareMilli: 1000,

@@ -4,7 +4,15 @@ import type { OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-
 import type { ProcessExit } from '../launch/launcher.ts';
 
 /** The end of an attempt whose first process has exited. */
-export function endOf(exit: ProcessExit, cause: EndCause | null, { used, outOfMemory }: ProcessesReport): AttemptEnd {
+export function endOf(exit: ProcessExit, cause: EndCause | null, together: ProcessesReport): AttemptEnd {
+  const end = outcomeOf(exit, cause, together);
+  const { unenforced = [] } = together;
+  if (unenforced.length === 0) return end;
+  const note = `its machine could not enforce its limits: ${unenforced.join(', ')}`;
+  return { ...end, reason: end.reason === null ? note : `${end.reason}; ${note}` };
+}
+
+function outcomeOf(exit: ProcessExit, cause: EndCause | null, { used, outOfMemory }: ProcessesReport): AttemptEnd {
   const ended = { ...exit, usage: usageOf(exit.usage, used) };
   if (cause !== null) return { ...ended, ...cause };
   if (exit.exitCode === 0) return { ...ended, outcome: 'succeeded', reason: null };

@@ -1,4 +1,4 @@
-import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
+import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import type { GroupFiles } from './group-files.ts';
 import type { Controller, Counters, GroupVersion, Setting } from './group-version.ts';
@@ -26,6 +26,15 @@ export interface GroupOptions {
   /** `atOnce`: their memory is counted from the beginning, so that none escapes a limit. */
   readonly memory: 'atOnce' | 'later';
 }
+
+/** A limit that the system did not accept. */
+export interface RefusedLimit {
+  readonly name: LimitName;
+  /** For example `EBUSY` when the processes already use more memory. Null: the controller is missing. */
+  readonly error: NodeJS.ErrnoException | null;
+}
+
+const CONTROLLER_OF: Readonly<Record<LimitName, Controller>> = { memory: 'memory', cpu: 'cpu', processes: 'pids' };
 
 /** Where every system has its control groups. */
 const MOUNT_POINT = '/sys/fs/cgroup';
@@ -112,18 +121,19 @@ export class ControlGroup {
     return 'some';
   }
 
-  /**
-   * Sets all limits that the system accepts.
-   * @returns the system errors for the others, for example `EBUSY` when the processes already use more memory
-   */
-  limit(limits: AttemptLimits): readonly NodeJS.ErrnoException[] {
-    return this.#place.version.limits(limits).flatMap((setting) => {
+  /** Sets all limits that the system accepts, and returns the others. */
+  limit(limits: AttemptLimits): readonly RefusedLimit[] {
+    const errors = new Map<Controller, NodeJS.ErrnoException>();
+    for (const setting of this.#place.version.limits(limits)) {
       try {
         this.#apply(setting);
-        return [];
       } catch (error) {
-        return [error as NodeJS.ErrnoException];
+        errors.set(setting.controller, error as NodeJS.ErrnoException);
       }
+    }
+    return limitNames(limits).flatMap((name) => {
+      const error = errors.get(CONTROLLER_OF[name]) ?? null;
+      return error === null && this.#place.controllers.has(CONTROLLER_OF[name]) ? [] : [{ name, error }];
     });
   }
 

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import type { EnteringRequest } from '../launch/enclosure.ts';
 import type { JobProcesses, OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
-import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
+import type { AttemptLimits, LimitName } from '../../../src/jobs/attempt-limits.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import type { ControlGroup } from './control-group.ts';
@@ -43,6 +43,7 @@ export class GroupedProcesses implements JobProcesses {
   #processes: OutOfMemory['processes'] = 'own';
   /** The processes needed more memory than the limit before it was set. */
   #isLimitTooLow = false;
+  readonly #unenforced: LimitName[] = [];
 
   constructor(dependencies: GroupedProcessesDependencies, options: GroupedProcessesOptions) {
     this.#dependencies = dependencies;
@@ -112,7 +113,11 @@ export class GroupedProcesses implements JobProcesses {
     const after = hasCounted ? group.counters() : before;
     release(isOutside && this.#isReusable() ? after : null);
     if (!hasCounted) return { used: null, outOfMemory: null };
-    return { used: usedBetween(before, after), outOfMemory: this.#outOfMemory(before, after) };
+    return {
+      used: usedBetween(before, after),
+      outOfMemory: this.#outOfMemory(before, after),
+      unenforced: this.#unenforced,
+    };
   }
 
   #isReusable(): boolean {
@@ -157,12 +162,13 @@ export class GroupedProcesses implements JobProcesses {
   #limit(): void {
     const { limits } = this.#options;
     this.#isLimited = true;
-    for (const err of this.#dependencies.group.limit(limits)) {
-      if (err.code === 'EBUSY') {
+    for (const { name, error: err } of this.#dependencies.group.limit(limits)) {
+      if (err?.code === 'EBUSY') {
         this.#isLimitTooLow = true;
         this.#kill();
       } else {
-        this.#dependencies.logger.error({ err, limits }, 'a limit of a job could not be set');
+        this.#unenforced.push(name);
+        if (err !== null) this.#dependencies.logger.error({ err, limits }, 'a limit of a job could not be set');
       }
     }
   }

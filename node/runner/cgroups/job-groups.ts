@@ -3,7 +3,7 @@ import { sleep } from '../../../src/async/sleep.ts';
 import type { JobProcesses, JobProcessesFactory } from '../launch/job-processes.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';
-import { type AttemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
+import { limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { ControlGroup, type GroupPlace } from './control-group.ts';
 import type { GroupFiles } from './group-files.ts';
 import { type Counters, NOTHING_COUNTED } from './group-version.ts';
@@ -51,7 +51,8 @@ export class JobGroups implements JobProcessesFactory {
   }
 
   create({ limits = USUAL_LIMITS }: Pick<Assignment, 'limits'>): JobProcesses {
-    const kind = isUsual(limits) ? 'usual' : 'own';
+    // Groups with limits are used only once.
+    const kind = limitNames(limits).length === 0 ? 'usual' : 'own';
     const free = kind === 'usual' ? this.#free.pop() : undefined;
     const group = free?.group ?? this.#createGroup(limits.processes, kind === 'usual' ? 'later' : 'atOnce');
     const release = (counters: Counters | null) => this.#release(group, kind === 'usual' ? counters : null);
@@ -96,9 +97,4 @@ export class JobGroups implements JobProcessesFactory {
       this.#ending.add(group);
     }
   }
-}
-
-/** Groups with other limits are used only once. */
-function isUsual({ memoryBytes, cpuQuotaMilli, processes }: AttemptLimits): boolean {
-  return memoryBytes === null && cpuQuotaMilli === null && processes === null;
 }

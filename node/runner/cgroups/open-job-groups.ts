@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { type AttemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import { ControlGroup, type GroupPlace, type Hierarchy } from './control-group.ts';
 import { GROUP_FILES, type GroupFiles } from './group-files.ts';
@@ -8,8 +9,15 @@ import { newGroupName, recordGroups, removeAbandonedGroups } from './left-groups
 import { findGroups, type ProcessGroups } from './find-groups.ts';
 import { prepareUnified } from './unified-place.ts';
 
-/** What users expect of limits needs these. */
-const NEEDED: readonly Controller[] = ['memory', 'cpu', 'pids'];
+/** Values that every system accepts. */
+const TRIED_LIMITS: AttemptLimits = { ...USUAL_LIMITS, cpuQuotaMilli: 10, memoryBytes: 2 ** 30, processes: 1 };
+
+export interface OpenedGroups {
+  /** Null where this process may not create any. */
+  readonly groups: JobGroups | null;
+  /** Which limits of jobs do not hold and why, as a sentence; null if all do. */
+  readonly unenforced: string | null;
+}
 
 type GroupLauncher = Pick<Launcher, 'launch'> & JobGroupsDependencies['launcher'];
 
@@ -25,14 +33,11 @@ const REFUSED_START = {
 };
 const REFUSED_CODE = 'ENOTDIR';
 
-/**
- * Prepares control groups for jobs.
- * @returns null where this process may not create any, which is logged with the reason
- */
+/** Prepares control groups for jobs, and tries each kind of limit. */
 export function openJobGroups(
   { logger, launcher }: Pick<JobGroupsDependencies, 'logger'> & { readonly launcher: GroupLauncher },
   runnerFolder: string,
-): JobGroups | null {
+): OpenedGroups {
   const files = GROUP_FILES;
   try {
     const place = findPlace(files, findGroups('self'));
@@ -40,15 +45,31 @@ export function openJobGroups(
     recordGroups(runnerFolder, prefixes);
     removeAbandonedGroups(prefixes.map(dirname));
     const starter = tryGroup({ files, launcher }, place);
-    const missing = NEEDED.filter((controller) => !place.controllers.has(controller));
-    const { version } = place.version;
-    if (missing.length === 0) logger.info({ version }, 'jobs run in control groups');
-    else logger.warn({ version, missing }, 'some limits of jobs are not enforced, because controllers are missing');
-    return new JobGroups({ logger, launcher: starter, files }, place);
+    const unenforced = tryLimits(files, place);
+    logger.info({ version: place.version.version }, 'jobs run in control groups');
+    return { groups: new JobGroups({ logger, launcher: starter, files }, place), unenforced };
   } catch (err) {
     const reason = err instanceof Error ? err.message : String(err);
-    logger.warn({ reason }, 'limits of jobs are not enforced, because this process cannot create control groups');
-    return null;
+    const unenforced = `limits of jobs are not enforced, because the node cannot create control groups (${reason})`;
+    return { groups: null, unenforced };
+  }
+}
+
+/** @returns as `OpenedGroups.unenforced` @throws a system error */
+export function tryLimits(files: GroupFiles, place: GroupPlace): string | null {
+  const group = new ControlGroup(files, place, { name: 'limits', processes: null, memory: 'atOnce' });
+  try {
+    try {
+      group.spread(TRIED_LIMITS.cpuShareMilli);
+    } catch {
+      // Then the limits in the remaining hierarchies are refused, and the others still hold.
+    }
+    const refused = group.limit(TRIED_LIMITS).map(({ name, error }) => `${name} (${error?.code ?? 'no controller'})`);
+    return refused.length === 0
+      ? null
+      : `the control groups of the node cannot enforce these limits of jobs: ${refused.join(', ')}`;
+  } finally {
+    group.remove();
   }
 }
 

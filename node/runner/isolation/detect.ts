@@ -4,7 +4,7 @@ import type { Launcher } from '../launch/launcher.ts';
 import type { Remover } from '../folders/remover.ts';
 import type { ContainerRoot } from './container/container-root.ts';
 import { detectContainers } from './container/container-support.ts';
-import type { Enclose, Enclosures } from '../launch/enclosure.ts';
+import type { Enclose, Enclosures, TryEnclosure } from '../launch/enclosure.ts';
 import { openJobNetworks } from './network/open-job-networks.ts';
 import { plainProcess } from './plain-process.ts';
 import { detectSandboxes } from './sandbox/sandbox-support.ts';
@@ -14,6 +14,7 @@ export interface DetectDependencies {
   readonly launcher: Launcher;
   readonly remover: Pick<Remover, 'remove'>;
   readonly root: Promise<ContainerRoot | string | null>;
+  readonly tryEnclosure: TryEnclosure;
 }
 
 export interface Detection {
@@ -31,7 +32,7 @@ export interface Detection {
  * @param dataDir the data folder of the node
  */
 export function detectEnclosures(
-  { logger, launcher, remover, root }: DetectDependencies,
+  { logger, launcher, remover, root, tryEnclosure }: DetectDependencies,
   { folder, dataDir }: { readonly folder: string; readonly dataDir: string },
 ): Detection {
   const enclosures = new Map<Isolation, Enclose>([['process', plainProcess]]);
@@ -47,9 +48,9 @@ export function detectEnclosures(
 
   const networks = openJobNetworks({ logger, launcher }).catch((error: unknown) => String(error));
   const complete = Promise.all([
-    find('sandbox', async () => detectSandboxes({ launcher, networks: await networks }, { dataDir })),
+    find('sandbox', async () => detectSandboxes({ tryEnclosure, networks: await networks }, { dataDir })),
     find('image', async () =>
-      detectContainers({ logger, networks: await networks, remover, root: await root }, { folder }),
+      detectContainers({ logger, networks: await networks, remover, root: await root, tryEnclosure }, { folder }),
     ),
   ]);
   return { enclosures, missing, complete: complete.then(() => {}) };

@@ -77,5 +77,17 @@ export type Preparation =
 /** Prepares what the launcher starts, so that the job runs in one of the ways of `ISOLATIONS`. */
 export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => Preparation;
 
+/**
+ * Runs a short job in this way.
+ * @param describe gets a folder for files that the job needs
+ * @returns why it failed, or null
+ * @throws a system error
+ */
+export type TryEnclosure = (
+  isolation: Isolation,
+  enclose: Enclose,
+  describe: (folder: string) => Pick<Assignment, 'spec' | 'images'>,
+) => Promise<string | null>;
+
 /** The ways to run jobs that this machine offers. */
 export type Enclosures = ReadonlyMap<Isolation, Enclose>;

@@ -1,3 +1,4 @@
+import type { LimitName } from '../../../src/jobs/attempt-limits.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { EnteringRequest } from './enclosure.ts';
 import type { Assignment } from '../protocol/ports.ts';
@@ -23,6 +24,8 @@ export interface ProcessesReport {
   readonly used: CombinedUsage | null;
   /** Processes were killed for lack of memory. Null: none, or this is unknown. */
   readonly outOfMemory: OutOfMemory | null;
+  /** Those of their limits that did not hold. Default: none. */
+  readonly unenforced?: readonly LimitName[];
 }
 
 /** Null: the system does not measure it. */

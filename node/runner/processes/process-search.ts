@@ -1,5 +1,6 @@
+import { type LimitName, limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import type { EnteringRequest } from '../launch/enclosure.ts';
-import type { JobProcesses, JobProcessesFactory } from '../launch/job-processes.ts';
+import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import { isGroupLeft, signalGroup, signalProcess } from './process-group.ts';
 import type { ProcessStat } from './process-identity.ts';
@@ -17,7 +18,7 @@ type Orphans = Pick<Launcher, 'leftBehind'>;
  */
 export function searchProcesses({ launcher }: { readonly launcher: Orphans }): JobProcessesFactory {
   return {
-    create: (_assignment, { root }) => new SearchedProcesses(launcher, root),
+    create: ({ limits = USUAL_LIMITS }, { root }) => new SearchedProcesses(launcher, root, limitNames(limits)),
     check() {},
     close: () => Promise.resolve(),
   };
@@ -27,11 +28,13 @@ class SearchedProcesses implements JobProcesses {
   readonly groups = new Map<string, string>();
   readonly #orphans: Orphans;
   readonly #folder: string;
+  readonly #unenforced: readonly LimitName[];
   #hasFirstEnded = false;
 
-  constructor(orphans: Orphans, folder: string) {
+  constructor(orphans: Orphans, folder: string, unenforced: readonly LimitName[]) {
     this.#orphans = orphans;
     this.#folder = folder;
+    this.#unenforced = unenforced;
   }
 
   start<Result>(launch: () => Result): Result {
@@ -64,8 +67,8 @@ class SearchedProcesses implements JobProcesses {
     return isGroupLeft(first) || (this.#orphans.leftBehind() === 'maybe' && this.#othersOf(first).length > 0);
   }
 
-  close(): { readonly used: null; readonly outOfMemory: null } {
-    return { used: null, outOfMemory: null };
+  close(): ProcessesReport {
+    return { used: null, outOfMemory: null, unenforced: this.#unenforced };
   }
 
   /** Those outside of the first one's process group. */

@@ -31,6 +31,8 @@ export type FromRunner =
       readonly isolations?: readonly Isolation[];
       /** What is missing for the others; those in neither field are still being tried. */
       readonly missing?: Readonly<Partial<Record<Isolation, string>>>;
+      /** As in `OfferedIsolations`. Absent also before version 0.3. */
+      readonly unenforced?: string;
     }
   | { readonly kind: 'event'; readonly event: AttemptEvent }
   /** Another node process has connected, so this connection is closed. */

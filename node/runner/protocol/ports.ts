@@ -33,6 +33,8 @@ export interface Assignment {
    * process, or `nobody` for a sandbox of root.
    */
   readonly user?: string;
+  /** Folders of the machine that a sandbox sees besides its system, read-only. */
+  readonly sandboxPaths?: readonly string[];
   /** What a job with the isolation `image` and its services start from. */
   readonly images?: ContainerImages;
   /** Absent: `USUAL_LIMITS`, also in assignments of earlier versions. */
@@ -50,6 +52,8 @@ export interface OfferedIsolations {
   readonly isolations: readonly Isolation[];
   /** What is missing for the others. */
   readonly missing: Readonly<Partial<Record<Isolation, string>>>;
+  /** Which limits of jobs do not hold in any of them, and why. Absent: all hold. */
+  readonly unenforced?: string;
 }
 
 /** A start is reported before its end. It is omitted when the end follows soon, since that contains the start time. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { sleep } from '../../../src/async/sleep.ts';
 import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
+import type { NodeWarnings } from '../../platform/node-warnings.ts';
 
 const MIB = 1024 * 1024;
 /** Free space that the databases of the log and the state may need for a write and the compaction that it causes. */
@@ -25,6 +26,7 @@ export const ANY_ROOM: EnsureRoom = async () => {};
 
 export interface LogRoomDependencies {
   readonly logger: Logger;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
   /** @throws a system error, for example when the folder does not exist yet */
   readonly room: () => Room;
 }
@@ -81,10 +83,16 @@ export class LogRoom {
 
   /** Writes the file if it is missing or incomplete, and the disk has ample space. Never rejects. */
   async makeReserve(): Promise<void> {
-    const { logger, room } = this.#dependencies;
+    const { warnings, room } = this.#dependencies;
+    const warn = (reason: string) =>
+      warnings.set(
+        'noLogReserve',
+        `no disk space is reserved for the log, so the node stops if its disk fills up: ${reason}`,
+      );
     try {
       const bytes = Math.floor(Math.min(room().total * RESERVED.part, RESERVED.bytes));
-      if (this.#isBelow(AMPLE) || statSync(this.#path, { throwIfNoEntry: false })?.size === bytes) return;
+      if (statSync(this.#path, { throwIfNoEntry: false })?.size === bytes) return;
+      if (this.#isBelow(AMPLE)) return warn('too little is free');
       const file = await open(this.#path, 'w', 0o600);
       try {
         // Random, because some file systems store no blocks for zeros.
@@ -93,8 +101,9 @@ export class LogRoom {
       } finally {
         await file.close();
       }
-    } catch (err) {
-      logger.warn({ err }, 'no disk space could be reserved for the log');
+      warnings.set('noLogReserve', null);
+    } catch (error) {
+      warn((error as NodeJS.ErrnoException).code ?? String(error));
       await rm(this.#path, { force: true }).catch(() => {});
     }
   }

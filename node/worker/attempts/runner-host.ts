@@ -13,10 +13,12 @@ import { STOPPED_RUNNER } from '../../runner/attempts/job-process.ts';
 import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { attemptOf, type Control, type EndedEvent } from '../control/control.ts';
 import {
+  defaultOf,
+  enclosureOf,
   findObstacle,
   isolationHere,
   isolationLabels,
-  isolationsHere,
+  isProbing,
   type Obstacle,
   type RunnerAbilities,
   type WantedIsolation,
@@ -24,6 +26,7 @@ import {
 import type { JobImages } from '../images/images.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
 import type { JobFiles } from '../files/job-files.ts';
+import type { MachineOffer } from '../machine/machine-offer.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 import { MachineCheck } from '../machine/machine-check.ts';
 import { PlannedEnd } from './planned-end.ts';
@@ -55,6 +58,7 @@ export interface RunnerHostDependencies extends Omit<Control, 'caches' | 'images
   readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'withOutputs' | 'canStore'>;
   readonly commandLine: Pick<JobCommandLine, 'prepare'>;
   readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
+  readonly offer: Pick<MachineOffer, 'review' | 'onChange'>;
   readonly logger: Logger;
 }
 
@@ -93,9 +97,8 @@ export class RunnerHost {
     this.#options = options;
     this.#reports = new Reports({ ...dependencies, settled: (event) => this.#settled(event) });
     this.#starter = new Starter(dependencies, {
+      ...options,
       isolation: (spec) => resourceObstacle(spec, options, this.level) ?? this.#isolationOf(spec),
-      jobUser: options.jobUser,
-      devices: options.devices,
       incarnation: () => (this.#stopped ? null : (this.#session?.incarnation ?? null)),
       failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
     });
@@ -106,6 +109,7 @@ export class RunnerHost {
       unknown: () => void this.#register(),
     });
     this.#machineCheck = new MachineCheck(dependencies, {
+      enclosure: enclosureOf(defaultOf(options.isolations) ?? 'process', options),
       canStore: async () => this.obstacle === null && (await dependencies.files.canStore()),
       incarnation: () => this.#session?.incarnation ?? null,
       succeeded: (incarnation) => void this.#tryToRegister(incarnation),
@@ -118,6 +122,7 @@ export class RunnerHost {
         this.#reports.ended(event, 'free');
       },
     });
+    dependencies.offer.onChange((abilities) => void this.#offer(abilities));
     supervisor.onEvent((event) => this.#machineCheck.handles(event) || this.#onEvent(event));
   }
 
@@ -143,6 +148,11 @@ export class RunnerHost {
   /** Why the connected runner process cannot run every job that it may get; null if it can or there is none. */
   get obstacle(): Obstacle | null {
     return this.#session === null ? null : findObstacle(this.#options, this.#session.abilities);
+  }
+
+  /** Whether the machine may soon offer more ways to run jobs. */
+  get isProbing(): boolean {
+    return this.#session !== null && isProbing(this.#options, this.#session.abilities);
   }
 
   get pid(): number | null {
@@ -255,8 +265,8 @@ export class RunnerHost {
     else logger.info({ reason }, 'this machine gets no jobs yet');
   }
 
-  #abilitiesOf({ isolations, missing }: OfferedIsolations): RunnerAbilities {
-    return { level: this.level, isolations: isolationsHere(this.#options.isolations, isolations), missing };
+  #abilitiesOf(offered: OfferedIsolations): RunnerAbilities {
+    return this.#dependencies.offer.review(offered, this.level);
   }
 
   /** Publishes what has become known after the connection was made. */

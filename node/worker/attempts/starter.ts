@@ -12,7 +12,7 @@ import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/pro
 import { type Assignments, attemptOf, type Secrets } from '../control/control.ts';
 import { revealSecrets } from '../control/reveal-secrets.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
-import type { Obstacle } from '../machine/isolation-here.ts';
+import { enclosureOf, type Obstacle, type WantedIsolation } from '../machine/isolation-here.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
 import type { JobFiles, Prepared } from '../files/job-files.ts';
 
@@ -25,11 +25,9 @@ export interface StarterDependencies {
   readonly commandLine: Pick<JobCommandLine, 'prepare'>;
 }
 
-export interface StarterOptions {
+export interface StarterOptions extends Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> {
   /** How a job runs on this machine, or why it cannot. */
   readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
-  /** The user as which jobs run; null for that of this process. */
-  readonly jobUser: string | null;
   readonly devices: readonly Device[];
   /** The incarnation of the connected runner process, or null if there is none or the node is stopping. */
   readonly incarnation: () => Incarnation | null;
@@ -161,7 +159,6 @@ export class Starter {
     const { inputs } = prepared;
     const { attempt, incarnation } = job.current;
     const { assignments, files } = this.#dependencies;
-    const { jobUser } = this.#options;
     if (typeof isolation !== 'string') {
       if (inputs !== undefined) void files.discard(inputs);
       return this.#fail(job, machineUnable(isolation.reason));
@@ -181,8 +178,7 @@ export class Starter {
       timeoutMs: job.plan.timeoutMs,
       idleTimeoutMs: job.plan.idleTimeoutMs,
       env: this.#envOf(job),
-      ...(isolation === 'process' ? {} : { isolation }),
-      ...(jobUser === null ? {} : { user: jobUser }),
+      ...enclosureOf(isolation, this.#options),
       limits: attemptLimits(job, assignments.memoryRule(job.plan.queue)),
       ...(job.spec.secrets === undefined ? {} : { secrets: secrets.values }),
       ...(devices.length === 0 ? {} : { devices }),

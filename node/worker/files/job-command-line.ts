@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Logger } from 'pino';
 import { runnerRoot } from '../../platform/attempts/attempt-layout.ts';
+import type { NodeWarnings } from '../../platform/node-warnings.ts';
+import { messageOf } from './file-failures.ts';
 
 export interface JobCommandLineDependencies {
   /** As `installCommandLine`. */
   readonly install: (folder: string) => Promise<void>;
-  readonly logger: Logger;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
 }
 
 /**
@@ -33,13 +34,17 @@ export class JobCommandLine {
   }
 
   async #install(): Promise<void> {
-    const { install, logger } = this.#dependencies;
+    const { install, warnings } = this.#dependencies;
     this.#isInstalled = false;
     try {
       await install(this.#folder);
       this.#isInstalled = true;
-    } catch (err) {
-      logger.warn({ err }, 'jobs start without the command line, which could not be installed');
+      warnings.set('commandLineMissing', null);
+    } catch (error) {
+      warnings.set(
+        'commandLineMissing',
+        `jobs start without the command line, which could not be installed: ${messageOf(error)}`,
+      );
     }
   }
 }

@@ -23,6 +23,8 @@ export interface EngineOptions {
   /** Emptied at each start of the node. */
   readonly temporary: string;
   readonly env: NodeJS.ProcessEnv;
+  /** For calls that set none of their own. */
+  readonly timeoutMs?: number;
 }
 
 export interface CallOptions {
@@ -39,12 +41,17 @@ export interface CallOptions {
 export type Call = (args: readonly string[], options?: CallOptions) => Promise<string>;
 
 export function callsOf(
-  { executable, within = [], env }: Pick<EngineOptions, 'executable' | 'within' | 'env'>,
+  {
+    executable,
+    within = [],
+    env,
+    timeoutMs = CALL_TIMEOUT_MS,
+  }: Pick<EngineOptions, 'executable' | 'within' | 'env' | 'timeoutMs'>,
   first: readonly string[],
 ): Call {
   const [program = '', ...before] = [...within, executable, ...first];
   return async (args, options = {}) => {
-    const limits = { env, timeout: CALL_TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX };
+    const limits = { env, timeout: timeoutMs, maxBuffer: OUTPUT_BYTES_MAX };
     try {
       return (await execute(program, [...before, ...args], { ...limits, ...options })).stdout;
     } catch (error) {

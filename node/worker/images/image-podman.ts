@@ -1,7 +1,8 @@
-import { readFile, rename } from 'node:fs/promises';
+import { readFile, rename, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Fault } from '../../../src/base/errors.ts';
 import {
+  type Call,
   callsOf,
   type EngineOptions,
   fileVersion,
@@ -14,20 +15,22 @@ import {
 import { fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { LeftoverLayers, LOADING } from './leftover-layers.ts';
 
+/** In the folder for images. */
+const STORAGE = 'storage';
+const RUN_ROOT = 'run';
+/** Looking for it opens the storage. */
+const ABSENT_IMAGE = 'localhost/quorate-absent';
+
 /**
  * Podman with a storage of its own, so that nothing else removes what jobs use, and nothing is removed that others use.
  * Images in the default storage of the machine, such as those built there, can be used but are never changed.
  */
 export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const { folder, temporary } = options;
-  const env = { ...options.env, TMPDIR: temporary };
-  const own = join(folder, 'storage');
-  const storage = ['--root', own, '--runroot', join(folder, 'run'), '--storage-driver', 'overlay'];
-  // Otherwise it leaves a mount that keeps the folder from being removed.
-  storage.push('--storage-opt', 'overlay.skip_mount_home=true');
-  const usual = await defaultStorage({ ...options, env });
-  if (usual !== null) storage.push('--storage-opt', `overlay.imagestore=${usual}`);
-  const call = callsOf({ ...options, env }, storage);
+  const own = join(folder, STORAGE);
+  const [callOwn, usual] = await Promise.all([openStorage(options), defaultStorage(options)]);
+  const shared = usual === null ? [] : ['--storage-opt', `overlay.imagestore=${usual}`];
+  const call: Call = (args, more) => callOwn([...shared, ...args], more);
   const leftoverLayers = new LeftoverLayers({ call }, { storage: own, temporary });
   await leftoverLayers.remove();
 
@@ -68,10 +71,51 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   };
 }
 
+/**
+ * Returns calls with the storage of this node, once one of them has worked.
+ *
+ * Podman 4 refuses a run root of more than 50 characters, so it gets a relative path then. It records the path in the
+ * storage as it was given and refuses any other, also after an upgrade: the absolute one must stay where it works.
+ * @throws as `Call`
+ */
+export async function openStorage(options: EngineOptions): Promise<Call> {
+  const { folder } = options;
+  const runRoot = join(folder, RUN_ROOT);
+  const absolute = storageCalls(options, runRoot);
+  try {
+    await inspectImage(absolute, ABSENT_IMAGE);
+    return absolute;
+  } catch (error) {
+    if (!(error instanceof Fault) || !/run ?root/i.test(error.message)) throw error;
+  }
+  const relative = storageCalls(options, RUN_ROOT);
+  const call: Call = async (args, { cwd, ...more } = {}) => {
+    // Other working directories are temporary ones.
+    if (cwd !== undefined) await symlink(runRoot, join(cwd, RUN_ROOT)).catch(ignoreExisting);
+    return await relative(args, { ...more, cwd: cwd ?? folder });
+  };
+  await inspectImage(call, ABSENT_IMAGE);
+  return call;
+}
+
+function storageCalls(options: EngineOptions, runRoot: string): Call {
+  const storage = ['--root', join(options.folder, STORAGE), '--runroot', runRoot, '--storage-driver', 'overlay'];
+  // Otherwise it leaves a mount that keeps the folder from being removed.
+  return podmanCalls(options, [...storage, '--storage-opt', 'overlay.skip_mount_home=true']);
+}
+
+function podmanCalls(options: EngineOptions, first: readonly string[]): Call {
+  return callsOf({ ...options, env: { ...options.env, TMPDIR: options.temporary } }, first);
+}
+
+function ignoreExisting(error: unknown): void {
+  if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+}
+
 /** Null if its images cannot be shared. */
 async function defaultStorage(options: EngineOptions): Promise<string | null> {
   const format = '{{.Store.GraphDriverName}}:{{.Store.GraphRoot}}';
-  const found = (await callsOf(options, [])(['info', '--format', format])).trim();
+  const found = (await podmanCalls(options, [])(['info', '--format', format])).trim();
   // A comma separates options.
   if (!found.startsWith('overlay:') || found.includes(',')) return null;
   const root = found.slice('overlay:'.length);

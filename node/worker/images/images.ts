@@ -13,6 +13,7 @@ import { PendingPulls } from './pending-pulls.ts';
 import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
 import { messageOf } from '../files/file-failures.ts';
+import type { EngineCheck } from './engine-check.ts';
 import { type ImageEngine, imagesFolder, type StoredImage, temporaryImages } from './image-engine.ts';
 import { ImageEviction } from './image-eviction.ts';
 import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
@@ -22,6 +23,7 @@ import { SharedTasks } from './shared-tasks.ts';
 export interface JobImagesDependencies {
   /** Called once, for the first job with an image. */
   readonly openEngine: (folder: string) => Promise<ImageEngine>;
+  readonly engineCheck: Pick<EngineCheck, 'doubt'>;
   /** The registry of this cluster. */
   readonly registry: Pick<ClusterImages, 'find' | 'findMirrored' | 'withLayout'>;
   readonly secret: Secrets['reveal'];
@@ -276,6 +278,7 @@ export class JobImages {
     this.#dependencies.logger.info({ reason }, 'the image of a job could not be prepared');
     if (isDiskFull(error)) return machineUnable(reason);
     if (error instanceof Rejection) return failed(null, reason);
+    this.#dependencies.engineCheck.doubt();
     // A pull that timed out took so long that it must count against the job's few retries.
     return isTimeout(error) ? machineFailed(reason) : preparationFailed(reason);
   }

@@ -1,10 +1,13 @@
 import { mkdir, rm } from 'node:fs/promises';
-import { findEngine } from '../../runner/isolation/container/find-engine.ts';
+import { type EngineProgram, findEngine } from '../../runner/isolation/container/find-engine.ts';
 import { DEFAULT_PATH } from '../../runner/launch/job-environment.ts';
+import type { EngineOptions } from './image-calls.ts';
 import { openDocker } from './image-docker.ts';
 import { type ImageEngine, temporaryImages } from './image-engine.ts';
-import { openPodman } from './image-podman.ts';
+import { openPodman, openStorage } from './image-podman.ts';
 import { asContainerRoot } from './own-user-namespace.ts';
+
+const TRIAL_MS = 10_000;
 
 /**
  * With these, podman uses the user namespace in which it runs, as if it had made it. Otherwise it would leave a process
@@ -29,12 +32,33 @@ export async function removeTemporaryImages(folder: string): Promise<void> {
  * @throws an error if this machine has neither podman nor docker
  */
 export async function openImageEngine(folder: string, env: NodeJS.ProcessEnv = process.env): Promise<ImageEngine> {
+  const { kind, options } = await prepareEngine(folder, env);
+  return kind === 'docker' ? await openDocker(options) : await openPodman(options);
+}
+
+/**
+ * Lets the engine open the storage that images of jobs go to, as the same user and with the same options. It changes no
+ * image, so it may be called while others are pulled.
+ * @throws an error with the reason
+ */
+export async function tryImageEngine(folder: string, env: NodeJS.ProcessEnv = process.env): Promise<void> {
+  const { kind, options } = await prepareEngine(folder, env);
+  const quick = { ...options, timeoutMs: TRIAL_MS };
+  await (kind === 'docker' ? openDocker(quick) : openStorage(quick));
+}
+
+async function prepareEngine(
+  folder: string,
+  env: NodeJS.ProcessEnv,
+): Promise<{ readonly kind: EngineProgram['kind']; readonly options: EngineOptions }> {
   const program = findEngine(`${env['PATH'] ?? ''}:${DEFAULT_PATH}`);
   if (program === null) throw new Error('this machine has neither podman nor docker');
+  const { kind, executable } = program;
+  const within = kind === 'docker' ? [] : await asContainerRoot();
   const temporary = temporaryImages(folder);
   await mkdir(temporary, { recursive: true, mode: 0o700 });
-  const options = { executable: program.executable, folder, temporary, env };
-  if (program.kind === 'docker') return await openDocker(options);
-  const within = await asContainerRoot();
-  return await openPodman(within.length === 0 ? options : { ...options, within, env: { ...env, ...ROOTLESS } });
+  return {
+    kind,
+    options: { executable, folder, temporary, within, env: within.length === 0 ? env : { ...env, ...ROOTLESS } },
+  };
 }

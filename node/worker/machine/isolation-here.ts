@@ -1,6 +1,6 @@
 import { type Isolation, isolationLabel, isolationOf, OFFERED } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
+import type { Assignment, OfferedIsolations } from '../../runner/protocol/ports.ts';
 
 /** Runner processes of this level can run jobs in other ways than as plain processes of their own user. */
 const ISOLATION_LEVEL = 2;
@@ -11,6 +11,8 @@ export interface WantedIsolation {
   readonly isolations: readonly Isolation[];
   /** The user as which jobs run; null for that of the node. */
   readonly jobUser: string | null;
+  /** As in `RunnerConfig`. */
+  readonly sandboxPaths?: readonly string[];
 }
 
 /** What the connected runner process can do. */
@@ -61,6 +63,27 @@ export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): 
     : { kind: 'missing', reason: `jobs cannot run here with the isolation "${isolation}": ${missing}` };
 }
 
-function defaultOf(allowed: readonly Isolation[]): Isolation | null {
+/** Whether an allowed isolation is still being tried. Runner processes that know none never report on them. */
+export function isProbing(
+  { isolations: allowed }: WantedIsolation,
+  { level, isolations, missing }: RunnerAbilities,
+): boolean {
+  return level >= ISOLATION_LEVEL && allowed.some((one) => !isolations.includes(one) && missing[one] === undefined);
+}
+
+/** What every assignment says about how its job is separated from the machine. */
+export function enclosureOf(
+  isolation: Isolation,
+  { jobUser, sandboxPaths = [] }: Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'>,
+): Pick<Assignment, 'isolation' | 'user' | 'sandboxPaths'> {
+  return {
+    ...(isolation !== 'process' && { isolation }),
+    ...(jobUser !== null && { user: jobUser }),
+    ...(isolation === 'sandbox' && sandboxPaths.length > 0 && { sandboxPaths }),
+  };
+}
+
+/** The isolation of jobs that do not choose one; null if only images are allowed. */
+export function defaultOf(allowed: readonly Isolation[]): Isolation | null {
   return allowed.find((isolation) => isolation !== 'image') ?? null;
 }

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { v7 as uuidv7 } from 'uuid';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
-import type { RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import type { Assignments } from '../control/control.ts';
 
 /** The pause before a check. It grows with each one, so that a machine that keeps failing gets few jobs. */
@@ -22,6 +22,8 @@ export interface MachineCheckDependencies {
 }
 
 export interface MachineCheckOptions {
+  /** How jobs run here unless they choose. A plain process may start although no sandbox does. */
+  readonly enclosure: Pick<Assignment, 'isolation' | 'user' | 'sandboxPaths'>;
   /** Whether this machine can write the inputs of jobs and store their outputs. */
   readonly canStore: () => Promise<boolean>;
   /** The connected runner process, or null if there is none. */
@@ -103,8 +105,8 @@ export class MachineCheck {
     const job = uuidv7() as JobId;
     this.#checks.add(job);
     try {
-      const limits = { timeoutMs: TIMEOUT_MS, idleTimeoutMs: null };
-      this.#dependencies.supervisor.start({ job, attempt: 1, incarnation, spec: CHECK, env: {}, ...limits });
+      const how = { timeoutMs: TIMEOUT_MS, idleTimeoutMs: null, ...this.#options.enclosure };
+      this.#dependencies.supervisor.start({ job, attempt: 1, incarnation, spec: CHECK, env: {}, ...how });
     } catch (err) {
       this.#checks.delete(job);
       this.#dependencies.logger.info({ err }, 'this machine could not be checked yet');

@@ -127,6 +127,6 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
   return promise;
 }
 
-export function offeredBy({ isolations = ['process'], missing = {} }: Welcome): OfferedIsolations {
-  return { isolations, missing };
+export function offeredBy({ isolations = ['process'], missing = {}, unenforced }: Welcome): OfferedIsolations {
+  return { isolations, missing, ...(unenforced !== undefined && { unenforced }) };
 }

@@ -11,7 +11,7 @@ const sources: ReadinessSources = {
 const { state } = TestReplica.founded();
 
 function readyWith(isRegistered: boolean, kind: Obstacle['kind'] | null): boolean {
-  const runner = { isRegistered, obstacle: kind === null ? null : { kind, reason: kind } };
+  const runner = { isRegistered, isProbing: false, obstacle: kind === null ? null : { kind, reason: kind } };
   const { ready, missing } = readinessOf(sources, { leader: R1, state }, runner);
   expect(missing.includes(String(kind))).toBe(!ready && kind !== null);
   return ready;
@@ -26,8 +26,13 @@ it('a node is ready while jobs of an earlier version keep its runner process fro
   expect(readyWith(true, 'outdated')).toBe(true);
 });
 
+it('a node is not ready before it knows what it offers', () => {
+  const runner = { isRegistered: true, isProbing: true, obstacle: null };
+  expect(readinessOf(sources, { leader: R1, state }, runner).ready).toBe(false);
+});
+
 it('a node is not ready without a leader and the state of its cluster', () => {
-  const runner = { isRegistered: true, obstacle: null };
+  const runner = { isRegistered: true, isProbing: false, obstacle: null };
   const { missing } = readinessOf(sources, { leader: null, state: new ClusterState() }, runner);
   expect(missing).toEqual(['no leader is known', 'the state of the cluster has not arrived yet']);
 });

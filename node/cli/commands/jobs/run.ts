@@ -154,9 +154,10 @@ class ForegroundJob {
   }
 }
 
-/** Success needs no explanation, and neither does a failure with the command's own exit code. */
+/** The command's own exit code needs no explanation, unless the machine has more to say, as of limits that did not hold. */
 function noteOnEnd(job: JobView): string | undefined {
-  if (!isFinalView(job) || job.state === 'succeeded') return undefined;
-  if (job.state === 'failed' && job.exitCode !== null && job.reason === null) return undefined;
+  if (!isFinalView(job)) return undefined;
+  const isOwnEnd = job.state === 'succeeded' || (job.state === 'failed' && job.exitCode !== null);
+  if (isOwnEnd && job.reason === null) return undefined;
   return `quorate: job ${job.id} ${plain(describeEnd(job))}`;
 }

@@ -1,20 +1,20 @@
-import { mkdtempSync, readFileSync, statfsSync } from 'node:fs';
+import { readFileSync, statfsSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Remover } from '../../folders/remover.ts';
-import { SPARE_PREFIX } from '../../folders/spare-folders.ts';
 import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
 import { CAPABILITIES } from './container-config.ts';
 import { findRuntime } from './container-runtime.ts';
 import { prepareSeccomp } from './container-seccomp.ts';
 import { createRootStages } from './container-stage.ts';
-import { createContainers } from './container.ts';
-import type { Enclose } from '../../launch/enclosure.ts';
+import { type ContainerDependencies, createContainers } from './container.ts';
+import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
 import { findEngine } from './find-engine.ts';
 import { findGpus, GpuPool } from './gpu-devices.ts';
-import type { JobNetworks } from '../network/job-networks.ts';
+import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
 import { sealProgram } from './sealed-program.ts';
+import { writeTrialImage } from './trial-image.ts';
 import { createUserNamespaceStages } from './user-namespace-stage.ts';
 import type { ContainerRoot } from './container-root.ts';
 
@@ -30,16 +30,16 @@ export interface ContainerSupportDependencies {
   readonly remover: Pick<Remover, 'remove'>;
   /** Null if this process is root; a string describes what is missing. */
   readonly root: ContainerRoot | string | null;
+  readonly tryEnclosure: TryEnclosure;
 }
 
 /**
- * Finds out whether jobs can run in containers here.
- * @param root for a process without root
+ * Finds out whether jobs can run in containers here, by starting one. The node tries what stores images.
  * @param folder where attempts have their folders
  * @returns how, or what is missing
  */
 export async function detectContainers(
-  { logger, networks, remover, root }: ContainerSupportDependencies,
+  { logger, networks, remover, root, tryEnclosure }: ContainerSupportDependencies,
   { folder }: { readonly folder: string },
 ): Promise<Enclose | string> {
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
@@ -61,39 +61,33 @@ export async function detectContainers(
   const common = { runtime, program, remover, gpus };
   if (root === null) {
     const makeStage = createRootStages({ mountPrivately: await createMountPrivately(), seccomp }, runtime);
-    return createContainers({ ...common, networks, makeStage });
+    return await ifWorking({ ...common, networks, makeStage }, tryEnclosure);
   }
   // The daemon of docker stores images in folders of root.
   if (engine.kind !== 'podman') return 'install podman';
-  const problem = await tryMounts(root, { remover, folder });
-  if (problem !== null)
-    return `this machine does not let the node mount images, see docs/guides/isolation.md (${problem})`;
   const makeStage = createUserNamespaceStages(
     { logger, ...root, seccomp, isOpaque: await createIsOpaque() },
     { ...root, hidden: runtime.hidden },
   );
-  return createContainers({ ...common, networks: networks.inside(root.within), makeStage });
+  return await ifWorking({ ...common, networks: networks.inside(root.within), makeStage }, tryEnclosure);
+}
+
+async function ifWorking(dependencies: ContainerDependencies, tryEnclosure: TryEnclosure): Promise<Enclose | string> {
+  // The whole folder of a trial is removed afterwards.
+  const remover = { remove: () => true };
+  const trial = createContainers({ ...dependencies, networks: usedOnce(dependencies.networks), remover });
+  const problem = await tryEnclosure('image', trial, (folder) => ({
+    spec: { command: [] },
+    images: { job: writeTrialImage(`${folder}/image`), services: [] },
+  }));
+  return problem === null
+    ? createContainers(dependencies)
+    : `a trial failed, see docs/guides/isolation.md (${problem})`;
 }
 
 function canMount(): boolean {
   const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? '0';
   return ((BigInt(`0x${effective}`) >> CAP_SYS_ADMIN) & 1n) === 1n;
-}
-
-/** Overlays without root need Linux 5.11, and a `/proc` of which nothing is hidden. */
-const TRIAL = `cd "$1" && mkdir lower upper work merged &&
-mount -t overlay -o userxattr,lowerdir=lower,upperdir=upper,workdir=work trial merged && mount -t proc proc /proc`;
-
-/** Null if it works. */
-async function tryMounts(
-  { within, runHelper }: ContainerRoot,
-  { remover, folder }: Pick<ContainerSupportDependencies, 'remover'> & { readonly folder: string },
-): Promise<string | null> {
-  const trial = mkdtempSync(`${folder}/${SPARE_PREFIX}trial-`);
-  const unshare = ['unshare', '--mount', '--pid', '--fork', '--'];
-  const { problem } = await runHelper([...within, ...unshare, '/bin/sh', '-c', TRIAL, 'sh', trial]);
-  remover.remove(trial);
-  return problem;
 }
 
 /** The attribute of a folder that hides the same one in lower layers, as a user without root sets it. */

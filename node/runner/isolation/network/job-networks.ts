@@ -74,6 +74,16 @@ export interface JobNetworksOptions {
   readonly within: readonly string[];
 }
 
+/** For a job after which no other is expected: its network is not kept. */
+export function usedOnce(networks: Pick<JobNetworks, 'take'>): Pick<JobNetworks, 'take'> {
+  return {
+    take(wanted) {
+      const network = networks.take(wanted);
+      return { ...network, release: () => network.end() };
+    },
+  };
+}
+
 /** A running pasta with its namespace. */
 interface Namespace {
   readonly kind: string;

@@ -1,5 +1,6 @@
-import { chownSync } from 'node:fs';
+import { chownSync, existsSync, realpathSync } from 'node:fs';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
+import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { jobEnvironment } from '../../launch/job-environment.ts';
 import { commandNotFound, machineUnable } from '../../launch/launch-failure.ts';
@@ -12,13 +13,13 @@ import { accountVariables, findJobAccount } from '../users/job-account.ts';
 import { capabilityOptions, type SandboxAccount, startCommand } from './sandbox-command.ts';
 import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
 import type { OpenOwner } from './namespace-owner.ts';
-import { parentFolders, words } from './sandbox-system.ts';
+import { type DescribeSystem, parentFolders, words, type SandboxSystem } from './sandbox-system.ts';
+import { isWithin } from './shown-folders.ts';
 
 export interface SandboxDependencies {
   /** The path of bwrap. */
   readonly executable: string;
-  /** The arguments of bwrap for what all sandboxes see. */
-  readonly system: () => readonly string[];
+  readonly system: DescribeSystem;
   /** The system calls that are refused, as `seccompProgram` returns it. */
   readonly seccomp: MemoryFile;
   readonly makeMemoryFile: MakeMemoryFile;
@@ -34,6 +35,8 @@ const [ARGUMENTS, SECCOMP] = ['3', '4'];
 /** That of the first file of the network, if it has some. */
 const NETWORK = 5;
 const TMP = '/tmp';
+/** How bwrap reports the exit code for a program that does not exist. */
+const NOT_FOUND = '{ "exit-code": 127 }';
 /** Numbers without a name, for a node whose plain jobs have the usual user of sandboxes. */
 const OTHER_USER = '65533:65533';
 
@@ -51,7 +54,8 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
     const { command, cwd, stdin, groups } = wanted;
     const path = wanted.env['PATH'] ?? '';
     const [name = ''] = command;
-    if (findCommand(name, { path, cwd }).kind === 'notFound') return refused(commandNotFound(name));
+    const found = findCommand(name, { path, cwd });
+    if (found.kind === 'notFound') return refused(commandNotFound(name));
     let network: JobNetwork | null = null;
     try {
       const account = accountOf(assignment, dependencies);
@@ -59,13 +63,15 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
         giveFolders(layout, cwd, account);
         if (stdin === layout.stdin) chownSync(stdin, account.uid, account.gid);
       }
+      const system = dependencies.system(assignment.sandboxPaths ?? []);
       network = networks.take(wantedNetwork(assignment));
       const user = account === null ? {} : { user: accountVariables(account) };
       const env = jobEnvironment(withApi(assignment, network), { ...layout, tmp: TMP }, { path, ...user });
       const folders = [...parentFolders(layout.work), ...bind(layout.work), ...bind(layout.outputs)];
-      const options = [...folders, ...groupOptions(groups), ...commandLineOptions(assignment)];
+      const options = [...system.options, ...folders, ...groupOptions(groups), ...commandLineOptions(assignment)];
       const before = account === null ? [] : giveInputs(layout, assignment, account);
-      const program = { command, env, cwd, stdin, before, network, options };
+      const whyNotFound = () => (found.kind === 'found' ? whyHidden(found.executable, { system, layout }) : null);
+      const program = { command, env, cwd, stdin, before, network, options, whyNotFound };
       return prepare({ ...dependencies, account }, program, layout);
     } catch (error) {
       network?.opened();
@@ -84,6 +90,17 @@ function accountOf({ user }: Assignment, { account }: SandboxDependencies): Sand
   return isShared ? findJobAccount(OTHER_USER) : account;
 }
 
+/** Null if the sandbox has this program of the machine. */
+function whyHidden(
+  executable: string,
+  { system, layout }: { readonly system: SandboxSystem; readonly layout: AttemptLayout },
+): string | null {
+  if (!existsSync(executable) || system.shows(executable)) return null;
+  const path = realpathSync(executable);
+  if (isWithin(path, layout.root)) return null;
+  return `sandboxes of this machine do not see ${path}: its node needs --sandbox-path for the folder of that program`;
+}
+
 interface Sandboxed {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -94,12 +111,14 @@ interface Sandboxed {
   readonly network: JobNetwork;
   /** Further arguments of bwrap. */
   readonly options: readonly string[];
+  /** What explains the exit code of a program that was not found, if anything does. */
+  readonly whyNotFound: () => string | null;
 }
 
 /** @throws Fault or a system error */
 export function prepare(
-  { executable, system, seccomp, makeMemoryFile, openOwner, account }: SandboxDependencies,
-  { command, env, cwd, stdin, before, network, options }: Sandboxed,
+  { executable, seccomp, makeMemoryFile, openOwner, account }: SandboxDependencies,
+  { command, env, cwd, stdin, before, network, options, whyNotFound }: Sandboxed,
   { outputs }: { readonly outputs: string },
 ): Extract<Preparation, { kind: 'ready' }> {
   const stdout = NETWORK + network.files.length;
@@ -107,7 +126,6 @@ export function prepare(
   const all = [
     ...NAMESPACES,
     ...capabilityOptions(account),
-    ...system(),
     ...options,
     '--chdir',
     cwd,
@@ -141,7 +159,10 @@ export function prepare(
     },
     enter: ({ command, env: more }, first) =>
       enterSandbox({ executable, seccomp, account, openOwner }, { command, env: { ...env, ...more }, cwd }, first),
-    failure: () => failureIn(errors.read()),
+    failure() {
+      const output = errors.read();
+      return failureIn(output) ?? (output.includes(NOT_FOUND) ? whyNotFound() : null);
+    },
     start(launch) {
       try {
         return network.start(launch);

@@ -2,15 +2,18 @@ import { spawn } from 'node:child_process';
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { endOf } from '../../../../node/runner/attempts/attempt-end.ts';
 import { ControlGroup, type GroupPlace, killGroup } from '../../../../node/runner/cgroups/control-group.ts';
 import { findGroups } from '../../../../node/runner/cgroups/find-groups.ts';
 import { GROUP_FILES } from '../../../../node/runner/cgroups/group-files.ts';
 import { VERSION_2 } from '../../../../node/runner/cgroups/group-version.ts';
 import { JobGroups } from '../../../../node/runner/cgroups/job-groups.ts';
 import { endLeftGroups, recordGroups } from '../../../../node/runner/cgroups/left-groups.ts';
-import { tryGroup } from '../../../../node/runner/cgroups/open-job-groups.ts';
+import { tryGroup, tryLimits } from '../../../../node/runner/cgroups/open-job-groups.ts';
 import { prepareUnified } from '../../../../node/runner/cgroups/unified-place.ts';
-import { USUAL_LIMITS } from '../../../../src/jobs/attempt-limits.ts';
+import type { JobProcessesFactory } from '../../../../node/runner/launch/job-processes.ts';
+import { searchProcesses } from '../../../../node/runner/processes/process-search.ts';
+import { USUAL_LIMITS, type AttemptLimits } from '../../../../src/jobs/attempt-limits.ts';
 import type { EnteringRequest } from '../../../../node/runner/launch/enclosure.ts';
 import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
 import { createPosixSpawnLauncher } from '../../../../node/runner/launch/launcher-posix-spawn.ts';
@@ -123,12 +126,31 @@ test('a limit that the system refuses does not keep it from setting the others',
     write(path, text);
   };
   const refused = group.limit({ cpuShareMilli: 1000, cpuQuotaMilli: 500, memoryBytes: 1024, processes: 10 });
-  expect(refused).toMatchObject([{ code: 'EINVAL' }]);
+  expect(refused).toMatchObject([{ name: 'cpu', error: { code: 'EINVAL' } }]);
+  expect(tryLimits(files, placeIn(files))).toMatch(/: cpu \(EINVAL\)$/);
   expect(Object.fromEntries(files.groups.get('/q.service/job-1')?.written ?? [])).toEqual({
     'memory.max': '1024',
     'memory.swap.max': '0',
     'pids.max': '10',
   });
+});
+
+test('limits without a controller are reported by the trial, and by each attempt that has one', () => {
+  const files = new UnifiedModel({ '/q.service': [], '/q.service/node': [NODE, SELF] });
+  const whole = placeIn(files);
+  const place = { ...whole, controllers: new Map([...whole.controllers].filter(([name]) => name !== 'memory')) };
+  expect([tryLimits(files, whole), tryLimits(files, place)]).toEqual([null, expect.stringMatching(/: memory \(no/)]);
+  const launcher = { leftBehind: () => 'nothing' as const };
+  function reasonWith(factory: JobProcessesFactory, limits: Partial<AttemptLimits>): string | null {
+    const processes = factory.create({ limits: { ...USUAL_LIMITS, ...limits } }, { root: '/attempt' });
+    processes.start(() => undefined);
+    return endOf({ exitCode: 0, signal: null, usage: null }, null, processes.close()).reason;
+  }
+  const [groups, none] = [new JobGroups({ logger: silent, launcher, files }, place), searchProcesses({ launcher })];
+  const limits = { memoryBytes: 2 ** 25, processes: 10 };
+  expect([reasonWith(groups, { processes: 10 }), reasonWith(none, {})]).toEqual([null, null]);
+  expect(reasonWith(groups, limits)).toBe('its machine could not enforce its limits: memory');
+  expect(reasonWith(none, limits)).toBe('its machine could not enforce its limits: memory, processes');
 });
 
 test('groups that a job removes while they are read have no processes', () => {

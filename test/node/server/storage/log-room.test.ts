@@ -2,6 +2,7 @@ import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
+import { NodeWarnings } from '../../../../node/platform/node-warnings.ts';
 import { LogRoom } from '../../../../node/server/storage/log-room.ts';
 import { openLogStore } from '../../../../node/server/storage/log-store.ts';
 import { hardState, range, request } from './log-builders.ts';
@@ -13,10 +14,11 @@ const TOTAL = 1_000_000;
 async function fullDisk({ waitMs }: { readonly waitMs: number }) {
   const dataDir = await tempFolder();
   const disk = { free: 0, total: TOTAL };
-  const room = new LogRoom({ logger, room: () => ({ ...disk }) }, { dataDir, waitMs });
+  const warnings = new NodeWarnings(logger);
+  const room = new LogRoom({ logger, warnings, room: () => ({ ...disk }) }, { dataDir, waitMs });
   const reserve = join(dataDir, 'reserve');
   writeFileSync(reserve, 'reserved');
-  return { dataDir, disk, room, reserve };
+  return { dataDir, disk, room, reserve, warnings };
 }
 
 test('the log waits on a full disk until its jobs are terminated, and keeps the reserve', async () => {
@@ -37,6 +39,15 @@ test('the log waits on a full disk until its jobs are terminated, and keeps the 
   await written;
   expect(existsSync(reserve)).toBe(true);
   await log.close();
+});
+
+test('a node warns while it has no reserve', async () => {
+  const { disk, room, warnings } = await fullDisk({ waitMs: 0 });
+  await room.makeReserve();
+  expect(warnings.list()).toMatchObject([{ code: 'noLogReserve' }]);
+  disk.free = TOTAL;
+  await room.makeReserve();
+  expect(warnings.list()).toEqual([]);
 });
 
 test('the reserve is released if the disk stays full, and created again once it has space', async () => {

@@ -7,6 +7,8 @@ import { RunnerHost, type RunnerHostDependencies } from '../../../../node/worker
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { RunnerEvent, RunnerSupervisor } from '../../../../node/runner/protocol/ports.ts';
+import { EngineCheck } from '../../../../node/worker/images/engine-check.ts';
+import { MachineOffer } from '../../../../node/worker/machine/machine-offer.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -66,6 +68,7 @@ function setUp(
     state = new ClusterState(),
     barrier = async (): Promise<void> => undefined,
     files = NO_FILES,
+    tryEngine = async (): Promise<void> => undefined,
     isolations = ['process', 'sandbox'] as readonly Isolation[],
     jobUser = null as string | null,
     level = 2,
@@ -120,6 +123,7 @@ function setUp(
       supervisor,
       files,
       images: NO_IMAGES,
+      offer: new MachineOffer({ engine: new EngineCheck(tryEngine), warnings: { set() {} }, logger }, { isolations }),
       commandLine: { prepare: async () => null },
       secrets: { reveal: () => ({ kind: 'ready', value: '' }), apiEnvironment: () => ({}) },
       logs: { ended: () => undefined },
@@ -139,6 +143,22 @@ function setUp(
 }
 
 describe('RunnerHost', () => {
+  it('offers images once both the runner process and the node have tried their part', async () => {
+    const trial = Promise.withResolvers<void>();
+    const { host, proposed, emit } = setUp([SELF], [], {
+      isolations: ['process', 'image'],
+      tryEngine: () => trial.promise,
+    });
+    const offered = () => proposed.flatMap((command) => ('labels' in command ? [command.labels] : [])).at(-1);
+    await host.start();
+    emit({ kind: 'offers', isolations: ['process', 'image'], missing: {} });
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect([host.isProbing, offered()]).toEqual([true, { 'isolation.process': 'yes' }]);
+    trial.resolve();
+    await expect.poll(offered).toMatchObject({ 'isolation.image': 'yes' });
+    await expect.poll(() => host.isProbing).toBe(false);
+  });
+
   it('grants a lease without limit while this node is the whole cluster', async () => {
     const { host, granted } = setUp([SELF]);
     await host.start();

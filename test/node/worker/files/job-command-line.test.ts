@@ -2,6 +2,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { NodeWarnings } from '../../../../node/platform/node-warnings.ts';
 import { JobCommandLine } from '../../../../node/worker/files/job-command-line.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 
@@ -9,8 +10,9 @@ async function setUp() {
   const temp = await makeTempFolder('command-line');
   onTestFinished(() => temp.remove());
   const install = vi.fn(async (folder: string): Promise<void> => void (await mkdir(folder, { recursive: true })));
-  const commandLine = new JobCommandLine({ install, logger: pino({ level: 'silent' }) }, { dataDir: temp.path });
-  return { commandLine, install, folder: join(temp.path, 'runner/command-line') };
+  const warnings = new NodeWarnings(pino({ level: 'silent' }));
+  const commandLine = new JobCommandLine({ install, warnings }, { dataDir: temp.path });
+  return { commandLine, install, warnings, folder: join(temp.path, 'runner/command-line') };
 }
 
 describe('the command line for jobs', () => {
@@ -26,8 +28,9 @@ describe('the command line for jobs', () => {
   });
 
   it('is left out if it cannot be installed, and tried again for the next job', async () => {
-    const { commandLine, install, folder } = await setUp();
+    const { commandLine, install, warnings, folder } = await setUp();
     install.mockRejectedValueOnce(new Error('the disk is full'));
-    expect([await commandLine.prepare(), await commandLine.prepare()]).toEqual([null, folder]);
+    expect([await commandLine.prepare(), warnings.list()]).toMatchObject([null, [{ code: 'commandLineMissing' }]]);
+    expect([await commandLine.prepare(), warnings.list()]).toEqual([folder, []]);
   });
 });

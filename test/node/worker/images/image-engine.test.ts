@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { fullName, type ImageEngine } from '../../../../node/worker/images/image-engine.ts';
 import { type Call, callsOf } from '../../../../node/worker/images/image-calls.ts';
 import { UnpackedImages } from '../../../../node/worker/images/unpacked-images.ts';
-import { openImageEngine } from '../../../../node/worker/images/open-image-engine.ts';
+import { openImageEngine, tryImageEngine } from '../../../../node/worker/images/open-image-engine.ts';
 import { imageOf, startImageRegistry } from '../../../support/images/image-registry.ts';
 import { clusterWith } from './cluster-with-image.ts';
 import { whyNoContainers } from '../../runner/isolation/host-image.ts';
@@ -28,8 +28,9 @@ interface SetUp {
 /**
  * The engine accepts registries without encryption, and has an empty storage in the place of the usual one.
  * @param layers `forFuse`: the usual storage was made with fuse-overlayfs
+ * @param name of the folder for images
  */
-async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem'): Promise<SetUp> {
+async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem', name = 'images'): Promise<SetUp> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-engine-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   if (layers === 'forFuse') {
@@ -43,7 +44,7 @@ async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem'): Promise<Set
     `[storage]\ndriver = "overlay"\ngraphroot = "${folder}/usual"\nrunroot = "${folder}/run"\n[storage.options.overlay]\nskip_mount_home = "true"\n`,
   );
   const env = { ...process.env, CONTAINERS_REGISTRIES_CONF: registries, CONTAINERS_STORAGE_CONF: storage };
-  const images = join(folder, 'images');
+  const images = join(folder, name);
   const engine = await openImageEngine(images, env);
   return {
     engine,
@@ -137,6 +138,24 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
     blobs.set(last, Buffer.from('{}'));
     await expect(load()).rejects.toThrow();
     expect(stored()).toEqual({ layers: [], temporary: [] });
+  });
+
+  it('works in a folder with a long path', async () => {
+    const { engine, images, layer, stored } = await setUp('forSystem', 'long-'.repeat(30));
+    const blobs = new Map<string, Buffer>();
+    const cluster = clusterWith('team/app:1', imageOf([layer('a')], blobs), blobs);
+    const image = cluster.find('team/app:1') ?? expect.fail('the cluster has it');
+    const where = { temporary: join(images, 'tmp'), signal: pull.signal };
+    await cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
+    expect((await engine.inspect(image.storedAs))?.layers.map((path) => readdirSync(path))).toEqual([['a']]);
+    expect(stored().temporary).toEqual([]);
+  });
+
+  it('fails its trial if it cannot open its storage', async () => {
+    const images = mkdtempSync(join(tmpdir(), 'quorate-engine-'));
+    onTestFinished(() => rmSync(images, { recursive: true, force: true }));
+    writeFileSync(join(images, 'storage'), '');
+    await expect(tryImageEngine(images)).rejects.toThrow('not a directory');
   });
 
   it('unpacks images whose layers cannot be mounted, completely or not at all', async () => {

@@ -77,6 +77,7 @@ function setUp() {
     new JobImages(
       {
         openEngine: async () => engine,
+        engineCheck: { doubt() {} },
         registry: {
           find(name) {
             if (name === 'team/gone') throw new Rejection('notFound', 'the registry of this cluster has no team/gone');

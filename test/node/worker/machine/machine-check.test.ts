@@ -27,6 +27,7 @@ function setUp() {
       logger: pino({ level: 'silent' }),
     },
     {
+      enclosure: { isolation: 'sandbox' },
       canStore: async () => disk.works,
       incarnation: () => I1,
       succeeded: (incarnation) => void resumed.push(incarnation),
@@ -46,6 +47,13 @@ function endOf({ job, attempt }: Pick<Assignment, 'job' | 'attempt'>, end: Attem
 }
 
 describe('the check of a machine that could not start a job', () => {
+  it('has the isolation of most jobs there', async () => {
+    const { asked, setPaused } = setUp();
+    setPaused(true);
+    await vi.advanceTimersByTimeAsync(LONG_MS);
+    expect(asked[0]).toMatchObject({ isolation: 'sandbox' });
+  });
+
   it('starts programs until one runs, at growing intervals, and then ends the pause', async () => {
     const { check, asked, resumed, setPaused } = setUp();
     vi.advanceTimersByTime(LONG_MS);

@@ -11,14 +11,14 @@ function prepareWith(makeMemoryFile: MakeMemoryFile) {
   return prepare(
     {
       executable: 'bwrap',
-      system: () => [],
+      system: () => expect.fail('it has its options'),
       seccomp: fileWith(''),
       makeMemoryFile,
       openOwner: () => expect.fail('nothing enters it'),
       networks: { take: () => expect.fail('it has a network') },
       account: null,
     },
-    { ...program, network: { ...network, problem: () => null, end: nothing } },
+    { ...program, whyNotFound: () => 'it is hidden', network: { ...network, problem: () => null, end: nothing } },
     { outputs: '' },
   );
 }
@@ -37,6 +37,7 @@ it('blames the machine for a sandbox that could not be created, and the job for 
   expect(failureWith('{ "child-pid": 7 }\nbwrap: Creating new namespace failed\n')).toMatchObject(ofMachine);
   expect(failureWith('{ "child-pid": 7 }\nbwrap: execvp x: Argument list too long\n')).toContain('too long');
   expect(failureWith('{ "child-pid": 7 }\n{ "exit-code": 1 }\n')).toBe(null);
+  expect(failureWith('{ "child-pid": 7 }\n{ "exit-code": 127 }\n')).toBe('it is hidden');
 });
 
 it('leaves no file open when some cannot be created', () => {

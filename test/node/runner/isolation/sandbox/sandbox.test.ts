@@ -1,5 +1,15 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
@@ -19,6 +29,10 @@ const isMissing =
   process.env['CI'] === undefined && findCommand('bwrap', { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found';
 
 const RUNNER = join(import.meta.dirname, '../../../../../node/runner/main.ts');
+/** Where a test replaces folders of the machine, except for one that has the checkout or Node. */
+const SHARED = ['/usr/local/etc', '/opt'].filter(
+  (path) => ![RUNNER, process.execPath].some((own) => own.startsWith(path)),
+);
 /** A user without a name. */
 const OTHER = 54_321;
 const become = (user: number) => [`--reuid=${user}`, `--regid=${user}`, '--clear-groups'];
@@ -121,11 +135,43 @@ describe.skipIf(isMissing)(`a job in a sandbox${isMissing ? ' (skipped: bubblewr
 
   test('lets others enter it, with its own privileges', () => expectSameInside(shared()));
 
-  test.skipIf(!canBeOther)('of a node that does not run as root lets others enter it, too', async () => {
-    const node = await connectNode(await startRunnerAs(OTHER));
-    expect(await node.offered).toContain('sandbox');
-    await expectSameInside(node);
+  test('sees a further folder, read-only, only if its node adds it', async () => {
+    const tools = tempDataDir();
+    chmodSync(tools, 0o777);
+    writeFileSync(`${tools}/tool`, '#!/bin/sh\necho works; touch "$0.changed"\n', { mode: 0o755 });
+    const spec = { command: [`${tools}/tool`] };
+    const [without, added] = [await run(spec), await run(spec, { sandboxPaths: [tools] })];
+    expect(without.end).toMatchObject({ exitCode: 127, reason: expect.stringContaining('needs --sandbox-path') });
+    expect([added.lines, added.stderr]).toEqual([['works'], expect.stringContaining('Read-only')]);
   });
+
+  test.skipIf(!canBeOther)(
+    'of a node without root reads none of its private files, and lets others enter it',
+    async () => {
+      const folder = tempDataDir();
+      chmodSync(folder, 0o755);
+      function write(name: string, text: string, mode: number): void {
+        writeFileSync(`${folder}/new`, `${text}\n`, { mode });
+        chownSync(`${folder}/new`, OTHER, OTHER);
+        renameSync(`${folder}/new`, `${folder}/${name}`);
+      }
+      write('settings', 'public', 0o644);
+      write('key', 'first key', 0o600);
+      const node = await connectNode(await startRunnerAs(OTHER, folder));
+      expect(await node.offered).toContain('sandbox');
+      const read = `cat ${SHARED.map((path) => `${path}/*`).join(' ')}`;
+      const wait = 'echo > $QUORATE_OUTPUTS/ready; until test -e go; do sleep 0.01; done';
+      const running = node.start(script(`${wait}; ${read}`), { isolation: 'sandbox' });
+      await until(() => existsSync(join(node.layout(running).outputs, 'ready')));
+      write('key', 'renewed key', 0o600);
+      write('token', 'later token', 0o600);
+      writeFileSync(join(node.layout(running).work, 'go'), '');
+      const later = node.start(script(read), { isolation: 'sandbox' });
+      await Promise.all([node.ended(running), node.ended(later)]);
+      expect([node.output(running), node.output(later)]).toEqual(['public\n', 'public\n']);
+      await expectSameInside(node);
+    },
+  );
 
   test.skipIf(process.getuid?.() !== 0)('runs as a different user from plain jobs', async () => {
     const look = script('id -u; id -g; echo > x; cat');
@@ -190,9 +236,10 @@ async function expectSameInside(node: ConnectedNode): Promise<void> {
 
 /**
  * A runner process without root. Its networks lead nowhere, because many machines let only root use /dev/net/tun.
+ * @param shared a folder that it sees in the place of each of `SHARED`
  * @returns its data folder
  */
-async function startRunnerAs(user: number): Promise<string> {
+async function startRunnerAs(user: number, shared: string): Promise<string> {
   const dataDir = tempDataDir();
   const { root, lockFile } = runnerLayout(runnerRoot(dataDir));
   const programs = join(dataDir, 'programs');
@@ -202,7 +249,11 @@ async function startRunnerAs(user: number): Promise<string> {
     '#!/bin/sh\nuntil [ "$1" = -- ]; do shift; done\nshift\nexec unshare --user --map-root-user --net "$@"\n';
   writeFileSync(join(programs, 'pasta'), pasta, { mode: 0o755 });
   const program = [process.execPath, '--disable-warning=ExperimentalWarning', RUNNER, '--dir', root];
-  spawn(SETPRIV, [...become(user), ...program], { env: { PATH: `${programs}:${DEFAULT_PATH}` }, stdio: 'ignore' });
+  const mount = `for path in ${SHARED.join(' ')}; do mount --bind "$0" $path || exit; done; exec "$@"`;
+  spawn('unshare', ['--mount', 'sh', '-c', mount, shared, SETPRIV, ...become(user), ...program], {
+    env: { PATH: `${programs}:${DEFAULT_PATH}` },
+    stdio: 'ignore',
+  });
   await until(() => existsSync(lockFile));
   return dataDir;
 }

@@ -1,0 +1,62 @@
+import { mkdirSync, readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { withTimeout, TIMED_OUT } from '../../../src/async/with-timeout.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import { attemptLayout, type AttemptLayout, OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
+import { completeFolder } from '../folders/attempt-folder.ts';
+import type { Remover } from '../folders/remover.ts';
+import type { TryEnclosure } from '../launch/enclosure.ts';
+import type { Assignment } from '../protocol/ports.ts';
+import { type AttemptResult, startAttempt, type StartDependencies } from './start-attempt.ts';
+
+/** Long enough for a machine that is starting and has much else to do. */
+const TRIAL_MS = 30_000;
+const KEY = { job: '00000000-0000-7000-8000-000000000000' as JobId, attempt: 1 };
+const START = { path: null, graceMs: 0, openOutputMs: 1_000 };
+
+export interface TrialDependencies extends Omit<StartDependencies, 'enclosures'> {
+  readonly remover: Pick<Remover, 'remove'>;
+}
+
+/**
+ * Tries an isolation with the code that starts jobs: a trial has the folders, the control group and the pipes of an
+ * attempt.
+ * @param root the folder of the runner process
+ */
+export function createTryEnclosure(dependencies: TrialDependencies, root: string): TryEnclosure {
+  // The remover starts a thread, which most runner processes do not need yet.
+  const remove = (folder: string) =>
+    rm(folder, { recursive: true, force: true }).catch(() => void dependencies.remover.remove(folder));
+  return async (isolation, enclose, describe) => {
+    const folder = `${root}/trial-${isolation}`;
+    const layout = attemptLayout(folder, KEY);
+    await remove(folder);
+    try {
+      mkdirSync(layout.root, { recursive: true, mode: OWN_FOLDER_MODE });
+      completeFolder(layout, 'bare', 'wanted');
+      const assignment = { ...KEY, isolation, env: {}, timeoutMs: null, idleTimeoutMs: null, ...describe(folder) };
+      return await run({ ...dependencies, enclosures: new Map([[isolation, enclose]]) }, assignment, layout);
+    } finally {
+      await remove(folder);
+    }
+  };
+}
+
+async function run(dependencies: StartDependencies, job: Assignment, layout: AttemptLayout): Promise<string | null> {
+  const { promise, resolve } = Promise.withResolvers<AttemptResult>();
+  const started = startAttempt(dependencies, START, job, layout, { exited() {}, ended: resolve });
+  if (started.kind === 'refused') return started.end.reason ?? 'it was refused';
+  // The timer also keeps this process alive, which a child does not.
+  const result = await withTimeout(promise, TRIAL_MS);
+  if (result !== TIMED_OUT) return problemOf(result, layout);
+  started.process.end({ outcome: 'timedOut', reason: null }, 0);
+  return `it did not end within ${TRIAL_MS / 1000} s`;
+}
+
+function problemOf({ process, failure }: AttemptResult, { stderr }: AttemptLayout): string | null {
+  if (process.kind !== 'exited') return `it could not be started: ${process.code}`;
+  const { exitCode, signal } = process.exit;
+  if (exitCode === 0) return null;
+  const reason = typeof failure === 'string' ? failure : failure?.reason;
+  return reason ?? (readFileSync(stderr, 'utf8').trim() || `it ended with ${signal ?? `exit code ${exitCode}`}`);
+}

@@ -1,0 +1,78 @@
+import type { Logger } from 'pino';
+import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
+import type { NodeWarnings } from '../../platform/node-warnings.ts';
+import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
+import type { EngineCheck } from '../images/engine-check.ts';
+import { isolationsHere, type RunnerAbilities } from './isolation-here.ts';
+import type { RunnerConfig } from './machine.ts';
+
+const OUTDATED =
+  'jobs that an earlier version has started still run: until they have ended, all jobs are started, isolated and limited as in that version';
+
+export interface MachineOfferDependencies {
+  readonly engine: Pick<EngineCheck, 'state' | 'start' | 'stop' | 'onResult'>;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
+  readonly logger: Pick<Logger, 'info'>;
+}
+
+export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolations'>;
+
+/**
+ * Combines the configuration with the trials of the runner process and of the node. A machine offers what is allowed and
+ * has worked, and warns about what is less than its operator asked for.
+ */
+export class MachineOffer {
+  readonly #dependencies: MachineOfferDependencies;
+  readonly #options: MachineOfferOptions;
+  #last: { readonly offered: OfferedIsolations; readonly level: number } | null = null;
+  #loggedReason: string | null = null;
+
+  constructor(dependencies: MachineOfferDependencies, options: MachineOfferOptions) {
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  /** Called when the abilities may have changed although the runner process has reported nothing. */
+  onChange(listener: (abilities: RunnerAbilities) => void): void {
+    this.#dependencies.engine.onResult(() => {
+      if (this.#last !== null) listener(this.review(this.#last.offered, this.#last.level));
+    });
+  }
+
+  /** @param level that of the runner process */
+  review(offered: OfferedIsolations, level: number): RunnerAbilities {
+    const { warnings } = this.#dependencies;
+    const { isolations: allowed, namedIsolations = [] } = this.#options;
+    this.#last = { offered, level };
+    const { isolations, missing } = this.#withEngine(offered);
+    for (const isolation of ISOLATIONS) {
+      const reason = namedIsolations.includes(isolation) ? missing[isolation] : undefined;
+      warnings.set('isolationMissing', reason === undefined ? null : describe(isolation, reason), isolation);
+    }
+    warnings.set('limitsNotEnforced', offered.unenforced ?? null);
+    warnings.set('runnerOutdated', level < LATEST_LEVEL ? OUTDATED : null);
+    return { level, isolations: isolationsHere(allowed, isolations), missing };
+  }
+
+  /** Images need both: the runner process starts containers, and the node stores their layers. */
+  #withEngine(offered: OfferedIsolations): OfferedIsolations {
+    const { engine, logger } = this.#dependencies;
+    if (!this.#options.isolations.includes('image') || offered.missing.image !== undefined) {
+      engine.stop();
+      return offered;
+    }
+    engine.start();
+    const { state } = engine;
+    if (state.kind === 'working') return offered;
+    const isolations = offered.isolations.filter((isolation) => isolation !== 'image');
+    if (state.kind === 'untried') return { ...offered, isolations };
+    if (state.reason !== this.#loggedReason) logger.info({ reason: state.reason }, 'images cannot be stored here');
+    this.#loggedReason = state.reason;
+    return { isolations, missing: { ...offered.missing, image: `images cannot be stored: ${state.reason}` } };
+  }
+}
+
+function describe(isolation: Isolation, reason: string): string {
+  return `--isolation ${isolation} is not offered: ${reason}`;
+}

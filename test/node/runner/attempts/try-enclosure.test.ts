@@ -1,0 +1,30 @@
+import { readdirSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { createTryEnclosure } from '../../../../node/runner/attempts/try-enclosure.ts';
+import { plainProcess } from '../../../../node/runner/isolation/plain-process.ts';
+import { chooseLauncher } from '../../../../node/runner/launch/choose-launcher.ts';
+import { searchProcesses } from '../../../../node/runner/processes/process-search.ts';
+import { chooseMakePipe } from '../../../../node/runner/system/make-pipe.ts';
+import { silent as logger, tempDataDir } from '../support.ts';
+
+it.each([
+  [['sh', '-c', 'echo > $QUORATE_OUTPUTS/file'], null],
+  [['sh', '-c', 'echo no mounts >&2; exit 1'], 'no mounts'],
+  [['sh', '-c', 'kill -KILL $$'], 'it ended with SIGKILL'],
+  [['no-such-program'], 'command not found: no-such-program'],
+])('a trial of %j has the problem %j, and leaves no files', async (command, problem) => {
+  const root = tempDataDir();
+  const launcher = await chooseLauncher({ logger }, { prefer: 'node' });
+  const remover = { remove: () => expect.fail('its files are those of this user') };
+  const dependencies = {
+    logger,
+    launcher,
+    remover,
+    processes: searchProcesses({ launcher }),
+    makePipe: await chooseMakePipe(),
+  };
+  expect(await createTryEnclosure(dependencies, root)('process', plainProcess, () => ({ spec: { command } }))).toBe(
+    problem,
+  );
+  expect(readdirSync(root)).toEqual([]);
+});
