@@ -224,6 +224,10 @@ export const LIMITS = {
   projectLevels: 8,
   /** The largest `weight` of a project. */
   projectWeightMax: 1000,
+  /** Thousandths of a processor that a running job counts as in limits and shares, if it requests less. */
+  countedCpuMilli: 100,
+  /** Memory that a running job counts as in limits, if it requests less. */
+  countedMemoryBytes: 64 * 1024 * 1024,
   /** The largest `priority`. */
   priorityMax: 100,
   /** The largest `retry.max` and `retry.lostMax`. */

@@ -2,8 +2,6 @@ import type { QueueLimits } from '../jobs/queue-settings.ts';
 import { LIMITS } from '../base/limits.ts';
 import { add, amountOf, type Resources, subtract, ZERO } from '../resources/resources.ts';
 
-const COUNTED = { countedCpuMilli: 100, countedMemoryBytes: 64 * 1024 * 1024 };
-
 /** The number of live attempts, and the resources that they use. */
 export interface Use {
   readonly running: number;
@@ -21,8 +19,8 @@ export function useOfOne(demand: Resources): Use {
   return {
     running: 1,
     taken: demand,
-    extraCpuMilli: Math.max(0, COUNTED.countedCpuMilli - demand.cpuMilli),
-    extraMemoryBytes: Math.max(0, COUNTED.countedMemoryBytes - demand.memoryBytes),
+    extraCpuMilli: Math.max(0, LIMITS.countedCpuMilli - demand.cpuMilli),
+    extraMemoryBytes: Math.max(0, LIMITS.countedMemoryBytes - demand.memoryBytes),
   };
 }
 
@@ -109,8 +107,8 @@ export function limitInTheWay(
   }
   return (
     passing('running', 1, running, limits.running) ??
-    passingAmount('cpuMilli', COUNTED.countedCpuMilli, extraCpuMilli) ??
-    passingAmount('memoryBytes', COUNTED.countedMemoryBytes, extraMemoryBytes)
+    passingAmount('cpuMilli', LIMITS.countedCpuMilli, extraCpuMilli) ??
+    passingAmount('memoryBytes', LIMITS.countedMemoryBytes, extraMemoryBytes)
   );
 }
 
@@ -119,7 +117,7 @@ export function limitInTheWay(
  * what one project's jobs were rounded up by within the processors of the cluster; null: it is not in the way.
  */
 export function capacityInTheWay({ extraCpuMilli }: Use, { total }: Capacity, demand: Resources): LimitInTheWay | null {
-  if (total.cpuMilli < COUNTED.countedCpuMilli) return null;
+  if (total.cpuMilli < LIMITS.countedCpuMilli) return null;
   return passing('cpuMilli', useOfOne(demand).extraCpuMilli, extraCpuMilli, total.cpuMilli);
 }
 
