@@ -2,6 +2,7 @@ import type { Timestamp, Moment } from '../base/time.ts';
 import type { Principal } from '../access/auth.ts';
 import type { RejectionCode } from '../base/errors.ts';
 import type { JobId } from '../base/ids.ts';
+import { DEFAULT_NAME } from '../jobs/plan.ts';
 import type { JobSpec } from '../jobs/spec.ts';
 
 /**
@@ -87,6 +88,11 @@ export interface Schedule extends ScheduleSettings {
   readonly buffered: BufferedFiring | null;
   /** The log index of the entry that last changed it. */
   readonly index: number;
+}
+
+/** A schedule belongs to the project of its jobs. */
+export function nameOfSchedule({ name, spec: { project = DEFAULT_NAME } }: Pick<Schedule, 'name' | 'spec'>) {
+  return { name, project };
 }
 
 /** The number of firings that a schedule keeps. */

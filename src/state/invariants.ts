@@ -93,13 +93,14 @@ function checkRelations(state: ClusterState): void {
 
 function checkSchedules({ schedules, schedulesDue, relations, jobs }: ClusterState): void {
   let due = 0;
-  for (const [name, schedule] of schedules) {
+  for (const [key, schedule] of schedules) {
     const at = dueOfSchedule(schedule);
     due += at === null ? 0 : 1;
-    assert(schedulesDue.get('schedule', name) === at, 'a schedule is due when its timing says');
+    assert(schedulesDue.get('schedule', key) === at, 'a schedule is due when its timing says');
+    assert(schedules.find(schedules.nameOf(schedule)) === schedule, 'a schedule is found by its name and project');
     assert((schedule.mode === 'paused') === (schedule.timing.state === 'paused'), 'what is paused has no next time');
     assert(
-      schedule.buffered === null || relations.scheduledBy(name).size > 0,
+      schedule.buffered === null || relations.scheduledBy(schedule.name).size > 0,
       'a firing waits only while a job of its schedule is not final',
     );
   }

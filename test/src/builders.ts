@@ -236,8 +236,8 @@ export class TestReplica {
     return group;
   }
 
-  schedule(name: string): Schedule {
-    const schedule = this.state.schedules.get(name);
+  schedule(name: string, project?: string): Schedule {
+    const schedule = this.state.schedules.find({ name, project });
     if (schedule === undefined) throw new Error(`there is no schedule ${name}`);
     return schedule;
   }

@@ -1,4 +1,3 @@
-import { findInvocation } from '../../../src/api/endpoints/invocations.ts';
 import { toInvocationView } from '../../../src/api/views/invocation-view.ts';
 import type { LogEvent } from '../../../src/api/views/views.ts';
 import { allows } from '../../../src/access/auth.ts';
@@ -6,6 +5,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
 import type { JobState } from '../../../src/jobs/job.ts';
+import { continuedInvocation } from '../../../src/state/commands/note-invocation.ts';
 import type { Core } from '../../server/service/core.ts';
 import type { FollowedJob } from '../../server/service/jobs/job-service.ts';
 import type { CoreCalls, JobOutput } from './core-calls.ts';
@@ -36,7 +36,10 @@ export function answerCoreCalls(core: Core): CoreCalls {
     async cancelJob(identity, id) {
       await core.jobs.cancel(identity, id, 'any');
     },
-    invocation: (id) => core.state.read('linearizable', (state) => toInvocationView(findInvocation(state, id))),
+    async invocation(id, project) {
+      const found = await core.state.read('linearizable', (state) => continuedInvocation(state, { id, project }));
+      return found === undefined ? null : toInvocationView(found);
+    },
     noteInvocation: (identity, note) =>
       core.state.propose(identity, { kind: 'noteInvocation', ...note }, () => undefined),
     async followOutput({ job, attempt, stream, from }, signal) {

@@ -27,8 +27,8 @@ export interface CoreCalls {
   /** Resolves once the job is final, or once its state has differed from `from` for `stageMs`. */
   changedJob(id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob>;
   cancelJob(identity: Identity, id: JobId): Promise<void>;
-  /** Linearizable. @throws Rejection `notFound` */
-  invocation(id: string): Promise<InvocationView>;
+  /** The invocation that events with this id and project are added to; null: they begin a new one. */
+  invocation(id: string, project: string): Promise<InvocationView | null>;
   noteInvocation(identity: Identity, note: InvocationNote): Promise<void>;
   /** Follows one output of an attempt from this byte on, until the attempt has ended. */
   followOutput(output: OutputPlace, signal: AbortSignal): Promise<AsyncIterable<Uint8Array<ArrayBuffer>>>;

@@ -2,6 +2,7 @@ import { v7 as uuidv7 } from 'uuid';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { Rejection, type RejectionCode } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
+import type { ScopedName } from '../../../src/projects/scoped-name.ts';
 import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { CronLine, CronLines } from '../cron/cron-line.ts';
@@ -19,8 +20,12 @@ export interface Moment {
 }
 
 /** Returns the command to propose for a schedule, or null when nothing is due. */
-export async function proposalFor(schedule: Schedule, lines: CronLines, moment: Moment): Promise<Command | null> {
-  const { name, revision, timing, cron, timeZone } = schedule;
+export async function proposalFor(
+  schedule: Schedule & ScopedName,
+  lines: CronLines,
+  moment: Moment,
+): Promise<Command | null> {
+  const { timing, cron, timeZone } = schedule;
   let line: CronLine;
   try {
     line = lines.read(cron, timeZone);
@@ -30,23 +35,27 @@ export async function proposalFor(schedule: Schedule, lines: CronLines, moment: 
   }
   if (timing.state === 'unplanned') {
     const { after } = timing;
-    return { kind: 'planSchedule', name, revision, after, next: line.next(after), problem: null };
+    return { kind: 'planSchedule', ...identityOf(schedule), after, next: line.next(after), problem: null };
   }
   if (timing.state !== 'planned' || timing.at > moment.now) return null;
   const { latest, next, missed } = await passed(line, timing.at, moment);
   const job = uuidv7() as JobId;
-  return { kind: 'fireSchedule', name, revision, due: timing.at, latest, next, missed, job };
+  return { kind: 'fireSchedule', ...identityOf(schedule), due: timing.at, latest, next, missed, job };
 }
 
 /**
  * The cron line was valid for the program that accepted it, but not for this one, which may know other time zones. The
  * schedule does not fire until it is set again.
  */
-function unreadable(schedule: Schedule, code: RejectionCode, message: string): Command | null {
-  const { name, revision, timing } = schedule;
+function unreadable(schedule: Schedule & ScopedName, code: RejectionCode, message: string): Command | null {
+  const { timing } = schedule;
   if (timing.state !== 'unplanned' && timing.state !== 'planned') return null;
   const after = timing.state === 'unplanned' ? timing.after : timing.at;
-  return { kind: 'planSchedule', name, revision, after, next: null, problem: { code, message } };
+  return { kind: 'planSchedule', ...identityOf(schedule), after, next: null, problem: { code, message } };
+}
+
+function identityOf({ name, project, revision }: Schedule & ScopedName) {
+  return { name, ...(project !== undefined && { project }), revision };
 }
 
 interface Passed {

@@ -1,7 +1,9 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
+import { nameOfSchedule } from '../../../src/schedules/schedule.ts';
 import type { Command } from '../../../src/state/proposal.ts';
+import { nameAtLevel } from '../../../src/state/tables/project-table.ts';
 import { schedulesDue } from '../../../src/state/tables/queries.ts';
 import type { CronLines } from '../cron/cron-line.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -54,7 +56,8 @@ async function fireDue(
   const moment = { now, budget: { left: missedPerRound }, yieldToEventLoop: yieldBySlice() };
   const commands: Command[] = [];
   for (const schedule of schedulesDue(replica.state, now, firingsPerRound)) {
-    const command = await proposalFor(schedule, lines, moment);
+    const name = nameAtLevel(replica.state, nameOfSchedule(schedule));
+    const command = await proposalFor({ ...schedule, ...name }, lines, moment);
     if (command !== null) commands.push(command);
     await moment.yieldToEventLoop();
   }

@@ -99,7 +99,7 @@ export interface Endpoint<
    * group that `own` names; otherwise the scope is needed in the whole cluster. `each`: the scope in any project admits
    * the request, because the command, the answer or the handler is limited to the projects of the token.
    */
-  readonly project?: 'job' | 'schedule' | 'build' | 'each';
+  readonly project?: 'job' | 'each';
   readonly summary: string;
   readonly params?: Params;
   readonly query?: Query;

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { Rejection } from '../../base/errors.ts';
+import { identifier } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { harmlessPattern } from '../../invocations/harmless-text.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
-import type { ClusterState } from '../../state/tables/state.ts';
+import { projectOfName } from '../fields/project-field.ts';
 import { endpoint } from './endpoint.ts';
 import { consistency, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
 import { type InvocationView, invocationView, startOf, toInvocationView } from '../views/invocation-view.ts';
@@ -13,10 +13,12 @@ import { type InvocationView, invocationView, startOf, toInvocationView } from '
 const params = z.strictObject({ id: z.string().regex(INVOCATION_ID, 'must be the invocation id of a build') });
 const cursor = z
   .string()
-  .max(LIMITS.nameLength)
+  .max(2 * LIMITS.nameLength)
   .regex(/^\d+\.[!-~]+$/, 'must be the `nextCursor` of the previous page')
   .optional()
   .describe('The `nextCursor` of the previous page.');
+
+const buildQuery = readQuery.extend({ project: projectOfName });
 
 export const listInvocations = endpoint({
   method: 'GET',
@@ -24,11 +26,11 @@ export const listInvocations = endpoint({
   scope: 'jobs:read',
   project: 'each',
   summary: 'List builds, newest first',
-  query: z.strictObject({ ...pageQuery, cursor, consistency }),
+  query: z.strictObject({ ...pageQuery, cursor, project: identifier.optional(), consistency }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(invocationView) } },
   answer({ invocations }, { query }, { sees, isAdmin }) {
     const places = [...invocations.values()]
-      .filter(({ project }) => sees(project))
+      .filter(({ project }) => sees(project) && (query.project === undefined || project === query.project))
       .map((invocation) => ({ place: cursorOf(invocation), invocation }))
       .filter(({ place }) => query.cursor === undefined || place < query.cursor)
       .toSorted((a, b) => (a.place < b.place ? 1 : -1));
@@ -44,22 +46,21 @@ export const getInvocation = endpoint({
   method: 'GET',
   path: '/v1/invocations/:id',
   scope: 'jobs:read',
-  project: 'build',
+  project: 'each',
   summary: 'Get a build; its actions are the jobs with the label `invocation`',
   params,
-  query: readQuery,
+  query: buildQuery,
   responses: { 200: { description: 'The build.', schema: invocationView } },
-  answer: (state, { params: { id } }, caller) => viewFor(caller, findInvocation(state, id)),
 });
 
 export const readBuildEvents = endpoint({
   method: 'GET',
   path: '/v1/invocations/:id/events',
   scope: 'jobs:read',
-  project: 'build',
+  project: 'each',
   summary: 'Download the events that a build has reported so far',
   params,
-  query: readQuery,
+  query: buildQuery,
   responses: {
     200: {
       description: 'Length-delimited `BuildEvent` messages, as Bazel writes them with --build_event_binary_file.',
@@ -68,15 +69,11 @@ export const readBuildEvents = endpoint({
   },
 });
 
-/** @throws Rejection `notFound` */
-export function findInvocation({ invocations }: ClusterState, id: string): Invocation {
-  const found = invocations.get(id);
-  if (found === undefined) throw new Rejection('notFound', `no build has the invocation id ${id}`);
-  return found;
-}
-
 /** Anyone who knows the hash of a blob can read it, so those of events that may hold credentials are not named. */
-function viewFor({ isAdmin }: { readonly isAdmin?: boolean | undefined }, invocation: Invocation): InvocationView {
+export function viewFor(
+  { isAdmin }: { readonly isAdmin?: boolean | undefined },
+  invocation: Invocation,
+): InvocationView {
   const view = toInvocationView(invocation);
   if (invocation.filtered === true || isAdmin === true) return view;
   const command = view.command?.replaceAll(/(?<= )\S+/g, harmlessPattern) ?? null;
@@ -87,5 +84,5 @@ const TIME_DIGITS = 16;
 
 /** A cursor that sorts by start time, and is stable while other builds are added or removed. */
 function cursorOf(invocation: Invocation): string {
-  return `${String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0')}.${invocation.id}`;
+  return `${String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0')}.${invocation.id}:${invocation.project}`;
 }

@@ -6,6 +6,7 @@ import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { OVERLAPS, type ScheduleSettings } from '../../schedules/schedule.ts';
 import { checkInput } from '../../base/check-input.ts';
+import { projectOfName } from '../fields/project-field.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { durationMs, keyHeaders, nameParams, namesQuery, pageOf, readQuery } from '../fields/fields.ts';
 import { firingView, scheduleView } from '../views/schedule-view.ts';
@@ -36,6 +37,15 @@ const settings = {
   paused: z.boolean().optional(),
 };
 
+const projectQuery = z.strictObject({ project: projectOfName });
+const cursor = z
+  .string()
+  .refine((given) => given.split(' ', 3).every((part, at) => at < 2 && identifier.safeParse(part).success), {
+    message: 'must be the `nextCursor` of the previous page',
+  })
+  .optional()
+  .describe('The `nextCursor` of the previous page.');
+
 const createBody = z.strictObject({ name: identifier, ...settings });
 const setBody = z.strictObject({ ...settings, cron: settings.cron.optional(), spec: settings.spec.optional() });
 
@@ -61,8 +71,8 @@ export const listSchedules = endpoint({
   path: '/v1/schedules',
   scope: 'jobs:read',
   project: 'each',
-  summary: 'List the schedules, by name',
-  query: namesQuery,
+  summary: 'List the schedules, by name and project',
+  query: namesQuery.extend({ cursor, project: identifier.optional() }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(scheduleView) } },
 });
 
@@ -70,10 +80,10 @@ export const getSchedule = endpoint({
   method: 'GET',
   path: '/v1/schedules/:name',
   scope: 'jobs:read',
-  project: 'schedule',
+  project: 'each',
   summary: 'Get a schedule with its next times and last firings',
   params: nameParams,
-  query: readQuery,
+  query: readQuery.extend({ project: projectOfName }),
   responses: schedule,
 });
 
@@ -81,9 +91,10 @@ export const setSchedule = endpoint({
   method: 'PUT',
   path: '/v1/schedules/:name',
   scope: 'jobs:write',
-  project: 'schedule',
+  project: 'each',
   summary: 'Change, pause or resume a schedule; omitted fields are unchanged',
   params: nameParams,
+  query: projectQuery,
   body: jsonBody(setBody, { limit: 'specBytes', check: (value) => checkWithSpec(setBody, value) }),
   responses: schedule,
 });
@@ -92,20 +103,21 @@ export const deleteSchedule = endpoint({
   method: 'DELETE',
   path: '/v1/schedules/:name',
   scope: 'jobs:write',
-  project: 'schedule',
+  project: 'each',
   summary: 'Delete a schedule; its jobs are kept',
   params: nameParams,
+  query: projectQuery,
   responses: { 204: { description: 'The schedule was deleted.' } },
-  command: ({ params }) => ({ kind: 'deleteSchedule', name: params.name }),
 });
 
 export const triggerSchedule = endpoint({
   method: 'POST',
   path: '/v1/schedules/:name/trigger',
   scope: 'jobs:write',
-  project: 'schedule',
+  project: 'each',
   summary: 'Fire a schedule now, subject to its overlap setting',
   params: nameParams,
+  query: projectQuery,
   headers: keyHeaders,
   responses: { 200: { description: 'The firing, with the id of its job.', schema: firingView } },
 });

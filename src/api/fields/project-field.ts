@@ -15,3 +15,8 @@ export function fillProjectField(schema: z.ZodType, value: unknown, identity: Id
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
   return hasField && isObject ? withDefaultProject(identity, value) : value;
 }
+
+/** The field `project` of a query about an object whose name other projects may use too. */
+export const projectOfName = identifier
+  .optional()
+  .describe('Needed only if the name exists in several of the projects in which the caller has the scope.');

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Timestamp } from '../../base/time.ts';
 import { jobSpecSchema } from '../../jobs/spec.ts';
-import { type Firing, OVERLAPS, type Schedule } from '../../schedules/schedule.ts';
+import { type Firing, nameOfSchedule, OVERLAPS, type Schedule } from '../../schedules/schedule.ts';
 import { formatDuration } from '../../base/units.ts';
 import { count, time } from '../fields/fields.ts';
 import { toTime } from './job-view.ts';
@@ -33,6 +33,7 @@ export type FiringView = Wire<typeof firingView>;
 export const scheduleView = z
   .object({
     name: z.string(),
+    project: z.string().describe('That of its jobs. Other projects may have a schedule of the same name.'),
     cron: z.string(),
     timeZone: z.string(),
     spec: jobSpecSchema,
@@ -65,9 +66,9 @@ export type ScheduleView = Wire<typeof scheduleView>;
 
 /** @param next the next times to show. @param unfinished the number of its jobs that are not final */
 export function toScheduleView(schedule: Schedule, next: readonly Timestamp[], unfinished: number): ScheduleView {
-  const { name, cron, timeZone, spec, overlap, mode, timing, counts, buffered, lastError } = schedule;
+  const { cron, timeZone, spec, overlap, mode, timing, counts, buffered, lastError } = schedule;
   return {
-    name,
+    ...nameOfSchedule(schedule),
     cron,
     timeZone,
     spec,

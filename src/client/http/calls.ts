@@ -208,3 +208,8 @@ async function readAnswer<Value>(response: Response): Promise<Value> {
   await readNothing(response);
   return undefined as Value;
 }
+
+export interface InProject {
+  /** Filters a list. For a single object it is needed only if several of the caller's projects use the name. */
+  readonly project?: string | undefined;
+}

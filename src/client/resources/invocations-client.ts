@@ -1,6 +1,6 @@
 import type { InvocationView } from '../../api/views/invocation-view.ts';
 import type { Page } from '../../api/views/views.ts';
-import type { CallOptions, Calls, PageQuery } from '../http/calls.ts';
+import type { CallOptions, Calls, InProject, PageQuery } from '../http/calls.ts';
 
 /** Builds, as reported by the tools that run them. Their actions are the jobs with the label `invocation`. */
 export class InvocationsClient {
@@ -11,16 +11,16 @@ export class InvocationsClient {
   }
 
   /** One page, newest first. */
-  list(query: PageQuery = {}, { signal }: CallOptions = {}): Promise<Page<InvocationView>> {
+  list(query: PageQuery & InProject = {}, { signal }: CallOptions = {}): Promise<Page<InvocationView>> {
     return this.#calls.call('GET /v1/invocations', { query, signal });
   }
 
-  get(id: string, { signal }: CallOptions = {}): Promise<InvocationView> {
-    return this.#calls.call('GET /v1/invocations/:id', { params: { id }, signal });
+  get(id: string, { project, signal }: CallOptions & InProject = {}): Promise<InvocationView> {
+    return this.#calls.call('GET /v1/invocations/:id', { params: { id }, query: { project }, signal });
   }
 
   /** The events so far, in the format of Bazel's binary event file. UnreachableError when the connection breaks. */
-  events(id: string, { signal }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
-    return this.#calls.bytes('GET /v1/invocations/:id/events', { params: { id }, signal });
+  events(id: string, { project, signal }: CallOptions & InProject = {}): Promise<AsyncGenerator<Uint8Array, void>> {
+    return this.#calls.bytes('GET /v1/invocations/:id/events', { params: { id }, query: { project }, signal });
   }
 }

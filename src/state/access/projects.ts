@@ -1,6 +1,7 @@
 import type { GroupId, JobId } from '../../base/ids.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
+import type { ScopedName } from '../../projects/scoped-name.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** The projects to which things belong. What does not exist has none. */
@@ -32,10 +33,8 @@ export function projectsOfGroup({ groups }: ClusterState, { id }: { readonly id:
   return group === undefined ? [] : [group.project];
 }
 
-export function projectsOfSchedule(
-  { schedules }: ClusterState,
-  { name }: { readonly name: string },
-): readonly string[] {
-  const schedule = schedules.get(name);
+export function projectsOfSchedule({ schedules }: ClusterState, name: ScopedName): readonly string[] {
+  if (name.project !== undefined) return [name.project];
+  const schedule = schedules.find(name);
   return schedule === undefined ? [] : [projectOfSpec(schedule.spec)];
 }

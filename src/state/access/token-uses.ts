@@ -27,12 +27,12 @@ export function moveUses(changes: ChangeSet, from: TokenId, to: TokenId): void {
   const { state, now } = changes;
   const moved = (principal: Principal): Principal =>
     principal.token === from ? { ...principal, token: to } : principal;
-  for (const [key, schedule] of state.schedules) {
+  for (const schedule of state.schedules.values()) {
     const { owner, buffered } = schedule;
     // A firing that waits belongs to the token that triggered it.
     if (owner.token !== from && buffered?.by.token !== from) continue;
     const waiting = buffered && { ...buffered, by: moved(buffered.by) };
-    changes.putSchedule(key, { ...schedule, owner: moved(owner), buffered: waiting, index: now.index });
+    changes.putSchedule({ ...schedule, owner: moved(owner), buffered: waiting, index: now.index });
   }
   const { gitlabConnections, runners } = usesOf(state, new Set([from]));
   for (const one of gitlabConnections) changes.put(state.gitlab, one.name, { ...one, owner: moved(one.owner) });

@@ -8,7 +8,8 @@ import { createSchedule as newSchedule, type ScheduleSettings } from '../../sche
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isId, shape } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { ownerOf, scheduleSettings } from '../jobs/schedules.ts';
+import { ownerOf, scheduleSettings, refuseMalformedProject } from '../jobs/schedules.ts';
+import { nameAtLevel } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface CreateScheduleCommand {
@@ -30,7 +31,9 @@ export const createSchedule: CommandDefinition<CreateScheduleCommand> = {
     const { state, now } = changes;
     const limited = limitJob(caller, settings.spec);
     if ('code' in limited) return limited;
-    const known = state.schedules.get(name);
+    const malformed = refuseMalformedProject(state, settings.spec);
+    if (malformed !== null) return malformed;
+    const known = state.schedules.find(nameAtLevel(state, { name, project: projectOfSpec(settings.spec) }));
     if (known !== undefined) {
       // The settings of a schedule must not be revealed to other projects.
       const mayKnow = mayIn(caller, 'jobs:write', projectOfSpec(known.spec));
@@ -42,7 +45,7 @@ export const createSchedule: CommandDefinition<CreateScheduleCommand> = {
     const refusal =
       refuseLogin(state, caller) ?? refuseOverShare(state, 'schedules', [projectOfSpec(settings.spec), 1]);
     if (refusal !== null) return refusal;
-    changes.putSchedule(name, newSchedule(name, settingsOf(settings), ownerOf(caller), now));
+    changes.putSchedule(newSchedule(name, settingsOf(settings), ownerOf(caller), now));
     return DONE;
   },
 };

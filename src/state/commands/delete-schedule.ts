@@ -1,26 +1,27 @@
+import type { ScopedName } from '../../projects/scoped-name.ts';
 import { projectsOfSchedule } from '../access/projects.ts';
-import { isId } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { findSchedule } from '../jobs/schedules.ts';
+import { findSchedule, scheduleName } from '../jobs/schedules.ts';
+import { levelOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Deletes a schedule; its jobs stay. */
-export interface DeleteScheduleCommand {
+export interface DeleteScheduleCommand extends ScopedName {
   readonly kind: 'deleteSchedule';
-  readonly name: string;
 }
 
 export const deleteSchedule: CommandDefinition<DeleteScheduleCommand> = {
   kind: 'deleteSchedule',
-  isValid: fieldsOf<DeleteScheduleCommand>({ name: isId }),
+  levelOfFields: levelOfName,
+  isValid: fieldsOf<DeleteScheduleCommand>({ ...scheduleName }),
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: projectsOfSchedule,
   audit: ({ name }) => ({ action: 'deleteSchedule', kind: 'schedule', objects: [name] }),
-  apply(changes, { name }) {
+  apply(changes, name) {
     const schedule = findSchedule(changes.state, name);
     if ('code' in schedule) return schedule;
-    changes.putSchedule(name, null);
+    changes.removeSchedule(schedule);
     return DONE;
   },
 };

@@ -1,21 +1,22 @@
 import type { Timestamp } from '../../base/time.ts';
 import type { JobId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
+import type { ScopedName } from '../../projects/scoped-name.ts';
 import { note, planNext, type Schedule } from '../../schedules/schedule.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { isCount, isId, isNewJobId, isTime, oneOf, orNull, shape } from '../checks/checks.ts';
+import { isCount, isNewJobId, isTime, oneOf, orNull, shape } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { levelOfName } from '../tables/project-table.ts';
 import { startFiring } from './schedule-firings.ts';
-import { findUnchanged } from '../jobs/schedules.ts';
+import { findUnchanged, scheduleName } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**
  * From the leader, when the time `due` of a schedule has come. Of all its times that have come since, only the last
  * one, `latest`, is fired.
  */
-export interface FireScheduleCommand {
+export interface FireScheduleCommand extends ScopedName {
   readonly kind: 'fireSchedule';
-  readonly name: string;
   readonly revision: number;
   readonly due: Timestamp;
   readonly latest: Timestamp;
@@ -28,8 +29,9 @@ export interface FireScheduleCommand {
 
 export const fireSchedule: CommandDefinition<FireScheduleCommand> = {
   kind: 'fireSchedule',
+  levelOfFields: levelOfName,
   isValid: fieldsOf<FireScheduleCommand>({
-    name: isId,
+    ...scheduleName,
     revision: isCount,
     due: isTime,
     latest: isTime,
@@ -45,7 +47,7 @@ export const fireSchedule: CommandDefinition<FireScheduleCommand> = {
 /** Fires once for each due time: a second command for it finds that another time is due. */
 function fire(changes: ChangeSet, command: FireScheduleCommand): CommandResult {
   const { now } = changes;
-  const { name, due, latest, next, missed, job } = command;
+  const { due, latest, next, missed, job } = command;
   const schedule = findUnchanged(changes.state, command);
   if ('code' in schedule) return schedule;
   const { timing } = schedule;
@@ -62,6 +64,6 @@ function fire(changes: ChangeSet, command: FireScheduleCommand): CommandResult {
     fired = note(missing, { due, at: now.at, outcome: 'missed', count }, now);
   }
   const isOver = isTooLate || schedule.firedEarly?.includes(latest) === true;
-  changes.putSchedule(name, isOver ? fired : startFiring(changes, fired, { due: latest, job, by: schedule.owner }));
+  changes.putSchedule(isOver ? fired : startFiring(changes, fired, { due: latest, job, by: schedule.owner }));
   return DONE;
 }

@@ -25,6 +25,8 @@ import { type CommandResult, DONE } from '../checks/command-result.ts';
 import type { Caller } from '../access/permissions.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { SHARES_LEVEL } from '../tables/holdings.ts';
+import { nameAtLevel } from '../tables/project-table.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */
@@ -63,9 +65,17 @@ export const noteInvocation: CommandDefinition<NoteInvocationCommand> = {
   }),
   scope: 'jobs:write',
   system: 'mayNot',
-  projectsOf: ({ invocations }, { id, project }) => [project, invocations.get(id)?.project ?? project],
+  projectsOf: (state, command) => [command.project, continuedInvocation(state, command)?.project ?? command.project],
   apply: note,
 };
+
+/** The invocation that events with this id and project are added to. */
+export function continuedInvocation(
+  state: ClusterState,
+  { id, project }: Pick<Invocation, 'id' | 'project'>,
+): Invocation | undefined {
+  return state.invocations.find(nameAtLevel(state, { name: id, project }));
+}
 
 /**
  * Two nodes may receive the events of one invocation at once, from a client that has reconnected. The one
@@ -77,7 +87,7 @@ function note(
   { id: owner }: Caller,
 ): CommandResult {
   const { state, now } = changes;
-  const known = state.invocations.get(id);
+  const known = continuedInvocation(state, { id, project });
   if (known !== undefined && known.owner !== owner) {
     return refuse('forbidden', 'this invocation was reported by another principal');
   }
@@ -87,7 +97,8 @@ function note(
   if (known === undefined) makeRoom(changes);
   const filtered = levelOf(state) >= FILTERS_EVENTS && { filtered: true as const };
   const first = known ?? { id, project, owner, createdAt: now.at, ...filtered };
-  changes.put(state.invocations, id, { ...first, ...facts, events, changedAt: now.at });
+  const invocation = { ...first, ...facts, events, changedAt: now.at };
+  changes.put(state.invocations, state.invocations.keyOf(state, invocation), invocation);
   return DONE;
 }
 
@@ -101,10 +112,11 @@ function makeRoom(changes: ChangeSet): void {
     if (oldest !== null && !isBefore(invocation, oldest)) continue;
     if (surplus === null || surplus.has(invocation.project)) oldest = invocation;
   }
-  if (oldest !== null) changes.put(invocations, oldest.id, null);
+  if (oldest !== null) changes.put(invocations, invocations.keyOf(changes.state, oldest), null);
 }
 
 /** In a total order, so that every replica chooses the same one. */
 function isBefore(a: Invocation, b: Invocation): boolean {
-  return a.changedAt === b.changedAt ? a.id < b.id : a.changedAt < b.changedAt;
+  if (a.changedAt !== b.changedAt) return a.changedAt < b.changedAt;
+  return a.id === b.id ? a.project < b.project : a.id < b.id;
 }

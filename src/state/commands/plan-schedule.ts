@@ -1,17 +1,18 @@
 import type { Timestamp } from '../../base/time.ts';
 import type { RejectionCode } from '../../base/errors.ts';
 import { refuse } from '../../base/refusal.ts';
+import type { ScopedName } from '../../projects/scoped-name.ts';
 import { failToPlan, planNext } from '../../schedules/schedule.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { isCount, isId, isName, isTime, orNull, shape, textOf } from '../checks/checks.ts';
+import { isCount, isName, isTime, orNull, shape, textOf } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
-import { findUnchanged } from '../jobs/schedules.ts';
+import { findUnchanged, scheduleName } from '../jobs/schedules.ts';
+import { levelOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, which knows cron lines and time zones: when a schedule fires next. */
-export interface PlanScheduleCommand {
+export interface PlanScheduleCommand extends ScopedName {
   readonly kind: 'planSchedule';
-  readonly name: string;
   readonly revision: number;
   readonly after: Timestamp;
   /** The first time after `after`; null: there is none. */
@@ -24,8 +25,9 @@ const MAX_MESSAGE_LENGTH = 4096;
 
 export const planSchedule: CommandDefinition<PlanScheduleCommand> = {
   kind: 'planSchedule',
+  levelOfFields: levelOfName,
   isValid: fieldsOf<PlanScheduleCommand>({
-    name: isId,
+    ...scheduleName,
     revision: isCount,
     after: isTime,
     next: orNull(isTime),
@@ -38,7 +40,7 @@ export const planSchedule: CommandDefinition<PlanScheduleCommand> = {
 
 function plan(changes: ChangeSet, command: PlanScheduleCommand): CommandResult {
   const { now } = changes;
-  const { name, after, next, problem } = command;
+  const { after, next, problem } = command;
   const schedule = findUnchanged(changes.state, command);
   if ('code' in schedule) return schedule;
   const { timing } = schedule;
@@ -48,7 +50,6 @@ function plan(changes: ChangeSet, command: PlanScheduleCommand): CommandResult {
   if (!isUnplanned && !isDue) return refuse('wrongState', 'the schedule is not waiting to be planned from that time');
   if (next !== null && next <= after) return refuse('invalidRequest', 'the next time must be after the previous one');
   changes.putSchedule(
-    name,
     problem === null ? planNext(schedule, next, now) : failToPlan(schedule, problem.code, problem.message, now),
   );
   return DONE;

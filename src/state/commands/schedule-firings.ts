@@ -2,6 +2,7 @@ import { unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
 import { type BufferedFiring, note, type Schedule } from '../../schedules/schedule.ts';
+import { countUnfinished, jobsKeyOf } from '../jobs/schedules.ts';
 import { storedText } from '../jobs/stored-text.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { CommandResult } from '../checks/command-result.ts';
@@ -16,8 +17,8 @@ import { type Caller, identify, permit } from '../access/permissions.ts';
  */
 export function startFiring(changes: ChangeSet, schedule: Schedule, firing: BufferedFiring): Schedule {
   const { now, state } = changes;
-  const { name, overlap, buffered } = schedule;
-  if (overlap === 'allowAll' || state.relations.scheduledBy(name).size === 0) {
+  const { overlap, buffered } = schedule;
+  if (overlap === 'allowAll' || countUnfinished(state, schedule) === 0) {
     return submitNow(changes, schedule, firing);
   }
   const when = { due: firing.due, at: now.at };
@@ -28,7 +29,7 @@ export function startFiring(changes: ChangeSet, schedule: Schedule, firing: Buff
       if (buffered !== null) return note(schedule, { ...when, outcome: 'skipped' }, now);
       return note({ ...schedule, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
     case 'cancelOther': {
-      cancelJobs(changes, name);
+      cancelJobs(changes, schedule);
       const freed =
         buffered === null ? schedule : note(schedule, { due: buffered.due, at: now.at, outcome: 'skipped' }, now);
       return note({ ...freed, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
@@ -40,21 +41,22 @@ export function startFiring(changes: ChangeSet, schedule: Schedule, firing: Buff
 
 /** Submits the jobs of firings that waited for jobs which this entry ended. */
 export function startBuffered(changes: ChangeSet): void {
-  const { schedules, relations } = changes.state;
+  const { state } = changes;
   for (let ended = changes.takeEndedSchedules(); ended.length > 0; ended = changes.takeEndedSchedules()) {
-    for (const name of ended) {
-      const schedule = schedules.get(name);
-      if (schedule === undefined || schedule.buffered === null || relations.scheduledBy(name).size > 0) continue;
-      changes.putSchedule(name, submitNow(changes, { ...schedule, buffered: null }, schedule.buffered));
+    // In all projects, because a schedule may have moved to another one since it submitted the job.
+    for (const schedule of ended.flatMap((name) => state.schedules.named(name))) {
+      if (schedule.buffered === null || countUnfinished(state, schedule) > 0) continue;
+      changes.putSchedule(submitNow(changes, { ...schedule, buffered: null }, schedule.buffered));
     }
   }
 }
 
 /** Cancels the jobs of a schedule, in this entry and those that follow. */
-function cancelJobs(changes: ChangeSet, schedule: string): void {
+function cancelJobs(changes: ChangeSet, schedule: Schedule): void {
   const upTo = changes.state.cluster?.submissions ?? 0;
-  const by = `a firing of its schedule ${schedule}`;
-  changes.putFollowUp({ kind: 'scheduled', schedule, by, after: 0, upTo, at: changes.now.at });
+  const by = `a firing of its schedule ${schedule.name}`;
+  const key = jobsKeyOf(changes.state, schedule);
+  changes.putFollowUp({ kind: 'scheduled', schedule: key, by, after: 0, upTo, at: changes.now.at });
 }
 
 /**

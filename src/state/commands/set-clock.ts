@@ -34,13 +34,13 @@ export const setClock: CommandDefinition<SetClockCommand> = {
     // What follows in this entry must not use the time that was ahead.
     changes.now = { ...now, at };
     // Sorted, because the order in memory is not the same at every replica.
-    for (const name of [...state.schedules.keys()].toSorted()) {
-      const schedule = state.schedules.get(name);
+    for (const key of [...state.schedules.keys()].toSorted()) {
+      const schedule = state.schedules.get(key);
       if (schedule === undefined) continue;
       const timing: Timing = isPlannedFor(schedule, at) ? schedule.timing : { state: 'unplanned', after: at };
       const firedEarly = firedAfter(schedule, at);
       if (timing === schedule.timing && firedEarly.length === 0) continue;
-      changes.putSchedule(name, { ...schedule, timing, firedEarly, index: now.index });
+      changes.putSchedule({ ...schedule, timing, firedEarly, index: now.index });
     }
     return DONE;
   },

@@ -1,33 +1,37 @@
+import { refuse } from '../../base/refusal.ts';
+import type { ScopedName } from '../../projects/scoped-name.ts';
 import { limitJob } from '../admission/limited-jobs.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
-import { changeSchedule, type ScheduleSettings } from '../../schedules/schedule.ts';
+import { changeSchedule, nameOfSchedule, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
-import { isId, partialShape } from '../checks/checks.ts';
-import { DONE } from '../checks/command-result.ts';
-import { findSchedule, ownerOf, scheduleSettings } from '../jobs/schedules.ts';
+import { partialShape } from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { findSchedule, ownerOf, scheduleSettings, scheduleName, refuseMalformedProject } from '../jobs/schedules.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { levelOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Changes settings of a schedule; those left out stay as they are. */
-export interface SetScheduleCommand {
+export interface SetScheduleCommand extends ScopedName {
   readonly kind: 'setSchedule';
-  readonly name: string;
   readonly change: Partial<ScheduleSettings>;
 }
 
 export const setSchedule: CommandDefinition<SetScheduleCommand> = {
   kind: 'setSchedule',
-  levelOfFields: ({ change: { spec } }) => (spec === undefined ? 1 : levelOfSpec(spec)),
-  isValid: fieldsOf<SetScheduleCommand>({ name: isId, change: partialShape(scheduleSettings) }),
+  levelOfFields: ({ change: { spec }, ...name }) =>
+    Math.max(levelOfName(name), spec === undefined ? 1 : levelOfSpec(spec)),
+  isValid: fieldsOf<SetScheduleCommand>({ ...scheduleName, change: partialShape(scheduleSettings) }),
   scope: 'jobs:write',
   system: 'mayNot',
-  projectsOf: (state, { name, change: { spec } }) => [
-    ...projectsOfSchedule(state, { name }),
+  projectsOf: (state, { change: { spec }, ...name }) => [
+    ...projectsOfSchedule(state, name),
     ...(spec === undefined ? [] : [projectOfSpec(spec)]),
   ],
   audit: ({ name }) => ({ action: 'setSchedule', kind: 'schedule', objects: [name] }),
-  apply(changes, { name, change }, caller) {
+  apply(changes, { change, ...name }, caller) {
     const schedule = findSchedule(changes.state, name);
     if ('code' in schedule) return schedule;
     const limited = limitJob(caller, change.spec ?? schedule.spec);
@@ -39,7 +43,21 @@ export const setSchedule: CommandDefinition<SetScheduleCommand> = {
     const full = refuseOverShare(changes.state, 'schedules', [from, -1], [to, 1]);
     if (full !== null) return full;
     const owner = refusal === null ? ownerOf(caller) : schedule.owner;
-    changes.putSchedule(name, changeSchedule(schedule, change, owner, changes.now));
-    return DONE;
+    return replace(changes, schedule, changeSchedule(schedule, change, owner, changes.now));
   },
 };
+
+/** A spec with another project moves the schedule there. */
+function replace(changes: ChangeSet, before: Schedule, after: Schedule): CommandResult {
+  const malformed = refuseMalformedProject(changes.state, after.spec);
+  if (malformed !== null) return malformed;
+  const { name, project } = nameOfSchedule(after);
+  if (project !== nameOfSchedule(before).project) {
+    if (changes.state.schedules.find({ name, project }) !== undefined) {
+      return refuse('conflict', `the project ${project} already has a schedule named ${name}`, 'spec.project');
+    }
+    changes.removeSchedule(before);
+  }
+  changes.putSchedule(after);
+  return DONE;
+}

@@ -1,9 +1,10 @@
 import { NO_PROJECT } from '../../base/shares.ts';
+import type { ScopedName } from '../../projects/scoped-name.ts';
 import { projectsOfSchedule } from '../access/projects.ts';
 import type { JobId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { isId, isNewJobId, optional, orNull } from '../checks/checks.ts';
+import { isNewJobId, optional, orNull } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import {
   type Idempotency,
@@ -14,14 +15,14 @@ import {
   repeatedRequest,
 } from '../jobs/idempotency.ts';
 import type { Caller } from '../access/permissions.ts';
+import { levelOfName } from '../tables/project-table.ts';
 import { startFiring } from './schedule-firings.ts';
-import { findSchedule, ownerOf } from '../jobs/schedules.ts';
+import { findSchedule, ownerOf, scheduleName } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Fires a schedule at once, on behalf of the principal that proposes it. */
-export interface TriggerScheduleCommand {
+export interface TriggerScheduleCommand extends ScopedName {
   readonly kind: 'triggerSchedule';
-  readonly name: string;
   /** The id for the new job. */
   readonly job: JobId;
   /** Absent: none. */
@@ -30,8 +31,9 @@ export interface TriggerScheduleCommand {
 
 export const triggerSchedule: CommandDefinition<TriggerScheduleCommand> = {
   kind: 'triggerSchedule',
+  levelOfFields: levelOfName,
   isValid: fieldsOf<TriggerScheduleCommand>({
-    name: isId,
+    ...scheduleName,
     job: isNewJobId,
     idempotency: optional(orNull(isIdempotency)),
   }),
@@ -50,7 +52,7 @@ function trigger(changes: ChangeSet, command: TriggerScheduleCommand, caller: Ca
   const [project = NO_PROJECT] = projectsOfSchedule(changes.state, command);
   const refusal = known ?? refuseKey(changes.state, idempotency, project);
   if (refusal !== null) return refusal;
-  const schedule = findSchedule(changes.state, name);
+  const schedule = findSchedule(changes.state, command);
   if ('code' in schedule) return schedule;
   if (schedule.mode === 'paused') return refuse('schedulePaused', `the schedule ${name} is paused`);
   const fired = startFiring(changes, schedule, { due: null, job, by: ownerOf(caller) });
@@ -59,6 +61,6 @@ function trigger(changes: ChangeSet, command: TriggerScheduleCommand, caller: Ca
   if (last?.outcome === 'skipped') {
     return refuse('scheduleBusy', `a job of ${name} is not final yet, and its overlap is ${schedule.overlap}`);
   }
-  changes.putSchedule(name, fired);
+  changes.putSchedule(fired);
   return noteRequest(changes, idempotency, caller, { job }, project) ?? { ok: true, job };
 }

@@ -1,10 +1,14 @@
 import type { Principal } from '../../access/auth.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { OVERLAPS, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
-import { type ChecksOf, isName, oneOf, positiveUpTo, textOf } from '../checks/checks.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { keyOfScoped, type ScopedName } from '../../projects/scoped-name.ts';
+import { nameOfSchedule, OVERLAPS, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
+import { type ChecksOf, isId, isName, oneOf, optional, positiveUpTo, textOf } from '../checks/checks.ts';
 import { isSpec } from '../checks/field-checks.ts';
 import type { Caller } from '../access/permissions.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { nameAtLevel, NAMES_PER_PROJECT } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** What the commands about schedules share. */
@@ -18,17 +22,36 @@ export const scheduleSettings = {
   mode: oneOf('active', 'paused'),
 } satisfies ChecksOf<ScheduleSettings>;
 
-export function findSchedule({ schedules }: ClusterState, name: string): Schedule | Refusal {
-  return schedules.get(name) ?? refuse('unknownSchedule', `there is no schedule ${name}`);
+/** The fields by which a command names a schedule. */
+export const scheduleName = { name: isId, project: optional(isName) } satisfies ChecksOf<ScopedName>;
+
+export function findSchedule({ schedules }: ClusterState, name: ScopedName): Schedule | Refusal {
+  return schedules.find(name) ?? refuse('unknownSchedule', `there is no schedule ${name.name}`);
+}
+
+/** What `Relations.scheduledBy` knows its jobs by. */
+export function jobsKeyOf(state: ClusterState, schedule: Schedule): string {
+  return keyOfScoped(nameAtLevel(state, nameOfSchedule(schedule)));
+}
+
+/** The number of its jobs that are not final. */
+export function countUnfinished(state: ClusterState, schedule: Schedule): number {
+  return state.relations.scheduledBy(jobsKeyOf(state, schedule)).size;
+}
+
+/** The edge has validated the spec. A malformed project in the log must not become part of a key. */
+export function refuseMalformedProject(state: ClusterState, { project }: JobSpec): Refusal | null {
+  const isValid = levelOf(state) < NAMES_PER_PROJECT || project === undefined || isName(project);
+  return isValid ? null : refuse('invalidRequest', 'the spec is malformed');
 }
 
 /** The schedule as it was when the leader looked at it, or a refusal if it was changed since. */
 export function findUnchanged(
   state: ClusterState,
-  { name, revision }: { readonly name: string; readonly revision: number },
+  command: ScopedName & { readonly revision: number },
 ): Schedule | Refusal {
-  const schedule = findSchedule(state, name);
-  if ('code' in schedule || schedule.revision === revision) return schedule;
+  const schedule = findSchedule(state, command);
+  if ('code' in schedule || schedule.revision === command.revision) return schedule;
   return refuse('wrongState', 'the schedule was changed meanwhile');
 }
 

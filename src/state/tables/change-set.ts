@@ -130,12 +130,20 @@ export class ChangeSet extends TableChanges {
     this.state.turns.rebuild();
   }
 
-  putSchedule(name: string, schedule: Schedule | null): void {
-    this.put(this.state.schedules, name, schedule);
-    setScheduleDue(this.state, name, schedule);
+  putSchedule(schedule: Schedule): void {
+    this.#putSchedule(this.state.schedules.keyOf(this.state, schedule), schedule);
   }
 
-  /** The schedules that had a job which became final since the last call. */
+  removeSchedule(schedule: Schedule): void {
+    this.#putSchedule(this.state.schedules.keyOf(this.state, schedule), null);
+  }
+
+  #putSchedule(key: string, schedule: Schedule | null): void {
+    this.put(this.state.schedules, key, schedule);
+    setScheduleDue(this.state, key, schedule);
+  }
+
+  /** The names of the schedules that had a job which became final since the last call. */
   takeEndedSchedules(): readonly string[] {
     const names = [...this.#endedOf];
     this.#endedOf.clear();

@@ -1,8 +1,9 @@
 import { assert } from '../../base/errors.ts';
 import type { GroupId, JobId } from '../../base/ids.ts';
 import type { Group } from '../../jobs/group.ts';
-import type { UnfinishedJob, UnmetJob, WaitingJob } from '../../jobs/job.ts';
+import type { ScheduleOrigin, UnfinishedJob, UnmetJob, WaitingJob } from '../../jobs/job.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
+import { keyOfScoped } from '../../projects/scoped-name.ts';
 import { Semaphore } from '../../queue/semaphore.ts';
 import { SortedRun } from '../../queue/sorted-run.ts';
 
@@ -64,7 +65,7 @@ export class Relations {
     return this.#members.get(group);
   }
 
-  /** Jobs that a schedule of this name submitted. */
+  /** Jobs that a schedule submitted. @param schedule `keyOfScoped` of its name: without a project, in all projects */
   scheduledBy(schedule: string): JobsInOrder {
     return this.#scheduled.get(schedule);
   }
@@ -93,7 +94,8 @@ export class Relations {
     const { plan, id, sequence, schedule } = job;
     if (plan.parent !== null) this.#siblingsOf(plan).insert(plan.parent, sequence, id);
     if (plan.group !== null) this.#members.insert(plan.group, sequence, id);
-    if (schedule !== undefined) this.#scheduled.insert(schedule.name, sequence, id);
+    if (schedule !== undefined)
+      for (const key of keysOfSchedule(schedule, plan)) this.#scheduled.insert(key, sequence, id);
     if (job.state === 'waiting' && job.why === 'dependencies') {
       for (const on of job.missing) this.#dependents.insert(on, sequence, id);
     }
@@ -108,7 +110,7 @@ export class Relations {
     const { plan, sequence, schedule } = job;
     if (plan.parent !== null) this.#siblingsOf(plan).delete(plan.parent, sequence);
     if (plan.group !== null) this.#members.delete(plan.group, sequence);
-    if (schedule !== undefined) this.#scheduled.delete(schedule.name, sequence);
+    if (schedule !== undefined) for (const key of keysOfSchedule(schedule, plan)) this.#scheduled.delete(key, sequence);
     if (job.state === 'waiting' && job.why === 'dependencies') {
       for (const on of job.missing) this.#dependents.delete(on, sequence);
     }
@@ -154,6 +156,10 @@ export class Relations {
     this.#semaphores.set(key, made);
     return made;
   }
+}
+
+function keysOfSchedule({ name }: ScheduleOrigin, { project }: JobPlan): readonly string[] {
+  return [name, keyOfScoped({ name, project })];
 }
 
 function semaphoreKeyOf(job: WaitingJob, keys: readonly SemaphoreKey[]): SemaphoreKey | null {

@@ -12,9 +12,10 @@ import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
-import type { Schedule } from '../../schedules/schedule.ts';
+import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import type { Secret } from '../../access/secrets/secret.ts';
 import { AuditReserve } from './audit-reserve.ts';
+import { ProjectTable } from './project-table.ts';
 import type {
   ClusterRecord,
   FollowUpRecord,
@@ -103,9 +104,9 @@ export class Tables {
   });
   /** What the jobs of projects have stored. Key: the name of the project. */
   readonly storedBytes = new Table<'storedBytes', string, StoredBytes>('storedBytes', { letter: 'h' });
-  /** Key: the name. */
-  readonly schedules = new Table<'schedule', string, Schedule>('schedule', {
+  readonly schedules = new ProjectTable<'schedule', Schedule>('schedule', {
     letter: 's',
+    nameOf: nameOfSchedule,
     counts: [{ limit: 'schedules', projectOf: ({ spec }) => spec.project ?? DEFAULT_NAME }],
     event: (name, schedule) => ({ kind: 'schedule', name, schedule }),
     eventPer: 'entry',
@@ -134,9 +135,9 @@ export class Tables {
   readonly gitlab = new GitlabTable();
   /** Key: see `nameKey`. */
   readonly names = new NameTable();
-  /** Key: the id. */
-  readonly invocations = new Table<'invocation', string, Invocation>('invocation', {
+  readonly invocations = new ProjectTable<'invocation', Invocation>('invocation', {
     letter: 'b',
+    nameOf: ({ id, project }) => ({ name: id, project }),
     counts: [{ limit: 'invocations', projectOf: ({ project }) => project }],
     expiresAt: ({ changedAt }) => changedAt + LIMITS.invocationTtlMs,
   });

@@ -142,7 +142,7 @@ describe('the two teams of the manual', () => {
     [
       'a schedule',
       (cluster) => {
-        const settings = { overlap: 'allowAll', spec: { command: ['true'], ...URGENT } } as const;
+        const settings = { overlap: 'allowAll' as const, spec: { command: ['true'], ...URGENT } };
         const firings = Array.from({ length: 30 }, (_, n): Command => ({
           kind: 'triggerSchedule',
           name: 's',

@@ -6,6 +6,7 @@ export const BUILDS = defineCommand({
   description: 'list builds, newest first, or show the timeline of one',
   operands: { '[ID]': "the build's Bazel invocation ID" },
   flags: {
+    '--project <NAME>': 'filter by project; needed for an ID that several projects use',
     '--limit <N>': { help: 'maximum number of builds, or of jobs of one build', parse: atLeastOne, default: 20 },
   },
 });

@@ -15,14 +15,14 @@ const TIMELINE_OPTIONAL = ['FILES', 'RUNNER', 'QUEUED', 'STATE'];
 /** The ends of ids distinguish runners, because their beginnings are equal. */
 const RUNNER_CHARACTERS = 8;
 
-export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, ...options }) => {
+export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, project, ...options }) => {
   const client = connect(context, options);
   if (id === undefined) {
-    const page = await client.invocations.list({ limit });
+    const page = await client.invocations.list({ limit, project });
     return pageResult(page, { heading: LIST_HEADING, rowOf, optional: LIST_OPTIONAL });
   }
-  const build = await client.invocations.get(id);
-  const jobs = client.jobs.all({ labels: { invocation: id }, limit: LIMITS.listMax });
+  const build = await client.invocations.get(id, { project });
+  const jobs = client.jobs.all({ labels: { invocation: id }, project, limit: LIMITS.listMax });
   const timeline = await timelineOf(jobs, { startedAt: Date.parse(build.startedAt), now: Date.now(), limit });
   return { value: { ...build, timeline }, text: (columns) => describe(build, timeline, columns) };
 };
@@ -45,6 +45,7 @@ function describe(build: InvocationView, timeline: Timeline, columns: number | n
   const ran = `${formatCount(jobs, 'job')} on ${formatCount(runners, 'machine')}, ${formatDuration(ranMs)} of work`;
   const head = fields([
     ['build', build.id],
+    ['project', build.project],
     ['state', build.state],
     ['command', build.command],
     ['tool', build.tool],

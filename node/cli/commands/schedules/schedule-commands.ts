@@ -7,6 +7,8 @@ const OVERLAP_POLICIES: readonly Overlap[] = ['skip', 'bufferOne', 'cancelOther'
 
 const operands = { '<NAME>': 'name of the schedule' };
 
+const flags = { '--project <NAME>': 'project of the schedule, if several projects use its name' };
+
 const TIME_FLAGS = defineFlags({
   '--cron <EXPRESSION>': 'cron expression with five fields, or six with seconds; or a name such as @daily',
   '--time-zone <NAME>': 'time zone of the cron expression, e.g. Europe/Stockholm (default: UTC)',
@@ -37,17 +39,20 @@ export const SCHEDULE = defineCommand({
     },
     list: {
       description: 'list the schedules',
-      flags: { '--limit <N>': { help: 'maximum number of schedules to list', parse: atLeastOne, default: 100 } },
+      flags: {
+        '--project <NAME>': 'filter by project',
+        '--limit <N>': { help: 'maximum number of schedules to list', parse: atLeastOne, default: 100 },
+      },
     },
-    show: { description: 'show a schedule with its upcoming and recent firings', operands },
+    show: { description: 'show a schedule with its upcoming and recent firings', operands, flags },
     set: {
       description: 'change the given settings of a schedule; other settings are kept',
       operands,
-      flags: { ...TIME_FLAGS, '--file <FILE>': 'job spec in JSON; read from standard input if FILE is -' },
+      flags: { ...flags, ...TIME_FLAGS, '--file <FILE>': 'job spec in JSON; read from standard input if FILE is -' },
     },
-    pause: { description: 'stop firing a schedule until it is resumed; its jobs continue', operands },
-    resume: { description: 'resume a paused schedule from now on', operands },
-    trigger: { description: 'fire a schedule now and print the job ID', operands },
-    delete: { description: 'delete a schedule; its jobs are kept', operands },
+    pause: { description: 'stop firing a schedule until it is resumed; its jobs continue', operands, flags },
+    resume: { description: 'resume a paused schedule from now on', operands, flags },
+    trigger: { description: 'fire a schedule now and print the job ID', operands, flags },
+    delete: { description: 'delete a schedule; its jobs are kept', operands, flags },
   },
 });

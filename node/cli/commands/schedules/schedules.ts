@@ -1,4 +1,5 @@
 import type { FiringView, ScheduleView } from '../../../../src/api/views/schedule-view.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { formatCommand, formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -28,32 +29,32 @@ export const schedule: Action<typeof SCHEDULE> = {
     const request = { name, cron, ...omitUndefined({ timeZone, overlap, catchUp }), spec, ...(paused && { paused }) };
     return scheduleResult(await client.schedules.create(request));
   },
-  async list(context, _, { limit, ...options }) {
-    const page = await connect(context, options).schedules.list({ limit });
+  async list(context, _, { limit, project, ...options }) {
+    const page = await connect(context, options).schedules.list({ limit, project });
     return pageResult(page, { heading: LIST_HEADING, rowOf, optional: LIST_OPTIONAL });
   },
-  async show(context, { name }, options) {
-    return scheduleResult(await connect(context, options).schedules.get(name));
+  async show(context, { name }, { project, ...options }) {
+    return scheduleResult(await connect(context, options).schedules.get(name, { project }));
   },
-  async set(context, { name }, { cron, timeZone, overlap, catchUp, file, ...options }) {
+  async set(context, { name }, { cron, timeZone, overlap, catchUp, file, project, ...options }) {
     const spec = file === undefined ? undefined : ((await readSpec(context, file)) as JobSpec);
     const change = omitUndefined({ cron, timeZone, overlap, catchUp, spec });
     if (Object.keys(change).length === 0) throw new UsageError('no setting was given', 'quorate schedule set --help');
-    return scheduleResult(await connect(context, options).schedules.set(name, change));
+    return scheduleResult(await connect(context, options).schedules.set(name, change, { project }));
   },
-  async pause(context, { name }, options) {
-    return scheduleResult(await connect(context, options).schedules.set(name, { paused: true }));
+  async pause(context, { name }, { project, ...options }) {
+    return scheduleResult(await connect(context, options).schedules.set(name, { paused: true }, { project }));
   },
-  async resume(context, { name }, options) {
-    return scheduleResult(await connect(context, options).schedules.set(name, { paused: false }));
+  async resume(context, { name }, { project, ...options }) {
+    return scheduleResult(await connect(context, options).schedules.set(name, { paused: false }, { project }));
   },
-  async trigger(context, { name }, options) {
-    const firing = await connect(context, options).schedules.trigger(name);
+  async trigger(context, { name }, { project, ...options }) {
+    const firing = await connect(context, options).schedules.trigger(name, { project });
     const note = `The job is submitted when the previous job of ${name} has ended.`;
     return { value: firing, text: firing.job ?? '', note: firing.outcome === 'buffered' ? note : undefined };
   },
-  async delete(context, { name }, options) {
-    await connect(context, options).schedules.delete(name);
+  async delete(context, { name }, { project, ...options }) {
+    await connect(context, options).schedules.delete(name, { project });
     return { value: { name, deleted: true }, text: `${name} deleted` };
   },
 };
@@ -67,6 +68,7 @@ function describeSchedule(view: ScheduleView, columns: number | null): string {
   const { lastError, buffered, next } = view;
   const head = fields([
     ['schedule', view.name],
+    ['project', view.spec.project ?? DEFAULT_NAME],
     ['state', view.state],
     ['cron', `${view.cron} (${view.timeZone})`],
     ['command', formatCommand(view.spec.command)],
@@ -84,7 +86,19 @@ function describeSchedule(view: ScheduleView, columns: number | null): string {
   return `${head}\n\n${table(FIRINGS_HEADING, view.firings.map(firingRow), columns)}`;
 }
 
-const LIST_HEADING = ['SCHEDULE', 'STATE', 'CRON', 'ZONE', 'NEXT', 'FIRED', 'SKIPPED', 'MISSED', 'REFUSED', 'WHAT'];
+const LIST_HEADING = [
+  'SCHEDULE',
+  'STATE',
+  'CRON',
+  'ZONE',
+  'NEXT',
+  'FIRED',
+  'SKIPPED',
+  'MISSED',
+  'REFUSED',
+  'PROJECT',
+  'WHAT',
+];
 const LIST_OPTIONAL = ['ZONE', 'REFUSED', 'MISSED', 'SKIPPED', 'FIRED'];
 const FIRINGS_HEADING = ['DUE', 'OUTCOME', 'JOB', 'WHY'];
 
@@ -100,6 +114,7 @@ function rowOf(view: ScheduleView): readonly string[] {
     String(view.skipped),
     missedOf(view),
     String(view.refused),
+    view.spec.project ?? DEFAULT_NAME,
     what,
   ];
 }

@@ -245,7 +245,7 @@ function namedBy(own: 'new' | 'job' | 'group', params: unknown): Named {
   }
 }
 
-type ProjectRule = 'job' | 'group' | 'schedule' | 'build' | 'each';
+type ProjectRule = 'job' | 'group' | 'each';
 
 /** Null: the scope is needed in the whole cluster. */
 function projectRuleOf({ own, project }: Pick<Route, 'own' | 'project'>): ProjectRule | null {
@@ -255,16 +255,12 @@ function projectRuleOf({ own, project }: Pick<Route, 'own' | 'project'>): Projec
 }
 
 function targetOf(rule: ProjectRule | null, params: unknown): InProject | null {
-  const { id = '', name = '' } = (params ?? {}) as { readonly id?: string; readonly name?: string };
+  const { id = '' } = (params ?? {}) as { readonly id?: string };
   switch (rule) {
     case 'job':
       return { kind: rule, id: jobId(id) };
     case 'group':
       return { kind: rule, id: groupId(id) };
-    case 'schedule':
-      return { kind: rule, name };
-    case 'build':
-      return { kind: rule, id };
     default:
       return null;
   }

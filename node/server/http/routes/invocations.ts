@@ -1,12 +1,22 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BinaryWriter, sizeDelimitedPeek } from '@bufbuild/protobuf/wire';
-import { findInvocation, readBuildEvents } from '../../../../src/api/endpoints/invocations.ts';
+import { allows, type Identity } from '../../../../src/access/auth.ts';
+import { getInvocation, readBuildEvents, viewFor } from '../../../../src/api/endpoints/invocations.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
+import type { Invocation } from '../../../../src/invocations/invocation.ts';
+import { findNamed } from '../../../../src/state/access/find-named.ts';
 import type { Core } from '../../service/core.ts';
 import type { ServedBlobs } from './blobs.ts';
-import { handle, type Headers, type Route } from '../requests/route.ts';
+import { handle, type Headers, json, type Route } from '../requests/route.ts';
 import { throwGone } from './throw-gone.ts';
+
+interface BuildQuery {
+  readonly project?: string | undefined;
+  readonly consistency: Consistency;
+}
 
 const EVENT_HEADERS: Headers = { 'content-type': 'application/octet-stream' };
 /** How much is filtered before other work has its turn: this thread also runs consensus. */
@@ -14,9 +24,19 @@ const FILTERED_BYTES_IN_TURN = 32 * 1024;
 
 /** Builds, as reported by the tools that run them. */
 export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): readonly Route[] {
+  async function find(identity: Identity, id: string, { project, consistency }: BuildQuery): Promise<Invocation> {
+    const found = await core.state.read(consistency, ({ invocations }) =>
+      findNamed(invocations, { name: id, project }, identity, 'jobs:read'),
+    );
+    if (found === null) throw new Rejection('notFound', `no build has the invocation id ${id}`);
+    return found;
+  }
   return [
-    handle(readBuildEvents, async ({ params: { id }, query }) => {
-      const { events, filtered } = await core.state.read(query.consistency, (state) => findInvocation(state, id));
+    handle(getInvocation, async ({ params: { id }, query, identity }) =>
+      json(viewFor({ isAdmin: allows(identity.scopes, 'admin') }, await find(identity, id, query))),
+    ),
+    handle(readBuildEvents, async ({ params: { id }, query, identity }) => {
+      const { events, filtered } = await find(identity, id, query);
       const [first, ...others] = events.packs.map(({ blob }) => parseName(blob));
       const open = (name: ReturnType<typeof parseName>) =>
         blobs.open(name).catch(throwGone('the event log of this build'));

@@ -1,35 +1,78 @@
+import type { Identity, Scope } from '../../../../src/access/auth.ts';
+import { isVisibleTo } from '../../../../src/access/grants.ts';
 import {
   createSchedule,
   DEFAULT_SETTINGS,
+  deleteSchedule,
   getSchedule,
   listSchedules,
   setSchedule,
   toSettings,
   triggerSchedule,
 } from '../../../../src/api/endpoints/schedules.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { nameOfSchedule } from '../../../../src/schedules/schedule.ts';
+import { findNamed } from '../../../../src/state/access/find-named.ts';
+import type { FullName } from '../../../../src/state/tables/project-table.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
 import { projectFilter } from './project-filter.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
+interface NamingRequest {
+  readonly params: { readonly name: string };
+  readonly query: { readonly project?: string | undefined; readonly consistency?: Consistency };
+  readonly identity: Identity;
+}
+
 export function scheduleRoutes(core: Core): readonly Route[] {
+  /** @throws Rejection `unknownSchedule`, and as `findNamed` */
+  async function find(
+    { params: { name }, query: { project, consistency = 'linearizable' }, identity }: NamingRequest,
+    scope: Scope,
+  ): Promise<FullName> {
+    const found = await core.state.read(consistency, ({ schedules }) =>
+      findNamed(schedules, { name, project }, identity, scope),
+    );
+    if (found === null) throw new Rejection('unknownSchedule', `there is no schedule ${name}`);
+    return nameOfSchedule(found);
+  }
+
+  /** It names the project only if the name alone may be ambiguous for the caller. */
+  async function locationOf({ name, project }: FullName, identity: Identity): Promise<string> {
+    const named = await core.state.read('stale', ({ schedules }) => schedules.named(name).map(nameOfSchedule));
+    const isShared = named.some((other) => other.project !== project && isVisibleTo(identity, other.project));
+    return `/v1/schedules/${encodeURIComponent(name)}${isShared ? `?project=${encodeURIComponent(project)}` : ''}`;
+  }
+
   return [
     handle(createSchedule, async ({ body: { name, cron, spec, ...rest }, identity }) => {
       const settings = { ...DEFAULT_SETTINGS, ...toSettings(rest), cron, spec };
       const { schedule, existed } = await core.schedules.create(identity, name, settings);
-      const location = `/v1/schedules/${encodeURIComponent(name)}`;
+      const location = await locationOf(schedule, identity);
       return { kind: 'json', status: existed ? 200 : 201, body: schedule, headers: { location } };
     }),
-    handle(listSchedules, async ({ query: { limit, cursor = null, consistency }, identity }) => {
-      return json(await core.schedules.list({ limit, cursor, ...projectFilter(identity, 'jobs:read') }, consistency));
+    handle(listSchedules, async ({ query: { limit, cursor = null, project, consistency }, identity }) => {
+      const query = { limit, cursor, project, ...projectFilter(identity, 'jobs:read') };
+      return json(await core.schedules.list(query, consistency));
     }),
-    handle(getSchedule, async ({ params, query }) => json(await core.schedules.get(params.name, query.consistency))),
-    handle(setSchedule, async ({ params, body, identity }) =>
-      json(await core.schedules.set(identity, params.name, toSettings(body))),
-    ),
-    handle(triggerSchedule, async ({ params, identity, headers }) => {
-      const idempotency = idempotencyOf(headers, { trigger: params.name });
-      return json(await core.schedules.trigger(identity, params.name, idempotency));
+    handle(getSchedule, async (request) => json(core.schedules.get(await find(request, 'jobs:read')))),
+    handle(setSchedule, async (request) => {
+      const { body, query, identity } = request;
+      // The schedule stays in the project that the request names, unless the spec names another.
+      const spec = body.spec && query.project !== undefined && { spec: { project: query.project, ...body.spec } };
+      const change = toSettings({ ...body, ...spec });
+      return json(await core.schedules.set(identity, await find(request, 'jobs:write'), change));
+    }),
+    handle(deleteSchedule, async (request) => {
+      await core.schedules.delete(request.identity, await find(request, 'jobs:write'));
+      return { kind: 'empty', status: 204 };
+    }),
+    handle(triggerSchedule, async (request) => {
+      const { params, query, identity, headers } = request;
+      const idempotency = idempotencyOf(headers, { trigger: params.name, project: query.project });
+      return json(await core.schedules.trigger(identity, await find(request, 'jobs:write'), idempotency));
     }),
   ];
 }

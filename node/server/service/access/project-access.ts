@@ -1,19 +1,13 @@
 import type { Identity, Scope } from '../../../../src/access/auth.ts';
 import { Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { allowsIn, isVisibleTo } from '../../../../src/access/grants.ts';
-import { findInvocation } from '../../../../src/api/endpoints/invocations.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
-import { projectOfSpec } from '../../../../src/state/access/projects.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
 
 /** Something that belongs to a project. */
-export type InProject =
-  | { readonly kind: 'job'; readonly id: JobId }
-  | { readonly kind: 'group'; readonly id: GroupId }
-  | { readonly kind: 'schedule'; readonly name: string }
-  | { readonly kind: 'build'; readonly id: string };
+export type InProject = { readonly kind: 'job'; readonly id: JobId } | { readonly kind: 'group'; readonly id: GroupId };
 
 /** Checks the access of tokens that are limited to projects. */
 export class ProjectAccess {
@@ -41,8 +35,7 @@ export class ProjectAccess {
 
   /** @throws the usual Rejection if the object does not exist */
   async #findProject(target: InProject): Promise<string> {
-    // Only the project of a schedule can change.
-    const known = target.kind === 'schedule' ? null : await this.#projectOf(target).catch(() => null);
+    const known = await this.#projectOf(target).catch(() => null);
     if (known !== null) return known;
     // This node may not have applied yet that it was created through another one.
     await this.#replica.barrier();
@@ -56,13 +49,6 @@ export class ProjectAccess {
         return (await this.#jobs.get(target.id)).plan.project;
       case 'group':
         return findGroup(state, target.id).project;
-      case 'schedule': {
-        const schedule = state.schedules.get(target.name);
-        if (schedule === undefined) throw unknown(target);
-        return projectOfSpec(schedule.spec);
-      }
-      case 'build':
-        return findInvocation(state, target.id).project;
       default:
         return unreachable(target);
     }
@@ -76,10 +62,6 @@ function unknown(target: InProject): Rejection {
       return new Rejection('notFound', `no job has the id ${target.id}`);
     case 'group':
       return new Rejection('unknownGroup', `no group has the id ${target.id}`);
-    case 'schedule':
-      return new Rejection('unknownSchedule', `there is no schedule ${target.name}`);
-    case 'build':
-      return new Rejection('notFound', `no build has the invocation id ${target.id}`);
     default:
       return unreachable(target);
   }

@@ -11,11 +11,13 @@ import type { Page } from '../../../../src/api/views/views.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
-import type { Schedule, ScheduleSettings } from '../../../../src/schedules/schedule.ts';
+import { keyOfScoped, type ScopedName } from '../../../../src/projects/scoped-name.ts';
+import { nameOfSchedule, type Schedule, type ScheduleSettings } from '../../../../src/schedules/schedule.ts';
+import { countUnfinished } from '../../../../src/state/jobs/schedules.ts';
 import type { Command, CommandResult, Idempotency } from '../../../../src/state/proposal.ts';
 import { withDefaultProject } from '../../../../src/projects/default-project.ts';
-import { projectOfSpec } from '../../../../src/state/access/projects.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
+import { type FullName, nameAtLevel } from '../../../../src/state/tables/project-table.ts';
 import type { CronLines } from '../../cron/cron-line.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
@@ -24,8 +26,10 @@ import { throwIfRefused } from '../../replica/throw-if-refused.ts';
 export interface ScheduleQuery {
   /** Absent: all projects. */
   readonly sees?: Sees;
+  /** Absent: all that the caller sees. */
+  readonly project?: string | undefined;
   readonly limit: number;
-  /** The page starts after this name, the last one of the previous page. */
+  /** The page starts after all schedules of this name, or after the one of a name and a project: see `keyOfScoped`. */
   readonly cursor: string | null;
 }
 
@@ -57,50 +61,60 @@ export class ScheduleService {
     lines.expectToFire(settings.cron, settings.timeZone, now());
     const spec = withDefaultProject(identity, settings.spec);
     const result = await this.#propose(identity, { kind: 'createSchedule', name, settings: { ...settings, spec } });
-    return { schedule: this.#view(name, NEXT_TIMES), existed: result.ok && result.existed === true };
+    return { schedule: this.get(nameOfSchedule({ name, spec })), existed: result.ok && result.existed === true };
   }
 
   /** @throws Rejection `unknownSchedule`, as do the other methods */
-  async get(name: string, consistency: Consistency): Promise<ScheduleView> {
-    await this.#settle(consistency);
-    return this.#view(name, NEXT_TIMES);
+  get(name: FullName): ScheduleView {
+    return this.#view(this.#find(name), NEXT_TIMES);
   }
 
-  /** Sorted by name. */
-  async list({ limit, cursor, sees }: ScheduleQuery, consistency: Consistency): Promise<Page<ScheduleView>> {
-    await this.#settle(consistency);
-    const names = [...this.#parts.replica.state.schedules]
-      .filter(([name, { spec }]) => sees?.(projectOfSpec(spec)) !== false && (cursor === null || name > cursor))
-      .map(([name]) => name)
-      .toSorted();
-    const page = names.slice(0, limit);
-    return {
-      items: page.map((name) => this.#view(name, 1)),
-      nextCursor: names.length > limit ? (page.at(-1) ?? null) : null,
-    };
+  /** Sorted by name, then by project. */
+  async list({ limit, cursor, project, sees }: ScheduleQuery, consistency: Consistency): Promise<Page<ScheduleView>> {
+    const { replica } = this.#parts;
+    if (consistency === 'linearizable') await replica.barrier();
+    const rest = [...replica.state.schedules.values()]
+      .map(nameOfSchedule)
+      .filter((name) => sees?.(name.project) !== false && (project === undefined || name.project === project))
+      .filter((name) => cursor === null || (name.name !== cursor && keyOfScoped(name) > cursor))
+      .toSorted((a, b) => (keyOfScoped(a) < keyOfScoped(b) ? -1 : 1));
+    const page = rest.slice(0, limit);
+    const [last, next] = [page.at(-1), rest[limit]];
+    const items = page.map((name) => this.#view(this.#find(name), 1));
+    if (last === undefined || next === undefined) return { items, nextCursor: null };
+    // Members of version 0.2 accept only a name. While there are any, names are unique.
+    return { items, nextCursor: next.name === last.name ? keyOfScoped(last) : last.name };
   }
 
   /** Omitted settings keep their values. */
-  async set(identity: Identity, name: string, change: Partial<ScheduleSettings>): Promise<ScheduleView> {
-    const { replica, lines, now } = this.#parts;
+  async set(identity: Identity, name: FullName, change: Partial<ScheduleSettings>): Promise<ScheduleView> {
+    const { lines, now } = this.#parts;
     if (change.cron !== undefined || change.timeZone !== undefined) {
-      await replica.barrier();
       const { cron, timeZone } = { ...this.#find(name), ...change };
       lines.expectToFire(cron, timeZone, now());
     }
     const spec = change.spec && { spec: withDefaultProject(identity, change.spec) };
-    await this.#propose(identity, { kind: 'setSchedule', name, change: { ...change, ...spec } });
-    return this.#view(name, NEXT_TIMES);
+    await this.#propose(identity, { kind: 'setSchedule', ...this.#inCommand(name), change: { ...change, ...spec } });
+    return this.get(spec === undefined ? name : nameOfSchedule({ ...name, ...spec }));
+  }
+
+  async delete(identity: Identity, name: FullName): Promise<void> {
+    await this.#propose(identity, { kind: 'deleteSchedule', ...this.#inCommand(name) });
   }
 
   /** Fires it at once. @throws Rejection `schedulePaused`, `scheduleBusy`, or why its job was refused */
-  async trigger(identity: Identity, name: string, idempotency: Idempotency | null): Promise<FiringView> {
+  async trigger(identity: Identity, name: FullName, idempotency: Idempotency | null): Promise<FiringView> {
     this.#parts.room.expectRoom();
     const id = uuidv7() as JobId;
-    const result = await this.#propose(identity, { kind: 'triggerSchedule', name, job: id, idempotency });
+    const result = await this.#propose(identity, {
+      kind: 'triggerSchedule',
+      ...this.#inCommand(name),
+      job: id,
+      idempotency,
+    });
     const { job = id } = result.ok ? result : {};
     const { state } = this.#parts.replica;
-    const schedule = state.schedules.get(name);
+    const schedule = state.schedules.find(name);
     const firing = schedule?.firings.findLast((one) => 'job' in one && one.job === job);
     if (firing !== undefined) return toFiringView(firing);
     // Later firings have already replaced it in the list.
@@ -114,10 +128,13 @@ export class ScheduleService {
     return results[0] ?? { ok: true };
   }
 
-  #view(name: string, times: number): ScheduleView {
-    const { relations } = this.#parts.replica.state;
-    const schedule = this.#find(name);
-    return toScheduleView(schedule, this.#nextTimes(schedule, times), relations.scheduledBy(name).size);
+  #inCommand(name: FullName): ScopedName {
+    return nameAtLevel(this.#parts.replica.state, name);
+  }
+
+  #view(schedule: Schedule, times: number): ScheduleView {
+    const unfinished = countUnfinished(this.#parts.replica.state, schedule);
+    return toScheduleView(schedule, this.#nextTimes(schedule, times), unfinished);
   }
 
   /** Works too for a schedule that the leader has not planned yet. */
@@ -136,13 +153,9 @@ export class ScheduleService {
     return times;
   }
 
-  #find(name: string): Schedule {
-    const schedule = this.#parts.replica.state.schedules.get(name);
-    if (schedule === undefined) throw new Rejection('unknownSchedule', `there is no schedule ${name}`);
+  #find(name: FullName): Schedule {
+    const schedule = this.#parts.replica.state.schedules.find(name);
+    if (schedule === undefined) throw new Rejection('unknownSchedule', `there is no schedule ${name.name}`);
     return schedule;
-  }
-
-  async #settle(consistency: Consistency): Promise<void> {
-    if (consistency === 'linearizable') await this.#parts.replica.barrier();
   }
 }

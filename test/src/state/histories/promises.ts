@@ -74,14 +74,14 @@ export class Promises {
   }
 
   /** No time of a schedule has two jobs, and none comes before its time. */
-  #checkFiring({ id, schedule }: Job, { state }: TestReplica): void {
+  #checkFiring({ id, schedule, plan: { project } }: Job, { state }: TestReplica): void {
     if (schedule === undefined || schedule.due === null) return;
-    const time = `${schedule.name} ${schedule.due}`;
+    const time = `${schedule.name} ${project} ${schedule.due}`;
     assert(!this.#fired.has(time), 'a schedule fires once for each time');
     // The time may have been set back while it was buffered.
     assert(schedule.due <= Math.max(this.#clock, this.#bufferedAt.get(id) ?? 0), 'a schedule does not fire early');
     this.#fired.add(time);
-    const firings = state.schedules.get(schedule.name)?.firings ?? [];
+    const firings = state.schedules.find({ name: schedule.name, project })?.firings ?? [];
     const same = firings.filter(({ due, outcome }) => due === schedule.due && outcome === 'fired');
     assert(same.length <= 1, 'a schedule fires once for each time that it remembers');
   }

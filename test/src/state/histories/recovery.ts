@@ -1,9 +1,10 @@
 import { assert } from '../../../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import { attemptOf } from '../../../../src/jobs/lifecycle.ts';
-import { dueOf } from '../../../../src/schedules/schedule.ts';
+import { dueOf, nameOfSchedule } from '../../../../src/schedules/schedule.ts';
 import { scheduleWithPreemption } from '../../../../src/scheduling/place.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { nameAtLevel } from '../../../../src/state/tables/project-table.ts';
 import { nextDue } from '../../../../src/state/tables/queries.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
 import { amounts, ended, ending, register } from '../../builders.ts';
@@ -32,7 +33,10 @@ export function finishAllJobs(world: World, propose: Propose): void {
     assert(next <= until, 'an active schedule continues soon');
   }
   propose('client', [
-    ...[...replica.state.schedules.keys()].map((name): Command => ({ kind: 'deleteSchedule', name })),
+    ...[...replica.state.schedules.values()].map((one): Command => ({
+      kind: 'deleteSchedule',
+      ...nameAtLevel(replica.state, nameOfSchedule(one)),
+    })),
     ...[...replica.state.queues.keys()].map((name): Command => ({ kind: 'resetQueue', name })),
     ...[...replica.state.projects.keys()].map((name): Command => ({ kind: 'deleteProject', name })),
   ]);

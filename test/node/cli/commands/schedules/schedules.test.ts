@@ -19,6 +19,7 @@ const FIRING: FiringView = {
 function scheduleView(changes: Partial<ScheduleView> = {}): ScheduleView {
   return {
     name: 'nightly',
+    project: 'default',
     cron: '0 2 * * *',
     timeZone: 'Europe/Stockholm',
     spec: { command: ['make', 'test'] },
@@ -60,7 +61,7 @@ describe('quorate schedule', () => {
     });
     const { stdout, stderr } = await cli.quorate(['schedule', 'list', '--limit', '2']);
     expect(stdout).toMatch(
-      /nightly +active +0 2 \* \* \* +Europe\/Stockholm +2026-01-02T02:00:00.000Z +7 +2 +30 +1 +make test/,
+      /nightly +active +0 2 \* \* \* +Europe\/Stockholm +2026-01-02T02:00:00.000Z +7 +2 +30 +1 +default +make test/,
     );
     expect(stdout).toMatch(/b +over .*at least 30/);
     expect(stderr).toMatch(/Showing the first 2/);
@@ -77,6 +78,20 @@ describe('quorate schedule', () => {
     expect(stdout).toMatch(/last error +.*it takes no more \(groupClosed\)/);
     expect(stdout).toMatch(new RegExp(`2026-01-01T02:00:00.000Z +fired +${JOB_ID}`));
     expect(stdout).toMatch(/missed 30/);
+  });
+
+  it.each([
+    ['list'],
+    ['show', 's'],
+    ['set', 's', '--cron', '@daily'],
+    ['pause', 's'],
+    ['resume', 's'],
+    ['trigger', 's'],
+    ['delete', 's'],
+  ])('sends the project with %s', async (...words) => {
+    answer({ ...scheduleView(), items: [], nextCursor: null });
+    await cli.quorate(['schedule', ...words, '--project', 'team-a']);
+    expect(cli.api.requests[0]?.query.get('project')).toBe('team-a');
   });
 
   it('creates one from flags, and prints it as JSON', async () => {

@@ -4,16 +4,12 @@ import type { InProject } from '../../../../../node/server/service/access/projec
 import type { Identity } from '../../../../../src/access/auth.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { Grant } from '../../../../../src/access/grants.ts';
-import { createGroup, createSchedule, groupId, jobId, submit, TestReplica } from '../../../../src/builders.ts';
+import { createGroup, groupId, jobId, submit, TestReplica } from '../../../../src/builders.ts';
 
 function setUp() {
   const replica = TestReplica.founded();
   const project = 'team';
-  replica.local(
-    submit(1, { spec: { project } }),
-    createGroup(1, { project }),
-    createSchedule('nightly', { spec: { command: ['true'], project } }),
-  );
+  replica.local(submit(1, { spec: { project } }), createGroup(1, { project }));
   const get = async (id: string) => {
     const job = replica.state.jobs.get(id as never);
     if (job === undefined) throw new Rejection('notFound', `no job has the id ${id}`);
@@ -26,12 +22,10 @@ function setUp() {
 const THINGS: readonly InProject[] = [
   { kind: 'job', id: jobId(1) },
   { kind: 'group', id: groupId(1) },
-  { kind: 'schedule', name: 'nightly' },
 ];
 const UNKNOWN: readonly InProject[] = [
   { kind: 'job', id: jobId(2) },
   { kind: 'group', id: groupId(2) },
-  { kind: 'schedule', name: 'other' },
 ];
 
 const limited = (project: string, ...scopes: Grant['scopes']): Identity => ({
@@ -60,9 +54,8 @@ describe('a token that is limited to projects', () => {
       const unknown = await access
         .check(other, 'jobs:read', UNKNOWN[at]!)
         .catch((error: unknown) => error as Rejection);
-      const idOf = (one: InProject) => ('id' in one ? one.id : one.name);
       expect(hidden).toMatchObject({ code: unknown!.code });
-      expect(hidden!.message.replace(idOf(thing), 'X')).toBe(unknown!.message.replace(idOf(UNKNOWN[at]!), 'X'));
+      expect(hidden!.message.replace(thing.id, 'X')).toBe(unknown!.message.replace(UNKNOWN[at]!.id, 'X'));
     }
   });
 });

@@ -16,6 +16,8 @@ const SETTINGS: ScheduleSettings = {
   catchUpMs: 1000,
   mode: 'active',
 };
+const S = { name: 's', project: 'default' };
+const NIGHTLY = { name: 'nightly', project: 'default' };
 const DAY = 24 * 60 * 60 * 1000;
 const day = (n: number) => new Date(START + 2 * 60 * 60 * 1000 + n * DAY).toISOString();
 
@@ -52,9 +54,9 @@ describe('ScheduleService', () => {
     expect(existed).toBe(false);
     expect(schedule.next).toEqual([0, 1, 2, 3, 4].map(day));
     replica.system(planSchedule(replica.schedule('nightly'), Date.parse(day(3))));
-    expect((await service.get('nightly', 'stale')).next).toEqual([3, 4, 5, 6, 7].map(day));
+    expect(service.get(NIGHTLY).next).toEqual([3, 4, 5, 6, 7].map(day));
     expect((await service.list({ limit: 10, cursor: null }, 'stale')).items[0]?.next).toEqual([day(3)]);
-    expect((await service.set(WHO, 'nightly', { mode: 'paused' })).next).toEqual([]);
+    expect((await service.set(WHO, NIGHTLY, { mode: 'paused' })).next).toEqual([]);
   });
 
   it('refuses a cron line that is invalid, never fires, or has an unknown time zone', async () => {
@@ -65,7 +67,7 @@ describe('ScheduleService', () => {
     expect(await make({ timeZone: 'Mars/Olympus' })).toBe('unknownTimeZone');
     expect(replica.state.schedules.size).toBe(0);
     expect(await make({})).toBe('none');
-    const set = (change: Partial<ScheduleSettings>) => code(service.set(WHO, 's', change));
+    const set = (change: Partial<ScheduleSettings>) => code(service.set(WHO, S, change));
     expect(await set({ cron: '0 0 30 2 *' })).toBe('cronNeverFires');
     expect(await set({ timeZone: 'Mars/Olympus' })).toBe('unknownTimeZone');
     expect(replica.schedule('s')).toMatchObject(SETTINGS);
@@ -83,21 +85,21 @@ describe('ScheduleService', () => {
   it('reports whether the job of a trigger was submitted or buffered', async () => {
     const { replica, service } = setUp();
     await service.create(WHO, 's', { ...SETTINGS, overlap: 'bufferOne' });
-    const fired = await service.trigger(WHO, 's', null);
+    const fired = await service.trigger(WHO, S, null);
     expect(fired).toMatchObject({ outcome: 'fired', due: null });
     expect(replica.state.jobs.get(fired.job as never)?.schedule).toEqual({ name: 's', due: null });
-    expect(await service.trigger(WHO, 's', null)).toMatchObject({ outcome: 'buffered' });
-    expect(await code(service.trigger(WHO, 's', null))).toBe('scheduleBusy');
-    expect(await service.get('s', 'stale')).toMatchObject({ unfinished: 1, buffered: { due: null }, fired: 1 });
+    expect(await service.trigger(WHO, S, null)).toMatchObject({ outcome: 'buffered' });
+    expect(await code(service.trigger(WHO, S, null))).toBe('scheduleBusy');
+    expect(service.get(S)).toMatchObject({ unfinished: 1, buffered: { due: null }, fired: 1 });
   });
 
   it('triggers once per key, and returns the same job again', async () => {
     const { replica, service } = setUp();
     await service.create(WHO, 's', { ...SETTINGS, overlap: 'allowAll' });
     const key = { key: 'k', bodyHash: 'h' };
-    const first = await service.trigger(WHO, 's', key);
-    for (let n = 0; n < 20; n += 1) await service.trigger(WHO, 's', null);
-    expect(await service.trigger(WHO, 's', key)).toMatchObject({ outcome: 'fired', job: first.job });
+    const first = await service.trigger(WHO, S, key);
+    for (let n = 0; n < 20; n += 1) await service.trigger(WHO, S, null);
+    expect(await service.trigger(WHO, S, key)).toMatchObject({ outcome: 'fired', job: first.job });
     expect(replica.state.jobs.size).toBe(21);
   });
 
@@ -106,17 +108,17 @@ describe('ScheduleService', () => {
     await service.create(WHO, 's', SETTINGS);
     fill();
     expect(await code(service.create(WHO, 't', SETTINGS))).toBe('overloaded');
-    expect(await code(service.trigger(WHO, 's', null))).toBe('overloaded');
-    expect(await code(service.set(WHO, 's', { mode: 'paused' }))).toBe('none');
+    expect(await code(service.trigger(WHO, S, null))).toBe('overloaded');
+    expect(await code(service.set(WHO, S, { mode: 'paused' }))).toBe('none');
   });
 
   it('reports an unknown schedule', async () => {
     const { service } = setUp();
     const asked = [
-      service.get('s', 'linearizable'),
-      service.set(WHO, 's', {}),
-      service.set(WHO, 's', { cron: '@daily' }),
-      service.trigger(WHO, 's', null),
+      service.delete(WHO, S),
+      service.set(WHO, S, {}),
+      service.set(WHO, S, { cron: '@daily' }),
+      service.trigger(WHO, S, null),
     ];
     expect(await Promise.all(asked.map(code))).toEqual(asked.map(() => 'unknownSchedule'));
   });

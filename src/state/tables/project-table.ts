@@ -1,0 +1,83 @@
+import { keyOfScoped, type ScopedName } from '../../projects/scoped-name.ts';
+import { levelOf } from './cluster-level.ts';
+import { Table, type TableOptions, type TableStorage } from './table.ts';
+
+/** At lower levels, names of schedules and ids of builds are unique in the whole cluster (ADR 67). */
+export const NAMES_PER_PROJECT = 3;
+
+export type FullName = ScopedName & { readonly project: string };
+
+/** The name as commands and keys have it at the level of the cluster. */
+export function nameAtLevel(state: Parameters<typeof levelOf>[0], { name, project }: FullName): ScopedName {
+  return levelOf(state) < NAMES_PER_PROJECT ? { name } : { name, project };
+}
+
+/** For `levelOfFields` of a command that names a record. */
+export function levelOfName({ project }: ScopedName): number {
+  return project === undefined ? 1 : NAMES_PER_PROJECT;
+}
+
+/**
+ * Records whose names are unique within a project. A record keeps the key under which it was created, which has no
+ * project if that was at a lower level. So records are looked up with `find` and `named`, not with `get`.
+ */
+export class ProjectTable<Name extends string, Value> extends Table<Name, string, Value> {
+  readonly nameOf: (value: Value) => FullName;
+  /** Keys by name, then by project. */
+  readonly #keys = new Map<string, Map<string, string>>();
+
+  constructor(name: Name, options: TableStorage & TableOptions<string, Value> & { nameOf(value: Value): FullName }) {
+    super(name, options);
+    this.nameOf = (value) => options.nameOf(value);
+  }
+
+  /** Without a project, it finds nothing if several projects use the name. */
+  find(name: ScopedName): Value | undefined {
+    const key = this.#storedKey(name);
+    return key === undefined ? undefined : this.get(key);
+  }
+
+  /** The records with this name, in the order of their projects. */
+  named(name: string): readonly Value[] {
+    const keys = [...(this.#keys.get(name) ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1));
+    return keys.flatMap(([, key]) => this.get(key) ?? []);
+  }
+
+  /** The key that the record has, or gets if it is new. */
+  keyOf(state: Parameters<typeof levelOf>[0], value: Value): string {
+    const name = nameAtLevel(state, this.nameOf(value));
+    return this.#storedKey(name) ?? keyOfScoped(name);
+  }
+
+  override set(key: string, value: Value): this {
+    this.#unlink(key);
+    const { name, project } = this.nameOf(value);
+    this.#keys.set(name, (this.#keys.get(name) ?? new Map<string, string>()).set(project, key));
+    return super.set(key, value);
+  }
+
+  override delete(key: string): boolean {
+    this.#unlink(key);
+    return super.delete(key);
+  }
+
+  override clear(): void {
+    this.#keys.clear();
+    super.clear();
+  }
+
+  #storedKey({ name, project }: ScopedName): string | undefined {
+    const keys = this.#keys.get(name);
+    if (project !== undefined) return keys?.get(project);
+    return keys?.size === 1 ? keys.values().next().value : undefined;
+  }
+
+  #unlink(key: string): void {
+    const value = this.get(key);
+    if (value === undefined) return;
+    const { name, project } = this.nameOf(value);
+    const keys = this.#keys.get(name);
+    keys?.delete(project);
+    if (keys?.size === 0) this.#keys.delete(name);
+  }
+}
