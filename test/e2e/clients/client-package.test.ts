@@ -27,9 +27,9 @@ beforeAll(async () => {
   await installClient(folder);
 });
 
-async function runProgram(node: string, file: string): Promise<string> {
+async function runProgram(node: string, file: string, token?: string): Promise<string> {
   const { http } = await cluster().node(0).requireFile();
-  const env = { ...process.env, QUORATE_URL: http, QUORATE_TOKEN: await cluster().adminToken() };
+  const env = { ...process.env, QUORATE_URL: http, QUORATE_TOKEN: token ?? (await cluster().adminToken()) };
   return (await run(node, [file], { cwd: folder, env })).stdout;
 }
 
@@ -93,6 +93,8 @@ describe('the page about the client', () => {
   it.each(examples)('shows the real output below "$name"', async ({ name, code, output }) => {
     const file = `${name.replaceAll(/\W+/g, '-')}.js`;
     await writeFile(join(folder, file), code);
-    expect(await runProgram(process.execPath, file)).toBe(output);
+    // A team cannot see the members, and needs nothing but its token for the rest.
+    const token = code.includes('client.cluster.') ? undefined : await cluster().node(0).api.teamToken('team');
+    expect(await runProgram(process.execPath, file, token)).toBe(output);
   });
 });

@@ -83,7 +83,7 @@ describe('a rotation', () => {
     as('old', createSchedule('nightly'));
     as('admin', createSchedule('other'));
     const connection = { name: 'gitlab', url: 'https://gitlab.example', sealed: 'x', maxJobs: 4, template: {} };
-    as('old', { kind: 'setGitlabConnection', ...connection } as Command);
+    as('old', { kind: 'setGitlabConnection', ...connection });
     expect(as('admin', rotate('old', 'new'))).toEqual(DONE);
     expect(as('old', submit(1))).toEqual(refused('unauthenticated'));
     const same = { name: 'old', scopes: ['admin'], grants: inProject('a'), expiresAt: null };
