@@ -126,6 +126,8 @@ function runnerOf(settings: Settings): RunnerConfig | null {
     devices,
     labels: settings.labels ?? {},
     isolations: settings.isolation ?? ISOLATIONS,
+    namedIsolations: settings.isolation ?? [],
+    sandboxPaths: settings.sandboxPaths ?? [],
     jobUser: settings.jobUser === undefined ? null : checkJobUser(settings.jobUser),
   };
 }

@@ -1,3 +1,4 @@
+import { isAbsolute, resolve } from 'node:path';
 import { z } from 'zod';
 import { identifier, labelValue } from '../../../src/base/fields.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
@@ -89,6 +90,15 @@ const apiUrl = parsedBy((text) => {
   return url.origin;
 }, 'a URL without a path, such as https://node-1.example:8750').pipe(z.string().max(LIMITS.nameLength));
 
+const sandboxPath = z
+  .string()
+  .refine((path) => isAbsolute(path) && !path.includes('\0'), 'must be an absolute path')
+  .transform((path) => resolve(path))
+  .refine(
+    (path) => !/^\/(tmp)?$|^\/(etc|proc|dev|sys)(\/|$)/.test(path),
+    'must not be / or /tmp, nor in /etc, /proc, /dev or /sys: sandboxes have their own',
+  );
+
 export const settingsSchema = z
   .strictObject({
     data: z.string().min(1),
@@ -114,6 +124,7 @@ export const settingsSchema = z
         (ways) => ways.some((way) => way !== 'image'),
         'must contain process or sandbox, for jobs without an image',
       ),
+    sandboxPaths: z.array(sandboxPath).max(64),
     jobUser: z.string().min(1).max(LIMITS.nameLength),
     /** Whether clients may start commands in running jobs. */
     exec: flag,
@@ -165,6 +176,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   devices: '--device',
   labels: '--label',
   isolation: '--isolation',
+  sandboxPaths: '--sandbox-path',
   jobUser: '--job-user',
   exec: '--no-exec',
   advertise: '--advertise',

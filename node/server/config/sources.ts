@@ -92,6 +92,7 @@ function fromText(name: SettingName, text: string): unknown {
   switch (name) {
     case 'join':
     case 'isolation':
+    case 'sandboxPaths':
     case 'advertise':
     case 'allowHosts':
     case 'allowOrigins':

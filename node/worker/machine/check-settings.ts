@@ -23,7 +23,7 @@ export async function checkSettings(
   settings: CheckedSettings,
   uid = process.getuid?.(),
 ): Promise<void> {
-  const { isolations, jobUser, sandboxPaths: added = [], dataDir, keyFiles } = settings;
+  const { isolations, jobUser, sandboxPaths: added, dataDir, keyFiles } = settings;
   if (isolations.includes('sandbox')) {
     const missing = added.filter((path) => !existsSync(path)).join(', ');
     if (missing !== '')

@@ -43,7 +43,7 @@ export class MachineOffer {
   /** @param level that of the runner process */
   review(offered: OfferedIsolations, level: number): RunnerAbilities {
     const { warnings } = this.#dependencies;
-    const { isolations: allowed, namedIsolations = [] } = this.#options;
+    const { isolations: allowed, namedIsolations } = this.#options;
     this.#last = { offered, level };
     const { isolations, missing } = this.#withEngine(offered);
     for (const isolation of ISOLATIONS) {

@@ -15,10 +15,10 @@ export interface RunnerConfig {
   readonly labels: Readonly<Record<string, string>>;
   /** The allowed isolations. The first one that needs no image is the default. */
   readonly isolations: readonly Isolation[];
-  /** Those of them that the operator has named, and so expects to work. Default: none. */
-  readonly namedIsolations?: readonly Isolation[];
-  /** Absolute paths that sandboxes see besides the system. Default: none. */
-  readonly sandboxPaths?: readonly string[];
+  /** Those of them that the operator has named, and so expects to work. */
+  readonly namedIsolations: readonly Isolation[];
+  /** Absolute paths that sandboxes see besides the system. */
+  readonly sandboxPaths: readonly string[];
   /** A name or number. Null: jobs run as the user of the node. */
   readonly jobUser: string | null;
 }

@@ -29,6 +29,7 @@ const NODE_FLAGS = defineFlags({
     help: 'allow only these isolation modes: process, sandbox or image; the first is the default for jobs',
     repeatable: true,
   },
+  '--sandbox-path <DIR>': { help: 'let sandboxes read this folder, e.g. with tools in /opt', repeatable: true },
   '--job-user <USER>': "user that jobs run as, if the node runs as root (default: the node's user)",
   '--no-exec': 'disable exec and shell for the jobs on this machine',
   '--advertise <ADDR>': { help: 'HOST:PORT at which other nodes reach this one', repeatable: true },

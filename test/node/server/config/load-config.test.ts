@@ -79,6 +79,8 @@ describe('the configuration of a node', () => {
         devices: [],
         labels: {},
         isolations: ['process', 'sandbox', 'image'],
+        namedIsolations: [],
+        sandboxPaths: [],
         jobUser: null,
       },
       onStop: 'keepJobs',
@@ -87,6 +89,11 @@ describe('the configuration of a node', () => {
       timing: DEFAULT_TIMING,
       history: { last: 'none', dropped: [], next: {} },
     });
+  });
+
+  it('knows which isolations were named, and normalizes the folders of sandboxes', async () => {
+    const { runner } = await load({ env: { QUORATE_ISOLATION: 'sandbox', QUORATE_SANDBOX_PATH: '/opt/a/,/etcetera' } });
+    expect(runner).toMatchObject({ namedIsolations: ['sandbox'], sandboxPaths: ['/opt/a', '/etcetera'] });
   });
 
   it('prefers flags to the environment, and the environment to the file', async () => {
@@ -245,6 +252,9 @@ describe('an invalid setting', () => {
     [{ logLevel: 'loud' }, '--log-level', /trace, debug/],
     [{ join: ['nonsense'] }, '--join', /qj1_/],
     [{ isolation: ['image'] }, '--isolation', /process or sandbox/],
+    [{ sandboxPaths: ['tools'] }, '--sandbox-path', /absolute/],
+    [{ sandboxPaths: ['/opt/..'] }, '--sandbox-path', /must not be/],
+    [{ sandboxPaths: ['/etc/ssl'] }, '--sandbox-path', /must not be/],
     [{ advertise: ['host:0'] }, '--advertise', /HOST:PORT/],
     [{ allowOrigins: ['*'] }, '--allow-origin', /https:/],
     [{ allowOrigins: ['https://jobs.example/page'] }, '--allow-origin', /without a path/],

@@ -123,7 +123,10 @@ function setUp(
       supervisor,
       files,
       images: NO_IMAGES,
-      offer: new MachineOffer({ engine: new EngineCheck(tryEngine), warnings: { set() {} }, logger }, { isolations }),
+      offer: new MachineOffer(
+        { engine: new EngineCheck(tryEngine), warnings: { set() {} }, logger },
+        { isolations, namedIsolations: [] },
+      ),
       commandLine: { prepare: async () => null },
       secrets: { reveal: () => ({ kind: 'ready', value: '' }), apiEnvironment: () => ({}) },
       logs: { ended: () => undefined },

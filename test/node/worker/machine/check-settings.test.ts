@@ -10,7 +10,13 @@ function setUp() {
   mkdirSync(dataDir);
   async function check(settings: Partial<CheckedSettings>, uid: number) {
     const warnings = new NodeWarnings(silent);
-    const usual = { isolations: ['process', 'sandbox'], jobUser: null, dataDir, keyFiles: [] } as const;
+    const usual = {
+      isolations: ['process', 'sandbox'],
+      jobUser: null,
+      sandboxPaths: [],
+      dataDir,
+      keyFiles: [],
+    } as const;
     await checkSettings(warnings, { ...usual, ...settings }, uid);
     return warnings.list();
   }

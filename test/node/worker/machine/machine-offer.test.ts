@@ -48,7 +48,7 @@ it('does not try the engine where no container could start, and warns only about
     isolations: ['process'],
     missing: { sandbox: 'install bubblewrap', image: 'install crun' },
   } as const;
-  const usual = setUp({ isolations: ISOLATIONS });
+  const usual = setUp({ isolations: ISOLATIONS, namedIsolations: [] });
   const named = setUp({ isolations: ['process', 'sandbox'], namedIsolations: ['process', 'sandbox'] });
   for (const { offer } of [usual, named]) offer.review(offered, LATEST_LEVEL);
   await vi.advanceTimersByTimeAsync(LONG_MS);
@@ -58,7 +58,7 @@ it('does not try the engine where no container could start, and warns only about
 });
 
 it('warns about what the current runner process cannot do', () => {
-  const { offer, warnings } = setUp({ isolations: ['process'] });
+  const { offer, warnings } = setUp({ isolations: ['process'], namedIsolations: [] });
   offer.review(ALL, LATEST_LEVEL - 1);
   expect(warnings.list()).toMatchObject([{ code: 'runnerOutdated' }]);
   offer.review({ ...ALL, unenforced: 'no control groups' }, LATEST_LEVEL);

@@ -9,6 +9,8 @@ it('jobs run as root only without another user, a sandbox or `quorate dev`', () 
     memoryBytes: null,
     labels: {},
     isolations: ['process', 'sandbox'],
+    namedIsolations: [],
+    sandboxPaths: [],
     jobUser: null,
     resources: {},
     devices: [],
