@@ -1,5 +1,5 @@
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuseOver } from '../../base/refusal.ts';
+import { type Refusal, refuseOver, refuse } from '../../base/refusal.ts';
 import type { Holding } from '../../base/shares.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { SHARES_LEVEL, type StateLimit } from '../tables/holdings.ts';
@@ -26,11 +26,13 @@ export function refuseOverShare(
   const shares = state.holdings[name];
   const value = LIMITS[name];
   if (wanted.reduce((sum, [, amount]) => sum + amount, shares.total) <= value) return null;
-  const hasReserve = levelOf(state) >= SHARES_LEVEL;
-  if (hasReserve && shares.hasRoom(value, wanted)) return null;
-  const reserve = hasReserve ? '; its reserve is for projects that hold fewer' : '';
-  const message = `the cluster holds ${value} ${COUNTED[name]} (${name})${reserve}`;
-  return refuseOver(name === 'liveJobs' ? 'queueFull' : 'tooManyRequests', { name, value }, message);
+  const code = name === 'liveJobs' ? 'queueFull' : 'tooManyRequests';
+  const full = `the cluster holds ${value} ${COUNTED[name]} (${name})`;
+  // Lower levels name the limit in a field only for jobs.
+  if (levelOf(state) < SHARES_LEVEL)
+    return name === 'liveJobs' ? refuseOver(code, { name, value }, full) : refuse(code, full);
+  if (shares.hasRoom(value, wanted)) return null;
+  return refuseOver(code, { name, value }, `${full}; its reserve is for projects that hold fewer`);
 }
 
 /** The field by which a record that names no project otherwise is counted. Lower levels do not store it. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { NO_PROJECT } from '../../../../src/base/shares.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { bearer, createSchedule, createToken, jobId, START, submit, TestReplica } from '../../builders.ts';
 
@@ -122,12 +123,10 @@ describe('a token that an identity token is exchanged for', () => {
 
   it('does not count among the tokens that administrators can create', () => {
     const replica = founded();
-    const ids = Array.from({ length: LIMITS.tokens - 1 }, (_, n) => `t${n}` as TokenId);
-    for (const id of ids) replica.state.tokens.set(id, { id, name: id, hash: id, scopes: [], expiresAt: null });
+    replica.state.holdings.tokens.add(NO_PROJECT, LIMITS.tokens - 2);
     exchange(replica);
-    expect(replica.propose(bearer('admin'), [createToken('more', [])])).toEqual([refused('tooManyRequests')]);
-    replica.state.tokens.delete(ids[0]!);
-    expect(replica.propose(bearer('admin'), [createToken('more', [])])).toEqual([{ ok: true }]);
+    const results = replica.propose(bearer('admin'), [createToken('last', []), createToken('more', [])]);
+    expect(results).toEqual([{ ok: true }, refused('tooManyRequests')]);
   });
 });
 
