@@ -17,8 +17,8 @@ import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
 
 /**
- * While the cluster has this many names for content, no tag is added: a client that reads many would leave no room for
- * images that are pushed and for caches.
+ * While the mirrored registries have this many names for content, no tag is added: a client that reads many would leave
+ * no room for images that are pushed and for caches.
  */
 const NAMES_MAX = LIMITS.contentNames / 2;
 
@@ -112,14 +112,15 @@ export class MirroredImages {
     { name, size, mediaType }: { readonly name: BlobName; readonly size: number; readonly mediaType: string },
   ): Promise<void> {
     const { replica, logger } = this.#dependencies;
-    const { names } = replica.state;
+    const { names, holdings } = replica.state;
     const reference = referenceOf(repository, tag);
     const key = nameKey(reference);
     const known = names.get(key);
     const digest = formatName(name);
     const isSame = known?.digest === digest;
     if (isSame && !needsRenewal(known, Date.now())) return;
-    if (this.#remembering.has(key) || (known === undefined && names.size >= NAMES_MAX)) return;
+    const tags = this.#registries.values().reduce((sum, registry) => sum + holdings.contentNames.of(registry), 0);
+    if (this.#remembering.has(key) || (known === undefined && tags >= NAMES_MAX)) return;
     const content = { digest, content: 'blob', parts: [], bytes: size, attributes: { mediaType } } as const;
     const command: Command = isSame
       ? { kind: 'useName', ...reference }

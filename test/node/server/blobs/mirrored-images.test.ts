@@ -39,7 +39,7 @@ function mirrorWith({ size = MANIFEST.length, propose }: { size?: number; propos
       },
       logger: pino({ level: 'silent' }),
     },
-    [],
+    [{ name: REPOSITORY.registry, origin: 'https://registry.example' }],
   );
   return { mirror, replica, read, proposed };
 }
@@ -61,8 +61,9 @@ describe('a manifest of another registry', () => {
 
   it('leaves room for other content names', async () => {
     const { mirror, replica, proposed } = mirrorWith();
+    replica.state.holdings.contentNames.add('team-a', LIMITS.contentNames / 2);
     await mirror.manifest(REPOSITORY, '1');
-    Object.defineProperty(replica.state.names, 'size', { value: LIMITS.contentNames / 2 });
+    replica.state.holdings.contentNames.add(REPOSITORY.registry, LIMITS.contentNames / 2);
     await mirror.manifest(REPOSITORY, '2');
     expect(proposed).toHaveLength(1);
   });
