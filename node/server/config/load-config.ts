@@ -127,7 +127,7 @@ function runnerOf(settings: Settings): RunnerConfig | null {
     labels: settings.labels ?? {},
     isolations: settings.isolation ?? ISOLATIONS,
     namedIsolations: settings.isolation ?? [],
-    sandboxPaths: settings.sandboxPaths ?? [],
+    sandboxPaths: settings.sandboxPath ?? [],
     jobUser: settings.jobUser === undefined ? null : checkJobUser(settings.jobUser),
   };
 }

@@ -124,7 +124,7 @@ export const settingsSchema = z
         (ways) => ways.some((way) => way !== 'image'),
         'must contain process or sandbox, for jobs without an image',
       ),
-    sandboxPaths: z.array(sandboxPath).max(64),
+    sandboxPath: z.array(sandboxPath).max(64),
     jobUser: z.string().min(1).max(LIMITS.nameLength),
     /** Whether clients may start commands in running jobs. */
     exec: flag,
@@ -176,7 +176,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   devices: '--device',
   labels: '--label',
   isolation: '--isolation',
-  sandboxPaths: '--sandbox-path',
+  sandboxPath: '--sandbox-path',
   jobUser: '--job-user',
   exec: '--no-exec',
   advertise: '--advertise',

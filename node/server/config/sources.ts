@@ -92,7 +92,7 @@ function fromText(name: SettingName, text: string): unknown {
   switch (name) {
     case 'join':
     case 'isolation':
-    case 'sandboxPaths':
+    case 'sandboxPath':
     case 'advertise':
     case 'allowHosts':
     case 'allowOrigins':
