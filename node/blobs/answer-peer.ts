@@ -13,7 +13,7 @@ import {
 } from './peers/bulk-messages.ts';
 import { singleChunk } from '../platform/streams/single-chunk.ts';
 import type { BlobLimits } from './bytes/limits.ts';
-import type { LocalStore } from './local/local-store.ts';
+import type { LocalStore, PutOptions } from './local/local-store.ts';
 import type { Mirror } from './mirror/mirror.ts';
 import type { Peers } from './peers/peers.ts';
 import type { Distributions } from './pieces/distributions.ts';
@@ -130,9 +130,15 @@ export class PeerAnswers {
     name,
     bytes,
     keepUntil,
+    project,
     acknowledge = 'durable',
   }: Extract<ShortRequest, { kind: 'give' }>): Promise<void> {
-    const { existed } = await this.#local.put(name, singleChunk(bytes), { size: bytes.length, keepUntil, acknowledge });
+    const { existed } = await this.#local.put(name, singleChunk(bytes), {
+      size: bytes.length,
+      keepUntil,
+      project,
+      acknowledge,
+    });
     if (!existed) this.#accepted += 1;
   }
 
@@ -165,9 +171,9 @@ export class PeerAnswers {
   }
 
   async *#take(from: NodeId, request: Extract<BulkRequest, { kind: 'take' }>): AsyncGenerator<Uint8Array, void> {
-    const { name, size, keepUntil = null } = request;
-    yield* this.#progressOf(this.#shared(from, name, size));
-    await this.#local.use(name, keepUntil);
+    const { name, size, keepUntil = null, project } = request;
+    yield* this.#progressOf(this.#shared(from, name, { size, keepUntil, project }));
+    await this.#local.use(name, keepUntil, project);
     yield encodeProgress('durable');
   }
 
@@ -177,11 +183,11 @@ export class PeerAnswers {
   }
 
   /** Several members may offer the same blob at the same time; it is fetched once. */
-  #shared(from: NodeId, name: BlobName, size: number): Promise<void> {
+  #shared(from: NodeId, name: BlobName, options: SizedPut): Promise<void> {
     const key = formatName(name);
     const under = this.#fetches.get(key);
     if (under !== undefined) return under;
-    const taking = this.#fetch(from, name, size).finally(() => this.#fetches.delete(key));
+    const taking = this.#fetch(from, name, options).finally(() => this.#fetches.delete(key));
     this.#fetches.set(key, taking);
     return taking;
   }
@@ -199,13 +205,15 @@ export class PeerAnswers {
     }
   }
 
-  async #fetch(from: NodeId, name: BlobName, size: number): Promise<void> {
+  async #fetch(from: NodeId, name: BlobName, options: SizedPut): Promise<void> {
     if (await this.#isIntact(name)) return;
-    const { stream } = await this.#peers().read(from, name, { start: 0, end: size });
-    await this.#local.put(name, stream, { size, keepUntil: null });
+    const { stream } = await this.#peers().read(from, name, { start: 0, end: options.size });
+    await this.#local.put(name, stream, options);
     this.#accepted += 1;
   }
 }
+
+type SizedPut = PutOptions & { readonly size: number };
 
 function sized(name: BlobName, size: number | null | undefined): WantedBlob {
   return typeof size === 'number' ? { ...name, size } : name;

@@ -132,9 +132,15 @@ export class BlobHost {
     this.folders = new FolderCache((name) => readDirectory({ open: (folder) => this.read(folder, WHOLE) }, name), {
       maxBytes: limits.folderBytes,
     });
-    this.#needed = new NeededBlobs({ read: (name) => this.#readNeeded(name), logger, clock }, limits);
+    const space = (): number => local.space.bytes * Math.max(1, (this.#members.length + 1) / copies);
+    this.#needed = new NeededBlobs(
+      { read: (name) => this.#readNeeded(name), stat: (name) => cluster.stat(name), space, logger, clock },
+      limits,
+    );
     local.setHooks({
       needed: this.#needed,
+      quotas: () => this.#needed.quotas,
+      expectShare: (project, part) => this.#needed.expectShare(project, part),
       mayEvict: (names) => this.#repair.mayEvict(names),
       onLost: (name) => this.#repair.lost(name),
     });
@@ -177,6 +183,8 @@ export class BlobHost {
       case 'need':
         this.#needed.change(call.change);
         return null;
+      case 'measure':
+        return await this.#needed.measure(call.project, call.precision);
       case 'members':
         await this.#setMembers(call.members, call.selfLeaves);
         return null;
@@ -213,6 +221,7 @@ export class BlobHost {
     const gone = this.#members.filter(
       ({ id, connected }) => connected && members.find((member) => member.id === id)?.connected === false,
     );
+    if (members.length !== this.#members.length) this.#needed.budgetsChanged();
     this.#members = members;
     this.#isLeaving = selfLeaves;
     this.#updateHolders();
@@ -255,9 +264,9 @@ export class BlobHost {
   }
 
   #openResults(): Promise<ResultTable> {
-    const { results: max, touchEveryMs } = this.#limits;
+    const { results: max, resultBytes: maxBytes, touchEveryMs } = this.#limits;
     const location = join(this.#data.folder, 'results');
-    return (this.#results ??= ResultTable.open(location, { max, touchEveryMs, now: Date.now }));
+    return (this.#results ??= ResultTable.open(location, { max, maxBytes, touchEveryMs, now: Date.now }));
   }
 
   async #bulkAddresses(): Promise<BulkAddresses> {

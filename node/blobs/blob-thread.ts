@@ -87,7 +87,7 @@ async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGr
     switch (call.method) {
       case 'put':
         return await received(id, (source) =>
-          host.put(call.name, source, { size: call.size, keepUntil: call.keepUntil }),
+          host.put(call.name, source, { size: call.size, keepUntil: call.keepUntil, project: call.project }),
         );
       case 'putAll':
         return await received(id, (source) =>

@@ -6,7 +6,7 @@ import type { JobTreesOptions, TreeCall, TreeResults } from './api/job-trees.ts'
 import type { ByteRange } from './bytes/blob-bytes.ts';
 import type { BlobMember } from './peers/holders.ts';
 import type { MirrorCall, MirroredRegistry } from './api/registry-mirror.ts';
-import type { NeededChange } from './local/needed-blobs.ts';
+import type { NeededChange, NeededSize, Precision } from './api/needs.ts';
 import type { Acknowledge } from './local/local-store.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import type { PlainError } from '../platform/threads/plain-error.ts';
@@ -32,21 +32,28 @@ export type UploadCall =
 
 /** The bytes of `put` and `putAll` arrive in the stream with the id of the call; those of `open` are returned in it. */
 export type BlobCall =
-  | { readonly method: 'put'; readonly name: BlobName; readonly size: number | null; readonly keepUntil: number | null }
+  | {
+      readonly method: 'put';
+      readonly name: BlobName;
+      readonly size: number | null;
+      readonly keepUntil: number | null;
+      readonly project: string | undefined;
+    }
   | { readonly method: 'putAll' }
   | {
       readonly method: 'putFile';
       readonly name: BlobName;
       readonly path: string;
       readonly keepUntil: number | null;
+      readonly project?: string | undefined;
       readonly acknowledge?: Acknowledge;
     }
   | { readonly method: 'open'; readonly name: BlobName; readonly range: ByteRange }
   | { readonly method: 'stat'; readonly name: BlobName }
   | { readonly method: 'missing'; readonly names: readonly WantedBlob[]; readonly acknowledge?: Acknowledge }
   | { readonly method: 'fetch'; readonly names: readonly BlobName[] }
-  /** The trees that unfinished jobs need; `all` replaces the whole set. */
   | { readonly method: 'need'; readonly change: NeededChange }
+  | { readonly method: 'measure'; readonly project: string; readonly precision: Precision }
   /** The other members. */
   | { readonly method: 'members'; readonly members: readonly BlobMember[]; readonly selfLeaves: boolean }
   | { readonly method: 'bulkAddresses' }
@@ -90,6 +97,7 @@ export interface BlobResults extends TreeResults {
   readonly finishUpload: PutResult;
   readonly dropUpload: null;
   readonly need: null;
+  readonly measure: NeededSize;
   readonly members: null;
   readonly bulkAddresses: BulkAddresses;
   readonly handOver: HandOver;

@@ -56,7 +56,7 @@ export class Uploads {
   async begin(project = NO_PROJECT): Promise<string> {
     const { disk, layout, space } = this.#local;
     const { uploadIdleMs } = this.#limits;
-    const [hash, reservation] = await Promise.all([blobHash(HASH_FUNCTION), space.reserve(0)]);
+    const [hash, reservation] = await Promise.all([blobHash(HASH_FUNCTION), space.reserve(0, { project })]);
     this.#count.take(project);
     const id = randomUUID();
     const expiry = setTimeout(() => this.#expire(id), uploadIdleMs).unref();

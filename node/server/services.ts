@@ -137,7 +137,7 @@ export async function createServices(
   const isLeaving = (id: NodeId): boolean => replica.state.nodes.get(id)?.desiredRole === 'leave';
   const findJob = (id: JobId): Promise<Job | null> => jobs.find(id);
   const stores = { parts: folder.parts, membership, isLeaving, replica, findJob, onFatal: reactions.fatal };
-  const { blobs, ...blobFeeds } = await openBlobs(
+  const { blobs, storage, ...blobFeeds } = await openBlobs(
     { ...foundation, ...founding, ...stores, blobThread: running.blobThread },
     shutdown,
   );
@@ -165,6 +165,7 @@ export async function createServices(
     jobTokenAccess: new JobTokenAccess({ replica, jobs }),
     projectAccess: new ProjectAccess({ replica, jobs }),
     rates: new RequestRates(() => replica.state),
+    storage,
     state: new StateService({ replica, capacity }),
     jobs: new JobService({ replica, jobs, watch, loadOf, room, inquiry }),
     groups: new GroupService({ replica, watch }),

@@ -97,12 +97,16 @@ export class Surplus {
     return this.#losses.has(levelsOf(project).join('/'));
   }
 
-  /** Whether a record of the project must be removed. If so, it counts as removed. */
-  take(project: string): boolean {
+  lossOf(project: string): number {
+    return this.#losses.get(levelsOf(project).join('/')) ?? 0;
+  }
+
+  /** Whether a record of the project must be removed. If so, it counts as removed, with this amount. */
+  take(project: string, amount = 1): boolean {
     const name = levelsOf(project).join('/');
     const loss = this.#losses.get(name);
     if (loss === undefined) return false;
-    if (loss > 1) this.#losses.set(name, loss - 1);
+    if (loss > amount) this.#losses.set(name, loss - amount);
     else this.#losses.delete(name);
     return true;
   }

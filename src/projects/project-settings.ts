@@ -5,7 +5,7 @@ import { LIMITS } from '../base/limits.ts';
 export interface ProjectLimits extends QueueLimits {
   /** Jobs that neither run nor are final, those included that wait for something else than a runner. */
   readonly queued: number | null;
-  /** Of the outputs of kept jobs, of caches and of images. */
+  /** Of the inputs of unfinished jobs and of schedules, the outputs of kept jobs, and names such as caches and images. */
   readonly storageBytes: number | null;
   /** Of the logs of kept jobs. */
   readonly logBytes: number | null;
@@ -58,6 +58,12 @@ export function projectAbove(name: string): string | null {
   }
   if (end === -1) end = name.lastIndexOf('/');
   return end === -1 ? null : name.slice(0, end);
+}
+
+/** The outermost project that contains this one, or the project itself: `team-a` for `team-a/web/ui`. */
+export function topLevelOf(project: string): string {
+  const end = project.indexOf('/');
+  return end === -1 ? project : project.slice(0, end);
 }
 
 /** Whether the settings of `other` count for the project. */

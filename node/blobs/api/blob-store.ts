@@ -6,7 +6,7 @@ export interface BlobStore {
   /**
    * Accepts the bytes once they are verified and durable; on failure nothing is kept. The bytes of a blob that is
    * already present are verified but not written again.
-   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`; and the errors of `source`
+   * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`, `diskFailed`; and the errors of `source`
    */
   put(name: BlobName, source: AsyncIterable<Uint8Array>, options?: PutRequest): Promise<PutResult>;
   /**
@@ -79,6 +79,8 @@ export interface PutRequest {
    * first. Blobs that unfinished jobs need are never evicted, with or without this.
    */
   readonly keepUntil?: number;
+  /** The project that keeps the blob until then, or whose token uploads it: see `holderOf`. */
+  readonly project?: string;
 }
 
 export interface PutResult {

@@ -25,6 +25,8 @@ export interface OutputPlaces {
   readonly patterns: readonly string[];
   /** How long to keep the outputs, in milliseconds since the epoch. */
   readonly keepUntil: number;
+  /** The project that keeps them. */
+  readonly project?: string | undefined;
   /** The digest function for the names; SHA-256 by default. */
   readonly digestFunction?: DigestFunction;
   /** `written` does not wait until the outputs are durable, for outputs that can be produced again. */
@@ -57,7 +59,7 @@ export interface JobTrees {
   checkDisk(removable?: readonly string[]): Promise<number>;
 }
 
-export type KeepOptions = Pick<OutputPlaces, 'keepUntil' | 'acknowledge'>;
+export type KeepOptions = Pick<OutputPlaces, 'keepUntil' | 'project' | 'acknowledge'>;
 
 /** The blobs of the cluster as `JobTrees` uses them, in the blob thread. */
 export interface TreeBlobs {

@@ -45,6 +45,11 @@ export const BLOB_LIMITS = {
   neededMarksBytes: 8 * MIB,
   /** Maximum number of folders in the trees of unfinished jobs; beyond it nothing is evicted. */
   neededFolders: 4_000_000,
+  /** The same for one top-level project, and its files. What its jobs need beyond them may be evicted. */
+  projectFolders: 2_000_000,
+  projectFiles: 20_000_000,
+  /** The part of the space that one top-level project may keep from eviction or reserve for uploads. */
+  projectPart: 1 / 2,
   /** Folders that jobs need and that were missing are looked up again after this time. */
   neededRetryMs: 10_000,
   /** A use of a blob is recorded only when the last recorded use is at least this old. */
@@ -77,8 +82,9 @@ export const BLOB_LIMITS = {
   /** The folder check yields to other work after this many files. */
   checkedFiles: 256,
 
-  /** Maximum action results on one node. */
+  /** Maximum action results on one node, and their size, which is not part of the space for blobs. */
   results: 1_000_000,
+  resultBytes: 2048 * MIB,
 
   scrubBytesPerSecond: 8 * MIB,
   /** Minimum time between the starts of two scrubbing rounds. */

@@ -1,4 +1,6 @@
 import { Fault } from '../../../src/base/errors.ts';
+import { NO_PROJECT } from '../../../src/base/shares.ts';
+import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import type { Disk } from './disk.ts';
 import type { BlobLimits } from './limits.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
@@ -8,8 +10,29 @@ export interface SpaceDependencies {
   readonly folder: string;
   /** Total bytes of the blobs on this node. */
   readonly used: () => number;
-  /** Evicts blobs to free this many bytes if possible. @returns the number of bytes freed */
-  readonly evict: (bytes: number) => Promise<number>;
+  /** Evicts blobs if possible. @returns the number of bytes freed */
+  readonly evict: (shortage: Shortage) => Promise<number>;
+  /** @throws Rejection `storageFull` unless the uploads of a top-level project may have this part of the space */
+  readonly expectShare: (project: string, part: number) => Promise<void>;
+}
+
+/** Space that is missing. */
+export interface Shortage {
+  /** The bytes to free, and how many of them are needed now. */
+  readonly bytes: number;
+  readonly least: number;
+  /** The bytes that are free or reserved; `-Infinity` if the log lacks room. */
+  readonly room: number;
+  /** The project that puts a blob; null: it is not known. */
+  readonly project: string | null;
+}
+
+export interface ReserveOptions {
+  /** `0` for a file that the disk holds already, under another name. Default: all bytes. */
+  readonly newOnDisk?: number;
+  readonly project?: string | undefined;
+  /** Null or absent: the blob is an upload, whose client decides how long it takes. */
+  readonly keepUntil?: number | null;
 }
 
 export interface SpaceOptions {
@@ -29,18 +52,32 @@ export interface Reservation {
   release(): void;
 }
 
+/** Uploads of one project up to this part of the space are accepted without measuring what else it keeps. */
+const SMALL_UPLOADS_PART = 1 / 16;
+/** An upload of a project reserves at most this part of its size in advance. */
+const UPLOAD_STEP_PART = 1 / 8;
+
 /** Enforces the capacity for blobs and keeps space on the disk free for the consensus log. */
 export class Space {
   readonly #dependencies: SpaceDependencies;
   readonly #options: SpaceOptions;
   readonly #lock = new Semaphore(1);
+  #bytes: number | null = null;
   #reserved = 0;
+  /** The bytes of unfinished uploads, by top-level project. */
+  readonly #uploading = new Map<string, number>();
   /** Reserved bytes that the disk still counts as free. */
   #unwritten = 0;
 
   constructor(dependencies: SpaceDependencies, options: SpaceOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
+  }
+
+  /** The most that the blobs of this node can have: their capacity, or the size of a smaller disk. */
+  get bytes(): number {
+    const { disk, folder } = this.#dependencies;
+    return (this.#bytes ??= Math.min(this.#options.capacityBytes, disk.roomNow(folder).total));
   }
 
   /** Whether a new blob would fit only after an eviction. */
@@ -50,10 +87,11 @@ export class Space {
 
   /**
    * @param bytes the expected size, or 0 when it is not known
-   * @param newOnDisk `0` for a file that the disk holds already, under another name
-   * @throws Fault `diskFull`
+   * @throws Fault `diskFull`; Rejection `storageFull`
    */
-  async reserve(bytes: number, newOnDisk = bytes): Promise<Reservation> {
+  async reserve(bytes: number, options: ReserveOptions = {}): Promise<Reservation> {
+    const { newOnDisk = bytes, project = null, keepUntil = null } = options;
+    const uploader = keepUntil !== null || project === null || project === NO_PROJECT ? null : topLevelOf(project);
     let held = 0;
     let unwritten = 0;
     const wrote = (written: number): void => {
@@ -62,9 +100,9 @@ export class Space {
       unwritten -= fewer;
     };
     const take = async (more: number, moreOnDisk = more): Promise<void> => {
-      await this.#lock.run(async () => {
-        await this.#expectDisk(() => (moreOnDisk > 0 ? moreOnDisk + this.#unwritten : 0));
-        await this.#makeRoom(more);
+      await this.#takeFor(uploader, more, async () => {
+        await this.#expectDisk(() => (moreOnDisk > 0 ? moreOnDisk + this.#unwritten : 0), project);
+        await this.#makeRoom(more, project);
         this.#reserved += more;
         held += more;
         this.#unwritten += moreOnDisk;
@@ -75,19 +113,21 @@ export class Space {
       const surplus = Math.max(held - kept, 0);
       this.#reserved -= surplus;
       held -= surplus;
+      if (uploader !== null) this.#countUpload(uploader, -surplus);
       wrote(surplus);
     };
     if (bytes > 0) await take(bytes, newOnDisk);
     return {
       growTo: async (wanted) => {
         if (wanted <= held) {
-          if (this.#missingOnDisk(0).missing > 0) await this.#lock.run(() => this.#expectDisk(() => 0));
+          if (this.#missingOnDisk(0).missing > 0) await this.#lock.run(() => this.#expectDisk(() => 0, project));
           return;
         }
         const { spaceStepBytes } = this.#options.limits;
+        const step = uploader === null ? spaceStepBytes : Math.min(spaceStepBytes, Math.floor(held * UPLOAD_STEP_PART));
         // Only the required bytes are reserved when a whole step does not fit, so that no blob is refused or evicted
         // for the rest of a step.
-        await take(Math.max(wanted - held, this.#hasRoom(spaceStepBytes) ? spaceStepBytes : 0));
+        await take(Math.max(wanted - held, this.#hasRoom(step) ? step : 0));
       },
       wrote,
       shrinkTo,
@@ -97,19 +137,42 @@ export class Space {
 
   /** Evicts blobs if the disk has no room for this many bytes. @throws Fault `diskFull` */
   async expectDisk(bytes: number): Promise<void> {
-    await this.#lock.run(() => this.#expectDisk(() => bytes + this.#unwritten));
+    await this.#lock.run(() => this.#expectDisk(() => bytes + this.#unwritten, null));
   }
 
-  async #makeRoom(bytes: number): Promise<void> {
+  /** Runs `take` with the lock, if the bytes are within the share of the project that uploads them. */
+  async #takeFor(uploader: string | null, bytes: number, take: () => Promise<void>): Promise<void> {
+    if (uploader === null) return await this.#lock.run(take);
+    const part = this.#countUpload(uploader, bytes) / this.bytes;
+    try {
+      if (part > SMALL_UPLOADS_PART) await this.#dependencies.expectShare(uploader, part);
+      await this.#lock.run(take);
+    } catch (error) {
+      this.#countUpload(uploader, -bytes);
+      throw error;
+    }
+  }
+
+  /** @returns the bytes of all unfinished uploads of the project */
+  #countUpload(project: string, bytes: number): number {
+    const sum = (this.#uploading.get(project) ?? 0) + bytes;
+    if (sum === 0) this.#uploading.delete(project);
+    else this.#uploading.set(project, sum);
+    return sum;
+  }
+
+  async #makeRoom(bytes: number, project: string | null): Promise<void> {
     const { evict } = this.#dependencies;
     const { capacityBytes, limits } = this.#options;
     const missing = this.#missing(bytes);
     if (missing <= 0) return;
-    if (bytes <= capacityBytes) await evict(Math.max(missing, Math.floor(capacityBytes * limits.evictedPart)));
+    const wanted = Math.max(missing, Math.floor(capacityBytes * limits.evictedPart));
+    const room = Math.max(0, capacityBytes - this.#dependencies.used());
+    if (bytes <= capacityBytes) await evict({ bytes: wanted, least: missing, room, project });
     if (this.#missing(bytes) <= 0) return;
     throw new Fault(
       'diskFull',
-      `the blobs of this node are limited to ${capacityBytes} bytes (--blob-space), and there is no room for ${bytes} more: the stored blobs are needed or have no other copy`,
+      `the blobs of this node are limited to ${capacityBytes} bytes (--blob-space), and there is no room for ${bytes} more: the stored blobs are needed, are kept for other projects or have no other copy`,
     );
   }
 
@@ -123,10 +186,13 @@ export class Space {
   }
 
   /** @param needed called again after an eviction, because other blobs are written meanwhile */
-  async #expectDisk(needed: () => number): Promise<void> {
+  async #expectDisk(needed: () => number, project: string | null): Promise<void> {
     const { missing } = this.#missingOnDisk(needed());
     if (missing <= 0) return;
-    await this.#dependencies.evict(missing);
+    // While the log lacks room, nothing is protected for the sake of fairness.
+    const { missing: lacking } = this.#missingOnDisk(0);
+    const room = lacking > 0 ? Number.NEGATIVE_INFINITY : this.#reserved - this.#unwritten - lacking;
+    await this.#dependencies.evict({ bytes: missing, least: missing, room, project });
     const after = this.#missingOnDisk(needed());
     if (after.missing <= 0) return;
     throw new Fault(

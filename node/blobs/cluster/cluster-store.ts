@@ -175,7 +175,7 @@ export class ClusterStore {
   async #copyTo(at: NodeId, name: BlobName, size: number, options: CopyOptions): Promise<boolean> {
     const { local, peers, logger } = this.#parts;
     try {
-      if (size > this.#options.limits.shortBytes) await peers.take(at, name, size, options.keepUntil);
+      if (size > this.#options.limits.shortBytes) await peers.take(at, name, size, options);
       else await peers.give(at, name, await concat((await local.open(name, WHOLE)).stream), options);
       this.#copied += 1;
       return true;

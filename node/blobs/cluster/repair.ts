@@ -255,13 +255,14 @@ export class Repair {
   }
 
   async #copyTo(at: NodeId, { name, size, lastUse }: IndexedBlob): Promise<boolean> {
-    const { peers, logger, now } = this.#parts;
+    const { local, peers, logger, now } = this.#parts;
     return await this.#semaphore.run(async () => {
       if (this.#isStopped()) return false;
       await this.#waitForIdle();
       await this.#rate.take(size);
       try {
-        await peers.take(at, name, size, lastUse > now() ? lastUse : null);
+        const project = await local.index.projectOf(name, { lastUse });
+        await peers.take(at, name, size, { keepUntil: lastUse > now() ? lastUse : null, project });
         this.#repaired += 1;
         return true;
       } catch (error) {

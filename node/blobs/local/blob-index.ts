@@ -4,7 +4,18 @@ import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.t
 import { Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase, repairDatabase } from '../../platform/fs/database.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
-import { blobKey, blobsOf, bytesKey, endOf, LETTERS, noteKey, readName, readUseKey, useKey } from './blob-keys.ts';
+import {
+  blobKey,
+  blobsOf,
+  bytesKey,
+  endOf,
+  LETTERS,
+  noteKey,
+  readName,
+  readUseKey,
+  useKey,
+  usesAt,
+} from './blob-keys.ts';
 import { WriteGroups } from './write-groups.ts';
 
 /** The index entry of a blob on this node's disk. */
@@ -21,6 +32,11 @@ export interface BlobRow {
 
 export interface IndexedBlob extends BlobRow {
   readonly name: BlobName;
+}
+
+export interface UsedBlob extends IndexedBlob {
+  /** The project for which it is kept until `lastUse`; null: none, or it is not known. */
+  readonly project: string | null;
 }
 
 interface Totals {
@@ -128,9 +144,13 @@ export class BlobIndex {
     return value === undefined ? null : new Uint8Array(value);
   }
 
-  /** @param before the row that `row` returned. The caller must serialise changes of the same blob. */
-  async set(name: BlobName, row: BlobRow, before: BlobRow | null): Promise<void> {
-    const operations = putRow(name, row);
+  /**
+   * The caller must serialise changes of the same blob.
+   * @param before the row that `row` returned
+   * @param project for which the blob is kept until `lastUse`
+   */
+  async set(name: BlobName, row: BlobRow, before: BlobRow | null, project?: string): Promise<void> {
+    const operations = putRow(name, row, project);
     if (before !== null && before.lastUse !== row.lastUse) {
       operations.unshift({ type: 'del', key: useKey(name, before.lastUse) });
     }
@@ -139,9 +159,13 @@ export class BlobIndex {
   }
 
   /** Adds a new blob together with its bytes. @param sync whether to wait until they are durable */
-  async add(name: BlobName, bytes: Uint8Array, { lastUse, sync }: { lastUse: number; sync: boolean }): Promise<void> {
+  async add(
+    name: BlobName,
+    bytes: Uint8Array,
+    { lastUse, project, sync }: { lastUse: number; project?: string | undefined; sync: boolean },
+  ): Promise<void> {
     const row = { size: bytes.length, lastUse, inline: true };
-    const operations = [...putRow(name, row), { type: 'put', key: bytesKey(name), value: bytes } as const];
+    const operations = [...putRow(name, row, project), { type: 'put', key: bytesKey(name), value: bytes } as const];
     await this.#change(operations, { blobs: 1, bytes: bytes.length }, sync);
   }
 
@@ -151,7 +175,8 @@ export class BlobIndex {
     if (value === null) return;
     // The value must be written again: syncing a later write is not enough, since LevelDB may have closed the log file
     // that holds the first one.
-    await this.#change([...putRow(name, row), { type: 'put', key: bytesKey(name), value }], NO_BLOBS, true);
+    const project = await this.projectOf(name, row);
+    await this.#change([...putRow(name, row, project), { type: 'put', key: bytesKey(name), value }], NO_BLOBS, true);
   }
 
   /** Records one use of many blobs in a single write. The caller must prevent other changes to them meanwhile. */
@@ -174,17 +199,31 @@ export class BlobIndex {
     );
   }
 
-  /** Least recently used first. @param after the last blob of the previous batch; null starts at the beginning */
-  async leastUsed(limit: number, after: { name: BlobName; lastUse: number } | null): Promise<readonly IndexedBlob[]> {
-    const from = after === null ? { gte: Buffer.of(LETTERS.use) } : { gt: useKey(after.name, after.lastUse) };
-    const keys = await this.#reading(() =>
-      this.#database.keys({ ...from, lt: Buffer.of(LETTERS.use + 1), limit }).all(),
-    );
-    const used = keys.map(readUseKey).filter((key) => key !== null);
+  /** The project for which a blob is kept until its `lastUse`, if it has one. */
+  async projectOf(name: BlobName, { lastUse }: Pick<BlobRow, 'lastUse'>): Promise<string | undefined> {
+    return decodeProject(await this.#reading(() => this.#database.getSync(useKey(name, lastUse)))) ?? undefined;
+  }
+
+  /**
+   * Least recently used first, of the blobs whose last use is within the times.
+   * @param after the last blob of the previous batch; null starts at the beginning
+   */
+  async leastUsed(
+    limit: number,
+    after: { name: BlobName; lastUse: number } | null,
+    { from = 0, to }: { readonly from?: number; readonly to?: number } = {},
+  ): Promise<readonly UsedBlob[]> {
+    const start = after === null ? { gte: usesAt(from) } : { gt: useKey(after.name, after.lastUse) };
+    const lt = to === undefined ? Buffer.of(LETTERS.use + 1) : usesAt(to + 1);
+    const entries = await this.#reading(() => this.#database.iterator({ ...start, lt, limit }).all());
+    const used = entries.flatMap(([key, value]) => {
+      const use = readUseKey(key);
+      return use === null ? [] : [{ ...use, project: decodeProject(value) }];
+    });
     const rows = await this.rows(used.map(({ name }) => name));
-    return used.flatMap(({ name, lastUse }, at) => {
+    return used.flatMap((use, at) => {
       const row = rows[at] ?? null;
-      return row === null ? [] : [{ name, ...row, lastUse }];
+      return row === null ? [] : [{ ...row, ...use }];
     });
   }
 
@@ -314,11 +353,15 @@ async function countBlobs(database: Database<Uint8Array>): Promise<Totals> {
   return totals;
 }
 
-function putRow(name: BlobName, row: BlobRow): Operation[] {
+function putRow(name: BlobName, row: BlobRow, project?: string): Operation[] {
   return [
     { type: 'put', key: blobKey(name), value: encodeRow(row) },
-    { type: 'put', key: useKey(name, row.lastUse), value: NOTHING },
+    { type: 'put', key: useKey(name, row.lastUse), value: project === undefined ? NOTHING : Buffer.from(project) },
   ];
+}
+
+function decodeProject(value: Uint8Array | undefined): string | null {
+  return value === undefined || value.length === 0 ? null : Buffer.from(value).toString();
 }
 
 const ROW_BYTES = 1 + 8 + 8;

@@ -50,10 +50,15 @@ export function blobsOf(digestFunction: DigestFunction, digits: string): Buffer 
 
 /** Sorts blobs by last use. @param lastUse milliseconds since the epoch */
 export function useKey(name: BlobName, lastUse: number): Buffer {
+  return Buffer.concat([usesAt(lastUse), nameBytes(name)]);
+}
+
+/** The prefix of the keys that `useKey` makes for this time. */
+export function usesAt(lastUse: number): Buffer {
   const head = Buffer.allocUnsafe(1 + USE_BYTES);
   head.writeUInt8(LETTERS.use, 0);
   head.writeBigUInt64BE(BigInt(lastUse), 1);
-  return Buffer.concat([head, nameBytes(name)]);
+  return head;
 }
 
 /** The name and the time in a key made by `useKey`; null when it cannot be parsed. */

@@ -83,7 +83,7 @@ export class BlobPuts {
     if (this.#isHeld(options) || (await this.#stored.find(name)) !== null) return await this.put(name, bytes, options);
     return await this.#files.withTemporary(async (linked) => {
       if (!(await this.#disk.link(path, linked))) return await this.put(name, bytes, options);
-      return await this.#reserved([size, 0], async () => {
+      return await this.#reserved([size, { ...options, newOnDisk: 0 }], async () => {
         await consume(name, bytes, this.#limits, async () => {});
         await this.#files.syncFile(linked);
         return await this.#placeFile(name, size, options, () => this.#files.moveIn(name, linked));
@@ -132,7 +132,7 @@ export class BlobPuts {
     const existing = (await this.#stored.findIntact(name)) === null ? null : await this.#useExisting(name, options);
     if (existing !== null) return existing;
     const isEarly = options.acknowledge === 'written';
-    return await this.#reserved([bytes.length], async () => {
+    return await this.#reserved([bytes.length, options], async () => {
       if (bytes.length > this.#limits.inlineBytes) {
         return await this.#placeFile(name, bytes.length, options, async () => {
           await this.#files.writeSmall(name, bytes);
@@ -142,7 +142,7 @@ export class BlobPuts {
       return await this.#place(name, bytes.length, options, async (lastUse) => {
         // Marked first, because others can read the row before this call learns that it is written.
         if (isEarly) this.#unsynced.add(name);
-        await this.#index.add(name, bytes, { lastUse, sync: !isEarly });
+        await this.#index.add(name, bytes, { lastUse, project: options.project, sync: !isEarly });
       });
     });
   }
@@ -154,7 +154,7 @@ export class BlobPuts {
     options: PutOptions,
     damaged: BlobRow | null,
   ): Promise<Stored> {
-    return await this.#reserved([options.size ?? 0], (reservation) =>
+    return await this.#reserved([options.size ?? 0, options], (reservation) =>
       this.#files.withTemporary(async (path) => {
         const size = await this.#files.receive(name, source, { path, reservation });
         if (damaged !== null) await this.#stored.setAside(name);
@@ -179,7 +179,7 @@ export class BlobPuts {
   async #placeFile(name: BlobName, size: number, options: PutOptions, put: () => Promise<void>): Promise<Stored> {
     return await this.#place(name, size, options, async (lastUse) => {
       await put();
-      await this.#index.set(name, { size, lastUse, inline: false }, null);
+      await this.#index.set(name, { size, lastUse, inline: false }, null, options.project);
     });
   }
 
@@ -199,12 +199,13 @@ export class BlobPuts {
   }
 
   /** Null when the blob was removed in the meantime. */
-  async #useExisting(name: BlobName, { keepUntil, acknowledge }: PutOptions): Promise<Stored | null> {
+  async #useExisting(name: BlobName, { keepUntil, project, acknowledge }: PutOptions): Promise<Stored | null> {
     if (acknowledge !== 'written') await this.makeDurable([name]);
     const row = await this.#index.row(name);
     if (row === null) return null;
     const isUsed =
-      this.#stored.isNoted(row, Math.max(this.#now(), keepUntil ?? 0)) || (await this.#stored.use(name, keepUntil));
+      this.#stored.isNoted(row, Math.max(this.#now(), keepUntil ?? 0)) ||
+      (await this.#stored.use(name, keepUntil, project));
     return isUsed ? { size: row.size, existed: true } : null;
   }
 

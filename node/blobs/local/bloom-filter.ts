@@ -2,7 +2,7 @@ const WORDS = 4;
 const DIGITS = 8;
 
 /**
- * An approximate set of hashes in little memory. It has no false negatives; false positives become more likely as it
+ * An approximate set of hashes, each with or without a size, in little memory. It has no false negatives; false positives become more likely as it
  * fills up. The hashes are uniformly distributed, so their own digits select the bits.
  */
 export class BloomFilter {
@@ -17,16 +17,16 @@ export class BloomFilter {
   }
 
   /** @param hash at least 32 hexadecimal digits */
-  add(hash: string): void {
+  add(hash: string, size: number | null = null): void {
     for (let word = 0; word < WORDS; word += 1) {
-      const bit = this.#bitOf(hash, word);
+      const bit = this.#bitOf(hash, size, word);
       this.#bits[bit >>> 3] = (this.#bits[bit >>> 3] ?? 0) | (1 << (bit & 7));
     }
   }
 
-  has(hash: string): boolean {
+  has(hash: string, size: number | null = null): boolean {
     for (let word = 0; word < WORDS; word += 1) {
-      const bit = this.#bitOf(hash, word);
+      const bit = this.#bitOf(hash, size, word);
       if (((this.#bits[bit >>> 3] ?? 0) & (1 << (bit & 7))) === 0) return false;
     }
     return true;
@@ -36,7 +36,10 @@ export class BloomFilter {
     this.#bits.fill(0);
   }
 
-  #bitOf(hash: string, word: number): number {
-    return Number.parseInt(hash.slice(word * DIGITS, (word + 1) * DIGITS), 16) % (this.#bits.length * 8);
+  #bitOf(hash: string, size: number | null, word: number): number {
+    const bits = this.#bits.length * 8;
+    // Each word has its own modulus, so that no two sizes of blobs select the same bits.
+    const shift = size === null ? 0 : (size + 1) % (bits - word);
+    return (Number.parseInt(hash.slice(word * DIGITS, (word + 1) * DIGITS), 16) + shift) % bits;
   }
 }

@@ -1,11 +1,15 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
-import type { BlobIndex, IndexedBlob } from './blob-index.ts';
+import { NO_PROJECT } from '../../../src/base/shares.ts';
+import type { BlobIndex, UsedBlob } from './blob-index.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
+import type { Shortage } from '../bytes/space.ts';
+import { KeptShares, type Victims } from './kept-shares.ts';
 import type { NeededBlobs } from './needed-blobs.ts';
 
 export interface EvictionDependencies {
   readonly index: Pick<BlobIndex, 'leastUsed'>;
   readonly needed: Pick<NeededBlobs, 'mark' | 'has' | 'forgetStale'>;
+  readonly quotas: () => NeededBlobs['quotas'];
   /** For each blob, whether its other copies are where they should be, so that this one may be evicted. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
   /** False when the blob is needed after all or already gone. */
@@ -14,14 +18,18 @@ export interface EvictionDependencies {
   readonly now: () => number;
 }
 
+const ANYONE: Victims = { has: () => true, lose: () => {} };
+
 /**
- * Frees space: least recently used blobs first, then those that must be kept for the shortest time. Never evicts blobs
- * that unfinished jobs need, nor blobs that lack a copy on another member which has room for one.
+ * Frees space: least recently used blobs first, then those that should be kept until some time, as `KeptShares` divides
+ * the loss among projects. Never evicts blobs that are needed, nor blobs that lack a copy on another member which has room
+ * for one.
  */
 export class Eviction {
   readonly #dependencies: EvictionDependencies;
   readonly #limits: BlobLimits;
-  #pausedUntil = 0;
+  /** The last attempt that freed nothing. One for another project may still evict that project's own blobs. */
+  #paused: { readonly until: number; readonly projects: Set<string | null> } = { until: 0, projects: new Set() };
   #evicted = 0;
 
   constructor(dependencies: EvictionDependencies, limits: BlobLimits) {
@@ -35,66 +43,95 @@ export class Eviction {
   }
 
   /** @returns the number of bytes freed; less than requested when the remaining blobs must stay */
-  async free(bytes: number): Promise<number> {
+  async free(shortage: Shortage): Promise<number> {
     const { needed, now } = this.#dependencies;
-    if (now() < this.#pausedUntil) return 0;
-    let freed = 0;
-    let after: IndexedBlob | null = null;
-    let marks: 'some' | 'exact' = 'some';
-    while (freed < bytes && (await needed.mark())) {
-      const batch = await this.#next(after);
-      // Before evicting a blob that must be kept, clear the marks of blobs that are no longer needed and start over.
-      if (marks === 'some' && (batch[0]?.lastUse ?? Infinity) > now()) {
-        marks = 'exact';
-        if (needed.forgetStale()) {
-          after = null;
-          continue;
-        }
-      }
-      const classified = this.#classify(batch, bytes - freed);
-      if (classified.last === null) break;
-      after = classified.last;
-      freed += await this.#evictFrom(classified.unneeded, bytes - freed);
+    const { bytes, project } = shortage;
+    if (now() < this.#paused.until && this.#paused.projects.has(project)) return 0;
+    let freed = await this.#evict('unkept', ANYONE, bytes);
+    // Before evicting a blob that should be kept, clear the marks of blobs that are no longer needed and start over.
+    if (freed < bytes && needed.forgetStale()) freed += await this.#evict('unkept', ANYONE, bytes - freed);
+    if (freed < bytes) freed = await this.#evictKept(shortage, freed);
+    if (freed > 0) return freed;
+    if (now() >= this.#paused.until)
+      this.#paused = { until: now() + this.#limits.evictionPauseMs, projects: new Set() };
+    this.#paused.projects.add(project);
+    return 0;
+  }
+
+  /** @returns the bytes freed, with those that were freed `before` */
+  async #evictKept({ bytes, least, room, project }: Shortage, before: number): Promise<number> {
+    const { needed, quotas } = this.#dependencies;
+    const shares = new KeptShares();
+    for await (const batch of this.#batches('kept')) {
+      for (const blob of batch) if (!needed.has(blob.name, blob.size)) shares.add(projectOf(blob), blob.size);
     }
-    if (freed === 0) this.#pausedUntil = now() + this.#limits.evictionPauseMs;
+    let freed = before;
+    const evict = async (victims: Victims | null, upTo: number): Promise<void> => {
+      if (victims === null || freed >= upTo) return;
+      const lose = (loser: string, size: number): void => {
+        victims.lose(loser, size);
+        shares.add(loser, -size);
+      };
+      freed += await this.#evict('kept', { ...victims, lose }, upTo - freed);
+    };
+    await evict(shares.overQuota(quotas()), bytes);
+    await evict(shares.largest(bytes - freed, room + freed), bytes);
+    if (project !== null) await evict(shares.own(project), least);
     return freed;
   }
 
-  /** The next batch contains either only blobs that must be kept or none of them. */
-  async #next(after: IndexedBlob | null): Promise<readonly IndexedBlob[]> {
-    const { index, now } = this.#dependencies;
-    const batch = await index.leastUsed(this.#limits.evictionBatch, after);
-    const firstKept = batch.findIndex(({ lastUse }) => lastUse > now());
-    return firstKept > 0 ? batch.slice(0, firstKept) : batch;
-  }
-
-  /** Selects up to twice the required bytes, because some of the blobs may turn out to be needed. */
-  #classify(batch: readonly IndexedBlob[], bytes: number) {
-    const unneeded: IndexedBlob[] = [];
-    let last: IndexedBlob | null = null;
-    let sum = 0;
-    for (const blob of batch) {
-      if (sum >= bytes * 2) break;
-      last = blob;
-      if (this.#dependencies.needed.has(blob.name)) continue;
-      unneeded.push(blob);
-      sum += blob.size;
+  /** @returns the bytes freed */
+  async #evict(kind: 'kept' | 'unkept', victims: Victims, bytes: number): Promise<number> {
+    const { needed } = this.#dependencies;
+    let freed = 0;
+    for await (const batch of this.#batches(kind)) {
+      const left = batch.filter((blob) => !needed.has(blob.name, blob.size) && victims.has(projectOf(blob)));
+      while (left.length > 0 && freed < bytes) {
+        freed += await this.#evictFrom(takeEnough(left, bytes - freed), victims, bytes - freed);
+      }
+      if (freed >= bytes) break;
     }
-    return { unneeded, last };
+    return freed;
   }
 
-  async #evictFrom(blobs: readonly IndexedBlob[], bytes: number): Promise<number> {
+  /** In the order of eviction. They end early if the needed blobs are unknown. */
+  async *#batches(kind: 'kept' | 'unkept'): AsyncGenerator<readonly UsedBlob[], void> {
+    const { index, needed, now } = this.#dependencies;
+    const times = kind === 'kept' ? { from: now() + 1 } : { to: now() };
+    let after: UsedBlob | null = null;
+    while (await needed.mark()) {
+      const batch: readonly UsedBlob[] = await index.leastUsed(this.#limits.evictionBatch, after, times);
+      after = batch.at(-1) ?? null;
+      if (after === null) return;
+      yield batch;
+    }
+  }
+
+  async #evictFrom(blobs: readonly UsedBlob[], victims: Victims, bytes: number): Promise<number> {
     const { needed, mayEvict, remove } = this.#dependencies;
-    if (blobs.length === 0) return 0;
     const allowed = await mayEvict(blobs.map(({ name }) => name));
     let freed = 0;
-    for (const [at, { name, size }] of blobs.entries()) {
+    for (const [at, blob] of blobs.entries()) {
+      const { name, size } = blob;
       if (freed >= bytes) break;
+      if (allowed[at] !== true || !victims.has(projectOf(blob))) continue;
       // A job that needs the blob may have arrived in the meantime.
-      if (allowed[at] !== true || !(await needed.mark()) || needed.has(name) || !(await remove(name))) continue;
+      if (!(await needed.mark()) || needed.has(name, size) || !(await remove(name))) continue;
+      victims.lose(projectOf(blob), size);
       freed += size;
       this.#evicted += 1;
     }
     return freed;
   }
+}
+
+function projectOf({ project }: UsedBlob): string {
+  return project ?? NO_PROJECT;
+}
+
+/** Removes up to twice the required bytes from the list, because some of the blobs may have to stay. */
+function takeEnough(blobs: UsedBlob[], bytes: number): readonly UsedBlob[] {
+  let sum = 0;
+  const last = blobs.findIndex(({ size }) => (sum += size) >= bytes * 2);
+  return blobs.splice(0, last === -1 ? blobs.length : last + 1);
 }

@@ -11,7 +11,7 @@ import { Eviction, type EvictionDependencies } from './eviction.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { Pins } from './pins.ts';
-import { Space } from '../bytes/space.ts';
+import { Space, type SpaceDependencies } from '../bytes/space.ts';
 import { StoredBlobs } from './stored-blobs.ts';
 
 export interface PutOptions {
@@ -19,6 +19,8 @@ export interface PutOptions {
   readonly size: number | null;
   /** Milliseconds since the epoch: until then, blobs without this are evicted first. Null for no such time. */
   readonly keepUntil: number | null;
+  /** The project that keeps the blob until then, or whose token uploads it. Absent: it is not known. */
+  readonly project?: string | undefined;
   readonly acknowledge?: Acknowledge;
 }
 
@@ -58,6 +60,8 @@ export interface LocalStoreOptions {
 /** Callbacks that decide whether a blob may be evicted and that are notified when one is lost. */
 export interface StoreHooks {
   readonly needed: EvictionDependencies['needed'];
+  readonly quotas: EvictionDependencies['quotas'];
+  readonly expectShare: SpaceDependencies['expectShare'];
   /** Whether the copies on other nodes allow the eviction. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
   readonly onLost: (name: BlobName, size: number) => void;
@@ -66,6 +70,8 @@ export interface StoreHooks {
 /** For a single node: no blob has to be on another one. */
 const STANDALONE_HOOKS: StoreHooks = {
   needed: { mark: async () => true, has: () => false, forgetStale: () => false },
+  quotas: () => new Map(),
+  expectShare: async () => {},
   mayEvict: async (names) => names.map(() => true),
   onLost: () => {},
 };
@@ -105,16 +111,23 @@ export class LocalStore {
         now,
         needed: {
           mark: () => this.#hooks.needed.mark(),
-          has: (name) => this.#hooks.needed.has(name),
+          has: (name, size) => this.#hooks.needed.has(name, size),
           forgetStale: () => this.#hooks.needed.forgetStale(),
         },
+        quotas: () => this.#hooks.quotas(),
         mayEvict: (names) => this.#hooks.mayEvict(names),
         remove: (name) => this.remove(name),
       },
       limits,
     );
     this.space = new Space(
-      { disk, folder: layout.folder, used: () => index.bytes, evict: (bytes) => this.eviction.free(bytes) },
+      {
+        disk,
+        folder: layout.folder,
+        used: () => index.bytes,
+        evict: (shortage) => this.eviction.free(shortage),
+        expectShare: (project, part) => this.#hooks.expectShare(project, part),
+      },
       { capacityBytes, limits },
     );
     this.#puts = new BlobPuts({ ...parts, stored: this.#stored, disk, space: this.space }, limits);
@@ -221,9 +234,9 @@ export class LocalStore {
     return this.#stored.bytesOf(name, row);
   }
 
-  /** Records a use now, or until `keepUntil`. @returns false when the blob is absent */
-  async use(name: BlobName, keepUntil: number | null): Promise<boolean> {
-    return await this.#stored.use(name, keepUntil);
+  /** Records a use now, or until `keepUntil` for the project. @returns false when the blob is absent */
+  async use(name: BlobName, keepUntil: number | null, project?: string): Promise<boolean> {
+    return await this.#stored.use(name, keepUntil, project);
   }
 
   /**

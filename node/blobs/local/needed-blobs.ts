@@ -1,50 +1,53 @@
 import type { Logger } from 'pino';
-import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
-import { decodeDirectory, type Directory } from '../../../src/content/cas/directory.ts';
+import { toRejection } from '../../../src/base/refusal.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { BloomFilter } from './bloom-filter.ts';
+import { topLevelOf } from '../../../src/projects/project-settings.ts';
+import { createLru } from '../../platform/lru.ts';
+import {
+  type Need,
+  type NeededChange,
+  type NeededSize,
+  type Precision,
+  refuseOverSpace,
+  type StorageLimits,
+} from '../api/needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-
-/** Names as `sha256:…`. */
-export interface Needed {
-  /** Folders that are needed with all below them. */
-  readonly trees: readonly string[];
-  readonly blobs: readonly string[];
-}
-
-/** `all` replaces the whole set. */
-export type NeededChange =
-  | { readonly kind: 'all'; readonly needed: Needed }
-  | { readonly kind: 'some'; readonly added: Needed; readonly dropped: Needed };
+import { BloomFilter } from './bloom-filter.ts';
+import { NeededAccount } from './needed-account.ts';
+import type { NeededSetDependencies } from './needed-set.ts';
 
 export interface NeededBlobsDependencies {
   /** The bytes of a folder from any member. @throws Rejection when no member has it; Fault when that is unknown */
   readonly read: (name: BlobName) => Promise<Uint8Array>;
+  /** Null when no member has the blob. @throws Fault when that is unknown */
+  readonly stat: (name: BlobName) => Promise<{ readonly size: number } | null>;
+  /** The bytes of different blobs that the whole cluster can store. */
+  readonly space: () => number;
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
 }
 
-/** Folders that are read concurrently. */
-const READS_AT_ONCE = 8;
+/** Sizes of single blobs that are remembered, because other members may have to be asked for them. */
+const KNOWN_SIZES = 100_000;
 
 /**
- * The blobs that unfinished jobs and names for content need. The trees are read only when something is to be evicted, each folder once.
- * Too many blobs may be marked as needed, but never too few.
+ * The blobs that projects keep from eviction, and their size. Trees are read only when something is to be evicted or
+ * measured. Too many blobs may be marked as needed, but never too few of a project that is within its limits.
  */
 export class NeededBlobs {
   readonly #dependencies: NeededBlobsDependencies;
   readonly #limits: BlobLimits;
-  /** Null until the first `all` change arrives. */
-  #needed: { readonly trees: Set<string>; readonly blobs: Set<string> } | null = null;
-  /** Trees and blobs that were reported since the last `mark`. Those of jobs that end before the next one are never read. */
-  readonly #added = { trees: new Set<string>(), blobs: new Set<string>() };
-  /** Folders that still have to be read, by hash. */
-  readonly #unread = new Map<string, BlobName>();
-  /** Folders that were read or are in `#unread`. */
-  readonly #seen = new Set<string>();
-  /** Folders that no member has; a client may still upload them. */
-  readonly #missing = new Map<string, BlobName>();
+  /** By top-level project. */
+  readonly #accounts = new Map<string, NeededAccount>();
+  /** Accounts that may have something to mark. */
+  readonly #changed = new Set<NeededAccount>();
+  readonly #sizes = createLru<string, number>(KNOWN_SIZES);
+  #storage: StorageLimits = { quotas: new Map(), soleProject: null };
+  /** False until the first `all` change arrives. */
+  #isKnown = false;
   #retriedAt = Number.NEGATIVE_INFINITY;
   #marks: BloomFilter | null = null;
   #isStale = false;
@@ -54,24 +57,66 @@ export class NeededBlobs {
     this.#limits = limits;
   }
 
+  get quotas(): StorageLimits['quotas'] {
+    return this.#storage.quotas;
+  }
+
   change(change: NeededChange): void {
-    if (change.kind === 'all') {
-      const { trees, blobs } = change.needed;
-      this.#needed = { trees: new Set(trees), blobs: new Set(blobs) };
-      this.#isStale = true;
-      this.#addAll();
-      return;
+    switch (change.kind) {
+      case 'all':
+        this.#accounts.clear();
+        this.#changed.clear();
+        this.#isKnown = true;
+        this.#isStale = true;
+        for (const need of change.needed) this.#add(need);
+        return;
+      case 'some':
+        for (const need of change.added) this.#add(need);
+        for (const need of change.dropped) this.#drop(need);
+        return;
+      case 'limits':
+        this.#storage = change.limits;
+        return this.budgetsChanged();
+      default:
+        return change satisfies never;
     }
-    for (const kind of ['trees', 'blobs'] as const) {
-      const needed = this.#needed?.[kind];
-      for (const name of change.dropped[kind]) {
-        if (needed?.delete(name) === true && !this.#added[kind].delete(name)) this.#isStale = true;
-      }
-      for (const name of change.added[kind]) {
-        needed?.add(name);
-        this.#added[kind].add(name);
-      }
+  }
+
+  /** Must be called when the space of the cluster has changed. */
+  budgetsChanged(): void {
+    for (const account of this.#accounts.values()) {
+      account.budgetChanged();
+      this.#changed.add(account);
     }
+  }
+
+  /** Of the project's top-level project. While a folder cannot be read, the result lacks what was not read yet. */
+  async measure(project: string, precision: Precision): Promise<NeededSize> {
+    const name = topLevelOf(project);
+    const account = this.#accounts.get(name);
+    this.#retryMissing();
+    // An eviction must wait for this, because missing folders that have arrived are marked only now.
+    if (account !== undefined) this.#changed.add(account);
+    await account?.read(precision).catch((err: unknown) => {
+      if (!(err instanceof Fault)) throw err;
+      this.#dependencies.logger.info({ err, project }, 'a folder that a project needs cannot be measured now');
+    });
+    const size = account?.size() ?? { bytes: 0, inputs: new Map(), hasTooManyEntries: false };
+    return { ...size, share: this.#shareOf(name) };
+  }
+
+  /**
+   * Unfinished uploads cannot be evicted either, so they belong to the share of their project.
+   * @param part of the space of this node, which the uploads of the top-level project would have
+   * @throws Rejection `storageFull`
+   */
+  async expectShare(project: string, part: number): Promise<void> {
+    if (this.#shareOf(project) === Infinity) return;
+    const uploading = Math.ceil(part * this.#dependencies.space());
+    const fits = ({ bytes, share }: NeededSize): boolean => bytes + uploading <= share;
+    if (fits(await this.measure(project, 'all'))) return;
+    const size = await this.measure(project, 'exact');
+    if (!fits(size)) throw toRejection(refuseOverSpace(project, size, uploading));
   }
 
   /**
@@ -79,96 +124,99 @@ export class NeededBlobs {
    * @returns false while the needed blobs are unknown, when nothing may be evicted
    */
   async mark(): Promise<boolean> {
-    if (this.#needed === null) return false;
+    if (!this.#isKnown) return false;
+    const { logger } = this.#dependencies;
     this.#retryMissing();
-    this.#markAdded();
-    while (this.#unread.size > 0) {
-      if (this.#seen.size > this.#limits.neededFolders && !this.forgetStale()) {
-        this.#dependencies.logger.warn('no blob is evicted: unfinished jobs need too many folders');
+    // The loop also visits the accounts that change while it waits.
+    for (const account of this.#changed) {
+      if (this.#countFolders() > this.#limits.neededFolders && !this.forgetStale()) {
+        logger.warn('no blob is evicted: unfinished jobs need too many folders');
         return false;
       }
-      const some = [...this.#unread.values().take(READS_AT_ONCE)];
+      this.#changed.delete(account);
       try {
-        await Promise.all(some.map((folder) => this.#markFolder(folder)));
-      } catch (error) {
-        if (!(error instanceof Fault)) throw error;
-        this.#dependencies.logger.info(
-          { err: error },
-          'no blob is evicted: a folder that jobs need cannot be read now',
-        );
+        await account.read('all');
+      } catch (err) {
+        this.#changed.add(account);
+        if (!(err instanceof Fault)) throw err;
+        logger.info({ err }, 'no blob is evicted: a folder that jobs need cannot be read now');
         return false;
       }
-      this.#markAdded();
     }
     return true;
   }
 
   /** Whether the blob is marked as needed. */
-  has({ hash }: BlobName): boolean {
-    return this.#marks?.has(hash) === true;
+  has({ hash }: BlobName, size: number): boolean {
+    return this.#marks !== null && (this.#marks.has(hash, size) || this.#marks.has(hash, null));
   }
 
   /** Clears marks of trees that are no longer needed and starts over. @returns false when there are none */
   forgetStale(): boolean {
-    if (!this.#isStale || this.#needed === null) return false;
+    if (!this.#isStale) return false;
     this.#isStale = false;
-    this.#unread.clear();
-    this.#seen.clear();
-    this.#missing.clear();
     this.#marks?.clear();
-    this.#addAll();
-    this.#markAdded();
+    for (const account of this.#accounts.values()) {
+      account.restart();
+      this.#changed.add(account);
+    }
     return true;
   }
 
-  #addAll(): void {
-    for (const kind of ['trees', 'blobs'] as const) {
-      this.#added[kind].clear();
-      for (const name of this.#needed?.[kind] ?? []) this.#added[kind].add(name);
-    }
+  #add(need: Need): void {
+    const account = this.#accounts.getOrInsertComputed(topLevelOf(need.project), (name) => this.#open(name));
+    account.add(need);
+    this.#changed.add(account);
   }
 
-  /** Folders are marked when they are read. */
-  #markAdded(): void {
-    for (const tree of this.#added.trees) this.#enqueue(parseName(tree));
-    for (const blob of this.#added.blobs) this.#makeMarks().add(parseName(blob).hash);
-    this.#added.trees.clear();
-    this.#added.blobs.clear();
+  #drop(need: Need): void {
+    const name = topLevelOf(need.project);
+    const account = this.#accounts.get(name);
+    if (account === undefined) return;
+    if (account.drop(need)) this.#isStale = true;
+    this.#changed.add(account);
+    if (!account.isEmpty) return;
+    this.#accounts.delete(name);
+    this.#changed.delete(account);
   }
 
-  #makeMarks(): BloomFilter {
-    return (this.#marks ??= new BloomFilter(this.#limits.neededMarksBytes));
+  #open(project: string): NeededAccount {
+    return new NeededAccount(
+      {
+        readFolder: (name) => this.#readFolder(name),
+        sizeOf: (name) => this.#sizeOf(name),
+        mark: (hash, size) => (this.#marks ??= new BloomFilter(this.#limits.neededMarksBytes)).add(hash, size),
+        budget: () => Math.min(this.#shareOf(project), this.quotas.get(project) ?? Infinity),
+        clock: this.#dependencies.clock,
+      },
+      this.#limits,
+    );
   }
 
-  #enqueue(folder: BlobName): void {
-    if (this.#seen.has(folder.hash)) return;
-    this.#seen.add(folder.hash);
-    this.#unread.set(folder.hash, folder);
+  #shareOf(project: string): number {
+    if (project === this.#storage.soleProject) return Infinity;
+    return Math.floor(this.#dependencies.space() * this.#limits.projectPart);
+  }
+
+  #countFolders(): number {
+    return this.#accounts.values().reduce((sum, { totals }) => sum + totals.folders, 0);
   }
 
   #retryMissing(): void {
     const now = this.#dependencies.clock();
-    if (this.#missing.size === 0 || now - this.#retriedAt < this.#limits.neededRetryMs) return;
+    if (now - this.#retriedAt < this.#limits.neededRetryMs) return;
     this.#retriedAt = now;
-    for (const [hash, folder] of this.#missing) this.#unread.set(hash, folder);
-    this.#missing.clear();
-  }
-
-  /** The folder stays in `#unread` until everything in it is marked or in `#unread` itself. */
-  async #markFolder(folder: BlobName): Promise<void> {
-    const marks = this.#makeMarks();
-    marks.add(folder.hash);
-    const directory = await this.#readFolder(folder);
-    if (directory === null) this.#missing.set(folder.hash, folder);
-    for (const { digest } of directory?.files ?? []) marks.add(digest.hash);
-    for (const { digest } of directory?.directories ?? []) this.#enqueue(digest);
-    this.#unread.delete(folder.hash);
+    for (const account of this.#accounts.values()) {
+      account.retryMissing();
+      this.#changed.add(account);
+    }
   }
 
   /** Null when no member has it or it is not a valid folder; the job that needs it will fail. */
-  async #readFolder(folder: BlobName): Promise<Directory | null> {
+  async #readFolder(folder: BlobName): ReturnType<NeededSetDependencies['readFolder']> {
     try {
-      return decodeDirectory(await this.#dependencies.read(folder), folder.function);
+      const bytes = await this.#dependencies.read(folder);
+      return { directory: decodeDirectory(bytes, folder.function), size: bytes.length };
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       this.#dependencies.logger.debug(
@@ -176,6 +224,17 @@ export class NeededBlobs {
         'a job needs a folder that no member has or that is invalid',
       );
       return null;
+    }
+  }
+
+  async #sizeOf(name: BlobName): Promise<number | null> {
+    try {
+      const size = this.#sizes.get(name.hash) ?? (await this.#dependencies.stat(name))?.size;
+      if (size !== undefined) this.#sizes.set(name.hash, size);
+      return size ?? null;
+    } catch (error) {
+      if (error instanceof Fault) return null;
+      throw error;
     }
   }
 }

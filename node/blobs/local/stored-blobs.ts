@@ -51,13 +51,13 @@ export class StoredBlobs {
     this.#checked = true;
   }
 
-  /** Records a use now, or until `keepUntil`. @returns false when the blob is absent */
-  async use(name: BlobName, keepUntil: number | null): Promise<boolean> {
+  /** Records a use now, or until `keepUntil` for the project. @returns false when the blob is absent */
+  async use(name: BlobName, keepUntil: number | null, project?: string): Promise<boolean> {
     const lastUse = Math.max(this.#now(), keepUntil ?? 0);
     return await this.#locks.run(name, async () => {
       const row = await this.#index.row(name);
       if (row === null) return false;
-      if (!this.isNoted(row, lastUse)) await this.#index.set(name, { ...row, lastUse }, row);
+      if (!this.isNoted(row, lastUse)) await this.#index.set(name, { ...row, lastUse }, row, project);
       return true;
     });
   }

@@ -37,7 +37,13 @@ const request = z.discriminatedUnion('kind', [
    * Asks the receiver to fetch the blob from the sender and keep it. Each chunk of the answer reports progress; the
    * last one says `durable`.
    */
-  z.object({ kind: z.literal('take'), name: blobNameText, size: count, keepUntil: count.nullable().optional() }),
+  z.object({
+    kind: z.literal('take'),
+    name: blobNameText,
+    size: count,
+    keepUntil: count.nullable().optional(),
+    project: text.optional(),
+  }),
   /**
    * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before 0.2
    * do not know it.
@@ -76,6 +82,8 @@ type Sent =
       readonly size: number;
       /** Milliseconds since the epoch. */
       readonly keepUntil: number | null;
+      /** The project that keeps it until then. Versions before 0.3 ignore it. */
+      readonly project?: string;
     }
   | {
       readonly kind: 'mirror';

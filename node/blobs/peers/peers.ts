@@ -108,15 +108,15 @@ export class Peers {
 
   /** Like `take`, for a small blob: the bytes are part of the request. */
   async give(at: NodeId, name: BlobName, bytes: Uint8Array, options: Omit<PutOptions, 'size'>): Promise<void> {
-    const { keepUntil, acknowledge = 'durable' } = options;
-    const request = encodeShort({ kind: 'give', name, bytes, keepUntil, acknowledge });
+    const { acknowledge = 'durable' } = options;
+    const request = encodeShort({ kind: 'give', name, bytes, ...keepingOf(options), acknowledge });
     const answer = await this.#network.request(at, request, this.#stallMs).catch(nullIfTooShort);
-    if (answer === null) await this.take(at, name, bytes.length, keepUntil);
+    if (answer === null) await this.take(at, name, bytes.length, options);
   }
 
   /** Asks a member to fetch the blob from this node. Resolves once it is durable there. */
-  async take(at: NodeId, name: BlobName, size: number, keepUntil: number | null): Promise<void> {
-    const request = encodeBulk({ kind: 'take', name, size, keepUntil });
+  async take(at: NodeId, name: BlobName, size: number, options: Keeping): Promise<void> {
+    const request = encodeBulk({ kind: 'take', name, size, ...keepingOf(options) });
     if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw truncatedError();
   }
 
@@ -173,4 +173,11 @@ async function* rest(
   } finally {
     close();
   }
+}
+
+type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
+
+/** The copy of an upload has no project: it takes its space only for a moment, whatever its client does. */
+function keepingOf({ keepUntil, project }: Keeping): { readonly keepUntil: number | null; readonly project?: string } {
+  return keepUntil === null || project === undefined ? { keepUntil } : { keepUntil, project };
 }

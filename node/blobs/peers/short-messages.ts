@@ -55,6 +55,8 @@ const request = z.discriminatedUnion('kind', [
     name: blobNameText,
     bytes: z.instanceof(Uint8Array),
     keepUntil: count.nullable(),
+    /** The project that keeps it until then. Versions before 0.3 ignore it. */
+    project: z.string().optional(),
     /** `written`: the answer arrives before the blob is durable. */
     acknowledge: z.enum(['durable', 'written']).optional(),
   }),
@@ -90,6 +92,7 @@ type Sent =
       readonly bytes: Uint8Array;
       /** Milliseconds since the epoch. */
       readonly keepUntil: number | null;
+      readonly project?: string;
       readonly acknowledge?: Acknowledge;
     }
   | { readonly kind: 'readResult'; readonly key: string }

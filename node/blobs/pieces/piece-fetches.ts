@@ -197,7 +197,7 @@ export class PieceFetches {
   #checkCopies(digest: Digest, members: readonly NodeId[]): void {
     const { peers, logger } = this.#parts;
     for (const id of members) {
-      peers.take(id, digest, digest.size, null).catch((error: unknown) => {
+      peers.take(id, digest, digest.size, { keepUntil: null }).catch((error: unknown) => {
         logger.debug({ blob: formatName(digest), at: id, err: error }, 'a member did not confirm its copy of a blob');
       });
     }

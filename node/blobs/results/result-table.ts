@@ -1,9 +1,12 @@
+import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 
 export interface ResultTableOptions {
   /** Maximum number of results; the least recently used ones are dropped first. */
   readonly max: number;
+  /** The most that all results may have together. */
+  readonly maxBytes: number;
   /** A use is recorded only when the last recorded use is at least this old. */
   readonly touchEveryMs: number;
   /** Milliseconds since the epoch. */
@@ -29,37 +32,43 @@ const DROPPED_PART = 1 / 64;
 export class ResultTable {
   readonly #database: Database<Uint8Array>;
   readonly #options: ResultTableOptions;
-  #count: number;
+  readonly #totals = { count: 0, bytes: 0 };
+  /** Each result is read and changed by one call at a time, so that the totals stay right. */
+  readonly #locks = new KeyedLock<string>((key) => key);
+  #dropping: Promise<void> | null = null;
 
   /** @throws Fault `diskFull`, `diskFailed` */
   static async open(location: string, options: ResultTableOptions): Promise<ResultTable> {
     const database = await openDatabase<Uint8Array>(location, OPTIONS);
-    let count = 0;
-    for await (const _ of database.keys(ALL_USES)) count += 1;
-    return new ResultTable(database, options, count);
+    const table = new ResultTable(database, options);
+    for await (const value of database.values(ALL_RESULTS)) table.#count(1, value.length - HEAD_BYTES);
+    return table;
   }
 
-  private constructor(database: Database<Uint8Array>, options: ResultTableOptions, count: number) {
+  private constructor(database: Database<Uint8Array>, options: ResultTableOptions) {
     this.#database = database;
     this.#options = options;
-    this.#count = count;
   }
 
   /** @param key 64 hexadecimal digits @returns null when there is no result */
   async get(key: string): Promise<Uint8Array | null> {
-    const row = this.#read(key);
-    if (row === null) return null;
-    const now = this.#options.now();
-    if (now - row.lastUse >= this.#options.touchEveryMs) await this.#write(key, row.bytes, now, row.lastUse);
-    return row.bytes;
+    return await this.#locks.run(key, async () => {
+      const row = this.#read(key);
+      if (row === null) return null;
+      const now = this.#options.now();
+      if (now - row.lastUse >= this.#options.touchEveryMs) await this.#write(key, row.bytes, now, row.lastUse);
+      return row.bytes;
+    });
   }
 
   /** Replaces an earlier result. */
   async put(key: string, bytes: Uint8Array): Promise<void> {
-    const before = this.#read(key);
-    await this.#write(key, bytes, this.#options.now(), before?.lastUse ?? null);
-    if (before === null) this.#count += 1;
-    if (this.#count > this.#options.max) await this.#dropOldest();
+    await this.#locks.run(key, async () => {
+      const before = this.#read(key);
+      await this.#write(key, bytes, this.#options.now(), before?.lastUse ?? null);
+      this.#count(before === null ? 1 : 0, bytes.length - (before?.bytes.length ?? 0));
+    });
+    if (this.#isOver()) await (this.#dropping ??= this.#dropOldest().finally(() => (this.#dropping = null)));
   }
 
   async close(): Promise<void> {
@@ -83,19 +92,33 @@ export class ResultTable {
     ]);
   }
 
+  #count(results: number, bytes: number): void {
+    this.#totals.count += results;
+    this.#totals.bytes += bytes;
+  }
+
+  #isOver(): boolean {
+    return this.#totals.count > this.#options.max || this.#totals.bytes > this.#options.maxBytes;
+  }
+
   async #dropOldest(): Promise<void> {
-    const limit = Math.ceil(this.#options.max * DROPPED_PART);
-    const keys = await this.#database.keys({ ...ALL_USES, limit }).all();
-    this.#count -= keys.length;
-    await this.#database.batch(
-      keys.flatMap((use) => [
-        { type: 'del' as const, key: use },
-        { type: 'del' as const, key: Buffer.concat([Buffer.of(LETTERS.result), use.subarray(HEAD_BYTES)]) },
-      ]),
-    );
+    do {
+      const limit = Math.ceil(Math.min(this.#totals.count, this.#options.max) * DROPPED_PART);
+      const uses = await this.#database.keys({ ...ALL_USES, limit }).all();
+      if (uses.length === 0) return;
+      const keys = new Set(uses.map((use) => Buffer.from(use.subarray(HEAD_BYTES)).toString('hex')));
+      await this.#locks.runAll([...keys], () => this.#drop(keys, uses));
+    } while (this.#isOver());
+  }
+
+  async #drop(keys: ReadonlySet<string>, uses: readonly Uint8Array[]): Promise<void> {
+    const sizes = [...keys].flatMap((key) => this.#database.getSync(resultKey(key))?.length ?? []);
+    await this.#database.batch([...uses, ...keys.values().map(resultKey)].map((key) => ({ type: 'del', key })));
+    for (const size of sizes) this.#count(-1, HEAD_BYTES - size);
   }
 }
 
+const ALL_RESULTS = { gte: Buffer.of(LETTERS.result), lt: Buffer.of(LETTERS.result + 1) };
 const ALL_USES = { gte: Buffer.of(LETTERS.use), lt: Buffer.of(LETTERS.use + 1) };
 
 function resultKey(key: string): Buffer {

@@ -97,8 +97,14 @@ export class DiskJobTrees implements JobTrees {
           });
     if (tree.entries.length === 0) return null;
     this.#expectWithinLimit(tree);
-    const { keepUntil, acknowledge, stored } = places;
-    await putTree(this.#blobs, tree, { keepUntil, acknowledge, stored, user: owner === null ? 'own' : 'ofAnother' });
+    const { keepUntil, project, acknowledge, stored } = places;
+    await putTree(this.#blobs, tree, {
+      keepUntil,
+      project,
+      acknowledge,
+      stored,
+      user: owner === null ? 'own' : 'ofAnother',
+    });
     return { rootDigest: formatName(tree.root), entries: tree.entries.length, bytes: tree.bytes };
   }
 

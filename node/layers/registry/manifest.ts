@@ -22,8 +22,6 @@ export interface ManifestSummary {
   readonly foreign: readonly string[];
   /** The manifests of an index, which must be in the repository. */
   readonly manifests: readonly string[];
-  /** Of the config and the layers. */
-  readonly bytes: number;
   readonly subject: string | null;
   /** By which clients filter the manifests that refer to a subject. */
   readonly artifactType: string | null;
@@ -49,7 +47,6 @@ export function summarizeManifest(bytes: Uint8Array, contentType: string | null)
     blobs: digestsOf(files.filter((file) => !isForeign(file))),
     foreign: digestsOf(files.filter(isForeign)),
     manifests: digestsOf(manifest.kind === 'index' ? manifest.manifests : []),
-    bytes: files.reduce((sum, { size }) => sum + size, 0),
     subject: manifest.subject === null ? null : parseDigest(manifest.subject.digest),
     artifactType: manifest.artifactType ?? (config?.mediaType || null),
   };

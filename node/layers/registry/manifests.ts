@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { INDEX_ATTRIBUTE } from '../../../src/content/images/manifest-links.ts';
@@ -21,6 +22,8 @@ import { blobsNotIn, findManifest, type ManifestAttributes, uploadName } from '.
 const MANIFEST_BYTES = { name: 'manifestBytes', value: LIMITS.manifestBytes } as const;
 /** The state has a copy of the list of blobs for each tag. */
 const TAGS_AT_ONCE = 20;
+/** The number of blobs whose sizes are queried concurrently. */
+const CONCURRENT_STATS = 16;
 
 export async function getManifest(
   context: RegistryContext,
@@ -63,9 +66,17 @@ export async function putManifest(
   const content = await core.state.read('linearizable', (state) => contentOf(state, repository, manifest));
   await expectBlobs(context, content.parts);
   const size = bytes.length;
+  const files = await measureBlobs(context, content.files);
   await blobs.put(parseName(digest), singleChunk(bytes), { size });
   const { parts, attributes } = content;
-  const named = { digest, content: 'blob', parts, bytes: content.bytes + size, attributes, ttlMs: null } as const;
+  const named = {
+    digest,
+    content: 'blob',
+    parts,
+    bytes: content.childBytes + files + size,
+    attributes,
+    ttlMs: null,
+  } as const;
   const set = [digest, ...new Set(tags)].map((one): NewName => ({ ...nameOfImage(repository, one), ...named }));
   // The manifest keeps its blobs from now on.
   const deleted = content.uploads;
@@ -80,7 +91,11 @@ export async function putManifest(
   return { kind: 'empty', status: 201, headers };
 }
 
-interface ManifestContent extends Pick<NewName, 'parts' | 'bytes' | 'attributes'> {
+interface ManifestContent extends Pick<NewName, 'parts' | 'attributes'> {
+  /** The parts that are not manifests. */
+  readonly files: readonly string[];
+  /** Of the manifests of an index, with their blobs. */
+  readonly childBytes: number;
   /** The names of those of its blobs that no manifest listed before. */
   readonly uploads: readonly NameReference[];
 }
@@ -94,7 +109,8 @@ function contentOf(state: ClusterState, repository: Repository, manifest: Manife
     ...manifest.manifests.filter((_, at) => children[at] === null),
   ]);
   const foreign = manifest.foreign.filter((digest) => !missing.has(digest));
-  const parts = [...new Set([...manifest.blobs, ...foreign, ...manifest.manifests])];
+  const files = [...new Set([...manifest.blobs, ...foreign])];
+  const parts = [...new Set([...files, ...manifest.manifests])];
   if (parts.length > LIMITS.contentParts) {
     const text = `the manifest lists more than ${LIMITS.contentParts} blobs (contentParts)`;
     throw new RegistryError('MANIFEST_INVALID', text);
@@ -106,14 +122,25 @@ function contentOf(state: ClusterState, repository: Repository, manifest: Manife
     ...(subject === null ? {} : { subject }),
     ...(artifactType === null ? {} : { artifactType }),
   };
-  const bytes = children.reduce((sum, child) => sum + (child?.bytes ?? 0), manifest.bytes);
+  const childBytes = children.reduce((sum, child) => sum + (child?.bytes ?? 0), 0);
   const uploads = parts.map((part) => uploadName(repository, part)).filter((name) => state.names.has(nameKey(name)));
-  return { parts, bytes, attributes: { ...attributes }, uploads };
+  return { parts, files, childBytes, attributes: { ...attributes }, uploads };
 }
 
 /** Blobs that exist stay at least until the manifest is named. */
 async function expectBlobs({ blobs }: RegistryContext, digests: readonly string[]): Promise<void> {
   if (digests.length > 0) refuseMissing((await blobs.missing(digests.map(parseName))).map(formatName));
+}
+
+/** The sizes in a manifest are only what its client declares. */
+async function measureBlobs({ blobs }: RegistryContext, digests: readonly string[]): Promise<number> {
+  const sizeOf = async (digest: string): Promise<number> => {
+    const found = await blobs.stat(parseName(digest));
+    if (found === null) refuseMissing([digest]);
+    return found?.size ?? 0;
+  };
+  const sizes = Readable.from(digests).map(sizeOf, { concurrency: CONCURRENT_STATS });
+  return await sizes.reduce((sum: number, size: number) => sum + size, 0);
 }
 
 function refuseMissing(digests: readonly string[]): void {

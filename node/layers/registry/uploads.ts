@@ -2,6 +2,7 @@ import { holderOf } from '../../../src/access/holder.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
+import type { PutRequest } from '../../blobs/api/blob-store.ts';
 import { hasBody, readChunks } from '../../server/http/requests/body.ts';
 import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { nameBlob } from './blobs.ts';
@@ -28,7 +29,7 @@ export async function beginUpload(
   const given = valueOf(request.query, 'digest');
   if (given !== null && mounted === null) {
     const digest = parseOwnDigest(given);
-    const { size } = await blobs.put(parseName(digest), readChunks(request.raw), announced(request));
+    const { size } = await blobs.put(parseName(digest), readChunks(request.raw), putRequest(request));
     return await nameBlob(context, repository, { digest, bytes: size }, request);
   }
   parseFunction(valueOf(request.query, 'digest-algorithm') ?? 'sha256');
@@ -36,9 +37,9 @@ export async function beginUpload(
   return { kind: 'empty', status: 202, headers: progress(repository, id, 0) };
 }
 
-function announced({ headers }: RegistryRequest): { readonly size?: number } {
+function putRequest({ headers, identity }: RegistryRequest): PutRequest {
   const length = headers['content-length'];
-  return length === undefined ? {} : { size: Number(length) };
+  return { project: holderOf(identity), ...(length !== undefined && { size: Number(length) }) };
 }
 
 export async function uploadStatus({ blobs }: RegistryContext, repository: Repository, id: string): Promise<Answer> {

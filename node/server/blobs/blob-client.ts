@@ -29,7 +29,7 @@ import type {
   PutResult,
   BulkAddresses,
 } from '../../blobs/api/blob-store.ts';
-import type { NeededChange } from '../../blobs/local/needed-blobs.ts';
+import type { NeededChange, NeededSize, Precision } from '../../blobs/api/needs.ts';
 import { gathered, ThreadStreams } from '../../platform/threads/thread-streams.ts';
 
 interface Waiting {
@@ -102,8 +102,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   }
 
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, request: PutRequest = {}): Promise<PutResult> {
-    const { size = null, keepUntil = null } = request;
-    return await this.#send({ method: 'put', name, size, keepUntil }, source);
+    const { size = null, keepUntil = null, project } = request;
+    return await this.#send({ method: 'put', name, size, keepUntil, project }, source);
   }
 
   async putAll(source: AsyncIterable<Uint8Array>): Promise<readonly BlobName[]> {
@@ -140,6 +140,11 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   /** Reports which trees unfinished jobs need. Their blobs are not evicted. */
   async need(change: NeededChange): Promise<void> {
     await this.#call({ method: 'need', change });
+  }
+
+  /** What the top-level project of this project keeps from eviction, by the reports of `need`. */
+  async measure(project: string, precision: Precision): Promise<NeededSize> {
+    return await this.#call({ method: 'measure', project, precision });
   }
 
   /** @param members all but this node */

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { Shares } from '../../../src/base/shares.ts';
 import { CACHE_SPACE, type ContentName } from '../../../src/content/names/content-name.ts';
 import type { DeletedName } from '../../../src/state/commands/change-names.ts';
 import type { BlobFigures } from '../../blobs/api/blob-store.ts';
@@ -23,7 +24,7 @@ const CACHE_SHARE = 0.5;
 
 /**
  * Removes caches before they fill the space for blobs of this node: their blobs are never evicted, so uploads would be
- * refused and jobs would fail. The least recently used caches of all projects are removed first.
+ * refused and jobs would fail. The projects with the largest caches lose first, each its least recently used ones.
  */
 export class CacheTrimmer {
   readonly #dependencies: CacheTrimmerDependencies;
@@ -55,7 +56,7 @@ export class CacheTrimmer {
     const space = Math.min(capacityBytes, bytes + room().free);
     const all = Math.max(members(), 1);
     const maxBytes = (CACHE_SHARE * space * all) / Math.min(this.#copies, all);
-    const deleted = leastUsed(caches, maxBytes).slice(0, LIMITS.namesAtOnce);
+    const deleted = surplusOf(caches, maxBytes).slice(0, LIMITS.namesAtOnce);
     if (deleted.length === 0) return;
     logger.warn(
       { caches: deleted.length, space },
@@ -68,6 +69,16 @@ export class CacheTrimmer {
 
 function isCache({ space }: ContentName): boolean {
   return space === CACHE_SPACE;
+}
+
+function surplusOf(caches: readonly ContentName[], space: number): readonly DeletedName[] {
+  const byProject = Map.groupBy(caches, ({ project }) => project);
+  const shares = new Shares();
+  for (const [project, own] of byProject) {
+    for (const bytes of new Map(own.map((cache) => [cache.digest, cache.bytes])).values()) shares.add(project, bytes);
+  }
+  const surplus = shares.surplus(Math.floor(space));
+  return [...byProject].flatMap(([project, own]) => leastUsed(own, shares.of(project) - surplus.lossOf(project)));
 }
 
 /** Returns the caches that do not fit beside the more recently used ones. Equal content counts once. */

@@ -1,17 +1,22 @@
 import type { Logger } from 'pino';
 import { retry } from '../../../src/async/retry.ts';
 import type { ContentName } from '../../../src/content/names/content-name.ts';
+import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { NeededChange } from '../../blobs/local/needed-blobs.ts';
+import type { Need, NeededChange } from '../../blobs/api/needs.ts';
 import { NeededCounts } from './needed-counts.ts';
+import { needsOfName, needsOfSpec, storageLimitsOf } from './needs-of.ts';
 
 const RETRY_MS = 500;
 
 export interface NeedFeedDependencies {
-  readonly replica: { readonly state: Pick<Replica['state'], 'jobs' | 'names'>; barrier(): Promise<void> };
+  readonly replica: {
+    readonly state: Pick<Replica['state'], 'jobs' | 'names' | 'schedules' | 'projects'>;
+    barrier(): Promise<void>;
+  };
   /** Finds a job, unfinished or final. @returns null when there is none with this ID */
   readonly findJob: (id: JobId) => Promise<Job | null>;
   readonly blobs: { need(change: NeededChange): Promise<void> };
@@ -23,19 +28,23 @@ interface Awaited {
   /** The number of those jobs. */
   dependents: number;
   /** The tree of its outputs, or null if there is none yet. */
-  tree: string | null;
+  tree: Need | null;
 }
 
 /**
- * Reports to the blob thread what must not be evicted: what names stand for, the inputs of unfinished jobs, and the
- * outputs of the jobs on which these depend. Each tree is reported once, however many jobs need it, and a job without
- * files costs nothing.
+ * Reports to the blob thread what must not be evicted: what names stand for, the inputs of unfinished jobs and of
+ * schedules, and the outputs of the jobs on which these depend. Each tree is reported once for a project, however many
+ * jobs need it, and a job without files costs nothing.
  */
 export class NeedFeed {
   readonly #dependencies: NeedFeedDependencies;
   readonly #needed = new NeededCounts();
   /** The names that are counted, by key. */
   readonly #names = new Map<string, ContentName>();
+  readonly #schedules = new Map<string, Schedule>();
+  /** What proposals need that are not applied yet. */
+  readonly #held = new Set<readonly Need[]>();
+  readonly #reported = Promise.withResolvers<void>();
   readonly #awaited = new Map<JobId, Awaited>();
   /** Jobs that were final before others depended on them. Their outputs are in the database. */
   readonly #unknown = new Set<JobId>();
@@ -50,13 +59,8 @@ export class NeedFeed {
 
   /** Starts the feed. No blob is evicted before the feed has caught up. */
   async start(): Promise<void> {
-    const { replica, logger } = this.#dependencies;
-    const catchUp = async (): Promise<void> => {
-      if (this.#stopped) return;
-      await replica.barrier();
-      this.#count();
-    };
-    await retry(catchUp, {
+    const { logger } = this.#dependencies;
+    await retry(() => this.#catchUp(), {
       delayMs(err) {
         logger.debug({ err }, 'could not determine which blobs are needed; trying again');
         return RETRY_MS;
@@ -66,6 +70,34 @@ export class NeedFeed {
 
   stop(): void {
     this.#stopped = true;
+    this.#reported.resolve();
+  }
+
+  /** Whether the blob thread knows what is needed. */
+  get isReporting(): boolean {
+    return this.#state === 'reporting';
+  }
+
+  /** Resolves once it does. @throws as `barrier` */
+  async ready(): Promise<void> {
+    await this.#catchUp();
+    await this.#reported.promise;
+  }
+
+  has(need: Need): boolean {
+    return this.#needed.has(need);
+  }
+
+  /** Counts content as needed before the state does. @returns the function that ends this */
+  hold(needs: readonly Need[]): () => void {
+    const held = [...needs];
+    this.#held.add(held);
+    this.#add(held);
+    this.#report();
+    return () => {
+      if (this.#held.delete(held)) this.#drop(held);
+      this.#report();
+    };
   }
 
   changed(changes: readonly ChangeEvent[]): void {
@@ -73,7 +105,9 @@ export class NeedFeed {
     for (const change of changes) {
       if (change.kind === 'job') this.#onJob(change.job, change.before);
       else if (change.kind === 'contentName') this.#onName(change.key, change.name);
+      else if (change.kind === 'schedule') this.#onSchedule(change.name, change.schedule);
     }
+    if (changes.some(({ kind }) => kind === 'project')) this.#reportLimits();
     this.#report();
   }
 
@@ -82,12 +116,21 @@ export class NeedFeed {
     if (this.#state !== 'waiting') this.#count();
   }
 
+  async #catchUp(): Promise<void> {
+    if (this.#stopped || this.#state !== 'waiting') return;
+    await this.#dependencies.replica.barrier();
+    if (this.#state === 'waiting') this.#count();
+  }
+
   #count(): void {
-    for (const part of [this.#needed, this.#names, this.#awaited, this.#unknown]) part.clear();
+    for (const part of [this.#needed, this.#names, this.#schedules, this.#awaited, this.#unknown]) part.clear();
     this.#state = 'counting';
-    const { jobs, names } = this.#dependencies.replica.state;
+    const { jobs, names, schedules } = this.#dependencies.replica.state;
     for (const job of jobs.values()) this.#enter(job);
     for (const [key, name] of names) this.#onName(key, name);
+    for (const [key, schedule] of schedules) this.#onSchedule(key, schedule);
+    for (const held of this.#held) this.#add(held);
+    this.#reportLimits();
     this.#report();
   }
 
@@ -105,12 +148,28 @@ export class NeedFeed {
     const before = this.#names.get(key);
     if (name === null) this.#names.delete(key);
     else this.#names.set(key, name);
-    if (name !== null) for (const [kind, blob] of contentOf(name)) this.#needed.need(kind, blob);
-    if (before !== undefined) for (const [kind, blob] of contentOf(before)) this.#needed.drop(kind, blob);
+    if (name !== null) this.#add(needsOfName(name));
+    if (before !== undefined) this.#drop(needsOfName(before));
+  }
+
+  #onSchedule(key: string, schedule: Schedule | null): void {
+    const before = this.#schedules.get(key);
+    if (schedule === null) this.#schedules.delete(key);
+    else this.#schedules.set(key, schedule);
+    if (schedule !== null) this.#add(needsOfSpec(schedule.spec));
+    if (before !== undefined) this.#drop(needsOfSpec(before.spec));
+  }
+
+  #add(needs: readonly Need[]): void {
+    for (const need of needs) this.#needed.add(need);
+  }
+
+  #drop(needs: readonly Need[]): void {
+    for (const need of needs) this.#needed.drop(need);
   }
 
   #enter({ spec, plan }: Job): void {
-    if (spec.inputs?.rootDigest !== undefined) this.#needed.need('trees', spec.inputs.rootDigest);
+    this.#add(needsOfSpec(spec));
     for (const { job: id } of plan.dependsOn) {
       const known = this.#awaited.get(id);
       if (known !== undefined) {
@@ -124,22 +183,27 @@ export class NeedFeed {
 
   /** Reverses `enter`. */
   #leave({ spec, plan }: Job): void {
-    if (spec.inputs?.rootDigest !== undefined) this.#needed.drop('trees', spec.inputs.rootDigest);
+    this.#drop(needsOfSpec(spec));
     for (const { job: id } of plan.dependsOn) {
       const known = this.#awaited.get(id);
       if (known === undefined || (known.dependents -= 1) > 0) continue;
       this.#awaited.delete(id);
-      if (known.tree !== null) this.#needed.drop('trees', known.tree);
+      if (known.tree !== null) this.#needed.drop(known.tree);
     }
   }
 
-  #ended({ id, past }: Job): void {
+  #ended({ id, past, plan: { project } }: Job): void {
     const awaited = this.#awaited.get(id);
-    const tree = past.at(-1)?.outputs?.rootDigest ?? null;
-    if (awaited === undefined || awaited.tree === tree) return;
-    if (tree !== null) this.#needed.need('trees', tree);
-    if (awaited.tree !== null) this.#needed.drop('trees', awaited.tree);
+    if (awaited === undefined) return;
+    const digest = past.at(-1)?.outputs?.rootDigest;
+    const tree: Need | null = digest === undefined ? null : { project, use: 'outputs', content: 'tree', digest };
+    if (tree !== null) this.#needed.add(tree);
+    if (awaited.tree !== null) this.#needed.drop(awaited.tree);
     awaited.tree = tree;
+  }
+
+  #reportLimits(): void {
+    this.#send({ kind: 'limits', limits: storageLimitsOf(this.#dependencies.replica.state) });
   }
 
   #report(): void {
@@ -148,6 +212,7 @@ export class NeedFeed {
       if (this.#unknown.size > 0) return;
       this.#state = 'reporting';
       this.#send(this.#needed.takeAll());
+      this.#reported.resolve();
     } else {
       const change = this.#needed.take();
       if (change !== null) this.#send(change);
@@ -176,9 +241,4 @@ export class NeedFeed {
     this.#finding = false;
     this.#report();
   }
-}
-
-function* contentOf({ digest, content, parts }: ContentName): Generator<readonly ['trees' | 'blobs', string], void> {
-  yield [content === 'tree' ? 'trees' : 'blobs', digest];
-  for (const part of parts) yield ['blobs', part];
 }

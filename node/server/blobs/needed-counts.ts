@@ -1,72 +1,46 @@
-import type { Needed, NeededChange } from '../../blobs/local/needed-blobs.ts';
+import { keyOfNeed, type Need, type NeededChange } from '../../blobs/api/needs.ts';
 
-type Kind = keyof Needed;
-
-/** Counts how often each tree and blob is needed, and collects the resulting changes. */
+/** Counts how often each project needs each tree and blob, and collects the resulting changes. */
 export class NeededCounts {
-  readonly #kinds = { trees: new Counts(), blobs: new Counts() };
+  readonly #counts = new Map<string, { readonly need: Need; count: number }>();
+  readonly #added = new Map<string, Need>();
+  readonly #dropped = new Map<string, Need>();
 
-  need(kind: Kind, name: string): void {
-    this.#kinds[kind].add(name);
+  has(need: Need): boolean {
+    return this.#counts.has(keyOfNeed(need));
   }
 
-  drop(kind: Kind, name: string): void {
-    this.#kinds[kind].remove(name);
+  add(need: Need): void {
+    const key = keyOfNeed(need);
+    const counted = this.#counts.getOrInsert(key, { need, count: 0 });
+    if ((counted.count += 1) === 1 && !this.#dropped.delete(key)) this.#added.set(key, need);
+  }
+
+  drop(need: Need): void {
+    const key = keyOfNeed(need);
+    const counted = this.#counts.get(key);
+    if (counted === undefined || (counted.count -= 1) > 0) return;
+    this.#counts.delete(key);
+    if (!this.#added.delete(key)) this.#dropped.set(key, need);
   }
 
   clear(): void {
-    for (const counts of Object.values(this.#kinds)) counts.clear();
+    for (const map of [this.#counts, this.#added, this.#dropped]) map.clear();
   }
 
   /** Everything that is needed. */
   takeAll(): NeededChange {
-    const { trees, blobs } = this.#kinds;
-    const needed = { trees: trees.all(), blobs: blobs.all() };
-    this.take();
-    return { kind: 'all', needed };
+    this.#added.clear();
+    this.#dropped.clear();
+    return { kind: 'all', needed: Array.from(this.#counts.values(), ({ need }) => need) };
   }
 
   /** What has changed since the last call of this or `takeAll`; null for nothing. */
   take(): NeededChange | null {
-    const [trees, blobs] = [this.#kinds.trees.take(), this.#kinds.blobs.take()];
-    const lists = [trees.added, trees.dropped, blobs.added, blobs.dropped];
-    if (lists.every((list) => list.length === 0)) return null;
-    const added = { trees: trees.added, blobs: blobs.added };
-    return { kind: 'some', added, dropped: { trees: trees.dropped, blobs: blobs.dropped } };
-  }
-}
-
-class Counts {
-  readonly #counts = new Map<string, number>();
-  readonly #added = new Set<string>();
-  readonly #dropped = new Set<string>();
-
-  add(name: string): void {
-    const count = this.#counts.get(name) ?? 0;
-    this.#counts.set(name, count + 1);
-    if (count === 0 && !this.#dropped.delete(name)) this.#added.add(name);
-  }
-
-  remove(name: string): void {
-    const count = this.#counts.get(name) ?? 0;
-    if (count > 1) this.#counts.set(name, count - 1);
-    else if (this.#counts.delete(name) && !this.#added.delete(name)) this.#dropped.add(name);
-  }
-
-  all(): readonly string[] {
-    return [...this.#counts.keys()];
-  }
-
-  take(): { readonly added: readonly string[]; readonly dropped: readonly string[] } {
-    const taken = { added: [...this.#added], dropped: [...this.#dropped] };
+    if (this.#added.size === 0 && this.#dropped.size === 0) return null;
+    const change = { kind: 'some', added: [...this.#added.values()], dropped: [...this.#dropped.values()] } as const;
     this.#added.clear();
     this.#dropped.clear();
-    return taken;
-  }
-
-  clear(): void {
-    this.#counts.clear();
-    this.#added.clear();
-    this.#dropped.clear();
+    return change;
   }
 }

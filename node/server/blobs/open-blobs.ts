@@ -7,11 +7,13 @@ import type { NodeConfig } from '../config/config.ts';
 import type { Membership } from '../cluster/membership.ts';
 import { encodeNodeKey } from '../../platform/libp2p/identity.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 import { BlobClient } from './blob-client.ts';
 import { registerBlobMetrics } from './blob-metrics.ts';
 import { MemberFeed } from './member-feed.ts';
 import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
+import { StorageAdmission } from './storage-admission.ts';
 
 export interface OpenBlobsDependencies {
   readonly config: NodeConfig;
@@ -23,7 +25,7 @@ export interface OpenBlobsDependencies {
   readonly isLeaving: (id: NodeId) => boolean;
   /** Called when the blob thread ended unexpectedly, which is a bug. */
   readonly onFatal: (error: unknown) => void;
-  readonly replica: NeedFeedDependencies['replica'];
+  readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose' | 'setGate'>;
   readonly findJob: NeedFeedDependencies['findJob'];
   readonly logger: Logger;
   readonly registry: Registry;
@@ -37,6 +39,7 @@ export interface OpenedBlobs {
   readonly blobs: BlobClient;
   readonly blobMembers: MemberFeed;
   readonly neededBlobs: NeedFeed;
+  readonly storage: StorageAdmission;
 }
 
 /** @throws as `BlobClient.start` */
@@ -74,5 +77,7 @@ export async function openBlobs(
   const neededBlobs = new NeedFeed({ replica, findJob, blobs, logger });
   void neededBlobs.start();
   shutdown.defer(() => neededBlobs.stop());
-  return { blobs, blobMembers, neededBlobs };
+  const storage = new StorageAdmission({ replica, feed: neededBlobs, blobs });
+  replica.setGate(storage);
+  return { blobs, blobMembers, neededBlobs, storage };
 }

@@ -77,6 +77,13 @@ export class HostedFiles {
     const patterns = spec.outputs ?? [];
     patterns.forEach(expectInside);
     const keepUntil = Date.now() + plan.retentionMs;
-    return await this.#parts.trees.keep({ work, outputs, patterns, keepUntil, acknowledge: 'durable' });
+    return await this.#parts.trees.keep({
+      work,
+      outputs,
+      patterns,
+      keepUntil,
+      project: plan.project,
+      acknowledge: 'durable',
+    });
   }
 }

@@ -21,6 +21,7 @@ import { logRoutes } from './routes/logs.ts';
 import { nameRoutes } from './routes/names.ts';
 import { outputRoutes } from './routes/outputs.ts';
 import type { Route } from './requests/route.ts';
+import { projectRoutes } from './routes/projects.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import type { HttpLogger } from './requests/serve.ts';
 import { stateRoute } from './routes/state-route.ts';
@@ -64,6 +65,7 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...eventRoutes(core, followers.events),
     ...auditRoutes(core, followers.audit),
     ...scheduleRoutes(core),
+    ...projectRoutes(core),
     ...clusterRoutes(core),
     ...tokenRoutes(core),
     ...identityTokenRoutes(core),

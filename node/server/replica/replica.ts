@@ -73,6 +73,16 @@ export interface ReplicaListener {
   fatal(error: unknown): void;
 }
 
+/** Decides which commands of this node are proposed, by what only this node knows. */
+export interface ProposalGate {
+  /** @returns a result for each command: its own refusal, or what `propose` returned for it */
+  pass(
+    principal: Principal,
+    commands: readonly Command[],
+    propose: (admitted: readonly Command[]) => Promise<readonly CommandResult[]>,
+  ): Promise<readonly CommandResult[]>;
+}
+
 /**
  * Connects consensus and the domain: commands become entries, committed entries are applied, and reads wait for a
  * confirmed index. To consensus an entry is bytes; to the domain the log is a sequence of commands.
@@ -92,6 +102,7 @@ export class Replica {
   readonly #compactor: Compactor;
   readonly #snapshots: SnapshotTransfer;
   readonly #changes = new Map<RequestId, PromiseWithResolvers<void>>();
+  #gate: ProposalGate | null = null;
   #stopped = false;
 
   private constructor(
@@ -220,7 +231,14 @@ export class Replica {
       const tooNew = refuseBelow(neededLevel(command), this.state);
       if (tooNew !== null) return Promise.reject(new Rejection(tooNew.code, tooNew.message));
     }
-    return this.#proposer.propose(proposedPrincipal(this.state, principal), commands);
+    const propose = (admitted: readonly Command[]): Promise<readonly CommandResult[]> =>
+      this.#proposer.propose(proposedPrincipal(this.state, principal), admitted);
+    return this.#gate === null ? propose(commands) : this.#gate.pass(principal, commands, propose);
+  }
+
+  /** Makes all further proposals of this node pass the gate. */
+  setGate(gate: ProposalGate): void {
+    this.#gate = gate;
   }
 
   /** See `Reader.barrier`. */

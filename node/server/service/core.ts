@@ -1,4 +1,5 @@
 import type { Readiness } from '../../../src/api/views/views.ts';
+import type { StorageAdmission } from '../blobs/storage-admission.ts';
 import type { Hosting } from '../hosted/hosted-runners.ts';
 import type { AccessNotes } from '../identity/access-notes.ts';
 import type { JobIdentities } from '../identity/job-identities.ts';
@@ -34,6 +35,7 @@ export interface Core {
   readonly logs: Pick<LogService, 'read'>;
   readonly exec: Methods<ExecService>;
   readonly events: Pick<EventFeed, 'follow'>;
+  readonly storage: Pick<StorageAdmission, 'inputsOf'>;
   readonly cluster: Methods<ClusterService>;
   /** For layers whose clients run jobs without being members. */
   readonly hosted: Hosting;

@@ -101,7 +101,7 @@ export class JobCaches {
     const current = () => names.find(project, { name, fallbacks: [] });
     const before = await current();
     const isWhole = before !== null && !this.#suspect.delete(before.digest) && cache.mode !== 'write';
-    const kept = await trees.keep({ ...places, ...(isWhole && { stored: parseName(before.digest) }) });
+    const kept = await trees.keep({ ...places, project, ...(isWhole && { stored: parseName(before.digest) }) });
     const root = kept === null ? null : await this.#folderAt(parseName(kept.rootDigest), segments);
     // An empty folder would replace what earlier jobs have stored.
     if (kept === null || root === null || isEmptyBlob(root))

@@ -145,7 +145,15 @@ export class JobFiles {
     let kept: Outputs | null;
     try {
       patterns.forEach(expectInside);
-      const places: OutputPlaces = { work, outputs, patterns, keepUntil, acknowledge, ...namedAs(spec) };
+      const places: OutputPlaces = {
+        work,
+        outputs,
+        patterns,
+        keepUntil,
+        project: plan.project,
+        acknowledge,
+        ...namedAs(spec),
+      };
       // A user who cancels a job waits for its end, not for its outputs.
       kept = await this.#keep(places, end.outcome === 'cancelled' ? 0 : STORE_WAIT_MS);
     } catch (error) {

@@ -25,7 +25,8 @@ export const projectView = z
     running: count.describe('Live attempts.'),
     used: resourcesView,
     stored: z.object({
-      files: bytes.describe('Bytes of output files of retained jobs, caches and images.'),
+      files: bytes.describe('Bytes of inputs, output files of retained jobs, caches and images.'),
+      inputs: bytes.optional().describe('The part of `files` that is the inputs of unfinished jobs and of schedules.'),
       logs: bytes,
     }),
     share,
@@ -54,6 +55,10 @@ export function toProjectView(state: ClusterState, name: string): ProjectView {
     share: dominantShare(use, state.use.capacity),
     index: state.projects.get(name)?.index ?? null,
   };
+}
+
+export function withInputs(view: ProjectView, inputs: number): ProjectView {
+  return { ...view, stored: { ...view.stored, files: view.stored.files + inputs, inputs } };
 }
 
 /** The names of projects that have settings or jobs that are not final, in order. */

@@ -1,20 +1,21 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
-import type { Problem } from '../../../src/api/views/views.ts';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Problem, ProjectView } from '../../../src/api/views/views.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../src/content/cas/directory.ts';
 import { digestOf } from '../../support/digest-of.ts';
+import { NodeApi } from '../../support/nodes/node-api.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 
 const MIB = 1024 * 1024;
 const cluster = useCluster({ size: 1, flags: ['--blob-space', '8MiB'] });
 
-async function put(bytes: Uint8Array<ArrayBuffer>): Promise<number> {
+async function put(bytes: Uint8Array<ArrayBuffer>, token?: string): Promise<number> {
   const { http } = await cluster().node(0).requireFile();
   const hash = createHash('sha256').update(bytes).digest('hex');
-  const headers = { authorization: `Bearer ${await cluster().adminToken()}` };
+  const headers = { authorization: `Bearer ${token ?? (await cluster().adminToken())}` };
   return (await fetch(`http://${http}/v1/blobs/sha256/${hash}`, { method: 'PUT', headers, body: bytes })).status;
 }
 
@@ -58,4 +59,36 @@ it('inputs of jobs are never evicted; outputs are evicted last and then reported
   // Now nobody needs them any more.
   await leaveMore();
   expect((await api.http.get(`/v1/jobs/${awaited.id}/outputs/out`)).status).toBe(410);
+});
+
+it('a team is charged for its inputs, and evicts no outputs of another team', async () => {
+  const { api } = cluster().node(0);
+  const { http } = await cluster().node(0).requireFile();
+  const token = await api.teamToken('a');
+  const team = new NodeApi(`http://${http}`, token);
+  onTestFinished(() => team.close());
+  const leave = { command: ['sh', '-c', 'head -c 1048576 /dev/urandom > out'], outputs: ['out'], isolation: 'process' };
+  const other = await api.waitFinal((await api.submit({ ...leave, project: 'b', retention: '1h' })).id);
+  for (let at = 0; at < 8; at += 1) await api.waitFinal((await team.submit({ ...leave, project: 'a' })).id);
+
+  const submitWith = async (bytes: number) => {
+    const input = new Uint8Array(randomBytes(bytes));
+    const file = { name: 'in', digest: digestOf(input), executable: false, mode: null };
+    const folder = encodeDirectory({ files: [file], directories: [], symlinks: [] });
+    for (const blob of [input, folder]) expect(await put(blob, token)).toBe(201);
+    const inputs = { rootDigest: formatName(digestOf(folder)) };
+    const answer = await team.http.post('/v1/jobs', {
+      command: ['true'],
+      project: 'a',
+      constraints: ['gpu == yes'],
+      inputs,
+    });
+    return answer.status === 201 ? bytes + folder.length : answer.json<Problem>().limit;
+  };
+  const inputs = await submitWith(2 * MIB);
+  expect((await team.http.get('/v1/projects/a')).json<ProjectView>().stored).toMatchObject({ inputs });
+  const headers = { authorization: `Bearer ${await cluster().adminToken()}`, 'content-type': 'application/json' };
+  await fetch(`http://${http}/v1/projects/a`, { method: 'PUT', headers, body: '{"limits":{"storage":"11MiB"}}' });
+  expect(await submitWith(MIB)).toEqual({ name: 'storage', value: 11 * MIB });
+  expect((await api.http.get(`/v1/jobs/${other.id}/outputs/out`)).status).toBe(200);
 });

@@ -129,7 +129,7 @@ class BlobCluster {
       { folder, capacityBytes, copies, trees, network, logLevel, mirrors, limits: { ...FAST, ...limits } },
       pino({ level: logLevel }),
     );
-    await blobs.need({ kind: 'all', needed: { trees: [], blobs: [] } });
+    await blobs.need({ kind: 'all', needed: [] });
     return blobs;
   }
 }
@@ -253,6 +253,20 @@ describe('a blob that is put', () => {
     for (const bytes of others) await put(second, bytes);
     expect(await cluster.holders(nameOf(others[0]!))).not.toHaveLength(2);
     expect(await cluster.holders(nameOf(kept))).toHaveLength(2);
+  });
+
+  test('is not evicted at any holder by what another project keeps for longer', async () => {
+    const cluster = await BlobCluster.start(2, { capacityBytes: 4 * MIB });
+    const keep = async (bytes: Buffer, project: string, hours: number) => {
+      const request = { size: bytes.length, keepUntil: Date.now() + hours * 3_600_000, project };
+      await cluster.nodes[0]!.blobs.put(nameOf(bytes), chunksOf(bytes), request);
+    };
+    // The copies of small and large blobs are sent in different messages.
+    const kept = [sample(0, 100_000), sample(1, MIB)];
+    for (const bytes of kept) await keep(bytes, 'b', 1);
+    for (let at = 2; at < 10; at += 1) await keep(sample(at, MIB / 2), 'a', 2);
+    expect(await cluster.holders(nameOf(sample(2, MIB / 2)))).not.toHaveLength(2);
+    for (const bytes of kept) expect(await cluster.holders(nameOf(bytes))).toHaveLength(2);
   });
 });
 

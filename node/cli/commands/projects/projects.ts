@@ -51,11 +51,12 @@ function projectResult(view: ProjectView): Result {
 
 function describeProject(view: ProjectView): string {
   const { name, weight, queued, running, stored, share, index } = view;
+  const inputs = stored.inputs ? ` (${formatSize(stored.inputs)} are inputs)` : '';
   return fields([
     ['project', name],
     ['weight', String(weight)],
     ['jobs', `${queued} queued, ${running} running, ${formatShare(share)} of the cluster`],
-    ['stored', `${formatSize(stored.files)} of files, ${formatSize(stored.logs)} of logs`],
+    ['stored', `${formatSize(stored.files)} of files${inputs}, ${formatSize(stored.logs)} of logs`],
     ['limits', formatProjectLimits(view) || 'none'],
     ['settings', index === null ? 'defaults' : null],
   ]);

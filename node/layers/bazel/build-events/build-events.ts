@@ -108,7 +108,10 @@ export class BuildEvents {
         .map((payload) => withoutToken(this.#harmless(payload) ?? throwMalformed(), metadata));
       const facts: InvocationFacts = Object.assign({}, ...payloads.map(factsOfEvent));
       const bytes = delimited(payloads);
-      return { events: { last: last + fresh.length, packs: await this.#parts.packs.add(packs, bytes) }, facts };
+      return {
+        events: { last: last + fresh.length, packs: await this.#parts.packs.add(packs, bytes, source.project) },
+        facts,
+      };
     });
   }
 

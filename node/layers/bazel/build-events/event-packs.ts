@@ -28,9 +28,10 @@ export class EventPacks {
 
   /**
    * Resolves when the events are durable.
+   * @param project which keeps them, like the outputs of its jobs
    * @throws Rejection `tooLarge` (invocationBytes); Fault `diskFull`, `diskFailed`
    */
-  async add(packs: readonly EventPack[], bytes: Uint8Array): Promise<readonly EventPack[]> {
+  async add(packs: readonly EventPack[], bytes: Uint8Array, project?: string): Promise<readonly EventPack[]> {
     if (bytes.length === 0) return packs;
     expectRoom(packs, bytes.length);
     const before = [...packs];
@@ -46,7 +47,7 @@ export class EventPacks {
     const whole = Buffer.concat(parts);
     const digest = await digestOfBytes(whole, 'sha256');
     const keepUntil = this.#parts.now() + LIMITS.invocationTtlMs;
-    await this.#parts.host.put(digest, singleChunk(whole), { size: whole.length, keepUntil });
+    await this.#parts.host.put(digest, singleChunk(whole), { size: whole.length, keepUntil, project });
     return [...before, { blob: formatName(digest), bytes: whole.length }];
   }
 

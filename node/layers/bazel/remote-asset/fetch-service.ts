@@ -1,5 +1,6 @@
 import { type Duration, durationMs } from '@bufbuild/protobuf/wkt';
 import { status } from '@grpc/grpc-js';
+import { holderOf } from '../../../../src/access/holder.ts';
 import { type BlobName, blobName, formatName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { functionOf, messageOf, valueOf } from '../translation/digests.ts';
@@ -30,7 +31,7 @@ export function fetchService(dependencies: FetchDependencies): ServiceRegistrati
 /** Downloads files into blobs. A file that is already stored is not requested again. */
 function handlersOf({ host, hosts }: FetchDependencies): Handlers<typeof Fetch.method> {
   return {
-    async fetchBlob({ uris, qualifiers, digestFunction, timeout }, { signal }) {
+    async fetchBlob({ uris, qualifiers, digestFunction, timeout }, { signal, identity }) {
       if (hosts.length === 0) throw new Rejection('notSupported', 'this node does not fetch files: see --allow-fetch');
       const by = functionOf(digestFunction);
       const name = nameByChecksum(qualifiers);
@@ -55,7 +56,7 @@ function handlersOf({ host, hosts }: FetchDependencies): Handlers<typeof Fetch.m
       for (const [at, uri] of uris.slice(0, GRPC_LIMITS.fetchUris).entries()) {
         try {
           const bytes = await fetchFile(uri, { hosts, headers: headers[at] ?? new Headers(), signal: over });
-          const { size } = await host.put(name, bytes, { size: null, keepUntil: null });
+          const { size } = await host.put(name, bytes, { size: null, keepUntil: null, project: holderOf(identity) });
           return found(uri, size);
         } catch (error) {
           failure = error;

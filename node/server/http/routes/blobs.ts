@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { holderOf } from '../../../../src/access/holder.ts';
 import { findBlob, findMissingBlobs, putBlob, putBlobs, readBlob } from '../../../../src/api/endpoints/blobs.ts';
 import { type BlobName, blobName, type Digest, formatName, parseFileName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -15,10 +16,10 @@ export type ServedBlobs = Pick<BlobStore, 'put' | 'putAll' | 'open' | 'stat' | '
 
 export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
   return [
-    handle(putBlob, async ({ params, headers, raw }) => {
+    handle(putBlob, async ({ params, headers, raw, identity }) => {
       const announced = headers['content-length'];
       checkAnnounced(Number(announced ?? 0));
-      const request = announced === undefined ? {} : { size: Number(announced) };
+      const request = { project: holderOf(identity), ...(announced !== undefined && { size: Number(announced) }) };
       const { size, existed, copies } = await blobs.put(blobName('sha256', params.hash), readChunks(raw), request);
       return {
         kind: 'json',

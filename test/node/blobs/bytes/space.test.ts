@@ -2,17 +2,17 @@ import { expect, test } from 'vitest';
 import { systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
-import { Space } from '../../../../node/blobs/bytes/space.ts';
+import { Space, type SpaceDependencies } from '../../../../node/blobs/bytes/space.ts';
 
 const GIB = 1024 ** 3;
 const FULL = { code: 'diskFull' };
 
 /** The space for blobs on a disk with this many free bytes besides those for the log. */
-function spaceOn(free: number) {
+function spaceOn(free: number, expectShare: SpaceDependencies['expectShare'] = async () => {}) {
   const room = { free: free + BLOB_LIMITS.reservedBytes, total: 100 * GIB };
   const disk = { ...systemDisk(new Semaphore(1)), roomNow: () => room };
   const space = new Space(
-    { disk, folder: '/', used: () => 0, evict: async () => 0 },
+    { disk, folder: '/', used: () => 0, evict: async () => 0, expectShare },
     { capacityBytes: 100 * GIB, limits: BLOB_LIMITS },
   );
   return { room, space };
@@ -24,7 +24,7 @@ test('blobs that do not fit on the disk together are not both accepted', async (
   await expect(space.reserve(8 * GIB)).rejects.toMatchObject(FULL);
   await expect(space.expectDisk(3 * GIB)).rejects.toMatchObject(FULL);
   // A file that is on the disk already takes no more of it.
-  (await space.reserve(8 * GIB, 0)).release();
+  (await space.reserve(8 * GIB, { newOnDisk: 0 })).release();
   first.release();
   await space.reserve(8 * GIB);
 });
@@ -49,4 +49,19 @@ test('a blob with reserved space is refused when others have filled the disk', a
   await reservation.growTo(1);
   room.free = BLOB_LIMITS.reservedBytes - 1;
   await expect(reservation.growTo(2)).rejects.toMatchObject(FULL);
+});
+
+test('the unfinished uploads of a team count together, until they end', async () => {
+  const full = new Error('over its share');
+  const { space } = spaceOn(100 * GIB, async (_, part) => (part > 0.5 ? Promise.reject(full) : undefined));
+  const first = await space.reserve(30 * GIB, { project: 'a/web' });
+  const second = await space.reserve(0, { project: 'a/api' });
+  await second.growTo(20 * GIB);
+  await expect(space.reserve(1, { project: 'a' })).rejects.toBe(full);
+  await expect(second.growTo(21 * GIB)).rejects.toBe(full);
+  // Neither other teams nor the outputs of its jobs are affected.
+  await space.reserve(10 * GIB, { project: 'b' });
+  await space.reserve(1, { project: 'a', keepUntil: 1 });
+  first.release();
+  await space.reserve(30 * GIB, { project: 'a' });
 });

@@ -1,8 +1,10 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
-import type { BlobIndex, IndexedBlob } from '../../../../node/blobs/local/blob-index.ts';
+import { describe, expect, test } from 'vitest';
+import type { Shortage } from '../../../../node/blobs/bytes/space.ts';
+import type { BlobIndex, UsedBlob } from '../../../../node/blobs/local/blob-index.ts';
 import { Eviction } from '../../../../node/blobs/local/eviction.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { NO_PROJECT } from '../../../../src/base/shares.ts';
 import { type BlobName, blobName } from '../../../../src/content/cas/digest.ts';
 
 interface Planned {
@@ -16,6 +18,20 @@ interface Planned {
 }
 
 const NOW = 1000;
+
+function shortage(bytes: number, some: Partial<Shortage> = {}): Shortage {
+  return { bytes, least: bytes, room: 0, project: null, ...some };
+}
+
+/** @param blobs by their last use */
+function indexOf(blobs: () => readonly UsedBlob[]): Pick<BlobIndex, 'leastUsed'> {
+  return {
+    leastUsed: async (limit, after, { from = 0, to = Infinity } = {}) =>
+      blobs()
+        .filter(({ lastUse }) => lastUse > (after?.lastUse ?? from - 1) && lastUse <= to)
+        .slice(0, limit),
+  };
+}
 
 const planned: fc.Arbitrary<Planned> = fc.record({
   size: fc.integer({ min: 0, max: 20 }),
@@ -32,21 +48,17 @@ test('frees the required space if possible, oldest blobs first, and never evicts
       fc.integer({ min: 1, max: 200 }),
       fc.integer({ min: 1, max: 7 }),
       async (plan, bytes, evictionBatch) => {
-        const all: IndexedBlob[] = plan.map(({ size, kept }, number) => ({
+        const all: UsedBlob[] = plan.map(({ size, kept }, number) => ({
           name: blobName('sha256', number.toString(16).padStart(64, '0')),
           size,
           lastUse: kept ? NOW + 1 + number : number,
           inline: false,
+          project: null,
         }));
         const blobs = all.toSorted((a, b) => a.lastUse - b.lastUse);
         const at = (name: BlobName): number => Number.parseInt(name.hash, 16);
         const gone: number[] = [];
-        const index: Pick<BlobIndex, 'leastUsed'> = {
-          leastUsed: async (limit, after) =>
-            blobs
-              .filter(({ name, lastUse }) => lastUse > (after?.lastUse ?? -1) && !gone.includes(at(name)))
-              .slice(0, limit),
-        };
+        const index = indexOf(() => blobs.filter(({ name }) => !gone.includes(at(name))));
         let state: 'asked' | 'choosing' = 'choosing';
         let marks: readonly Planned['needed'][] = ['yes', 'notAnyMore'];
         const needed = {
@@ -66,6 +78,7 @@ test('frees the required space if possible, oldest blobs first, and never evicts
           {
             index,
             needed,
+            quotas: () => new Map(),
             now: () => NOW,
             mayEvict: async (names) => {
               state = 'asked';
@@ -79,7 +92,7 @@ test('frees the required space if possible, oldest blobs first, and never evicts
           },
           { ...BLOB_LIMITS, evictionBatch },
         );
-        const freed = await eviction.free(bytes);
+        const freed = await eviction.free(shortage(bytes, { room: -Infinity }));
         const evictable = (when: 'now' | 'last', ...kinds: readonly Planned['needed'][]): number[] =>
           plan.flatMap((one, number) => {
             const matches = one.kept === (when === 'last') && kinds.includes(one.needed);
@@ -106,22 +119,25 @@ test('frees the required space if possible, oldest blobs first, and never evicts
 
 test('waits before the next attempt when nothing could be evicted', async () => {
   let now = NOW;
+  /** One for the blobs that are kept, and one for the others. */
+  const SCANS = 2;
   let classified = 0;
   const eviction = new Eviction(
     {
       index: { leastUsed: async () => (classified++, []) },
       needed: { mark: async () => true, has: () => false, forgetStale: () => false },
       now: () => now,
+      quotas: () => new Map(),
       mayEvict: async () => [],
       remove: async () => true,
     },
     BLOB_LIMITS,
   );
-  expect([await eviction.free(1), await eviction.free(1)]).toEqual([0, 0]);
-  expect(classified).toBe(1);
+  expect([await eviction.free(shortage(1)), await eviction.free(shortage(1))]).toEqual([0, 0]);
+  expect(classified).toBe(SCANS);
   now += BLOB_LIMITS.evictionPauseMs;
-  await eviction.free(1);
-  expect(classified).toBe(2);
+  await eviction.free(shortage(1));
+  expect(classified).toBe(2 * SCANS);
 });
 
 test('evicts nothing while the needed blobs are unknown', async () => {
@@ -130,10 +146,60 @@ test('evicts nothing while the needed blobs are unknown', async () => {
       index: { leastUsed: async () => expect.unreachable() },
       needed: { mark: async () => false, has: () => false, forgetStale: () => false },
       now: () => NOW,
+      quotas: () => new Map(),
       mayEvict: async () => expect.unreachable(),
       remove: async () => expect.unreachable(),
     },
     BLOB_LIMITS,
   );
-  expect(await eviction.free(1)).toBe(0);
+  expect(await eviction.free(shortage(1))).toBe(0);
+});
+
+describe('blobs that projects keep until some time', () => {
+  /** @param projects one for each blob of 10 bytes, by the end of their time @returns those that stay */
+  async function after(projects: string, wanted: Shortage, quotas: Record<string, number> = {}): Promise<string> {
+    let blobs = projects.split(' ').map((project, at): UsedBlob => {
+      const name = blobName('sha256', String(at).padStart(64, '0'));
+      return { name, project, size: 10, lastUse: NOW + 1 + at, inline: false };
+    });
+    const eviction = new Eviction(
+      {
+        index: indexOf(() => blobs),
+        needed: { mark: async () => true, has: () => false, forgetStale: () => false },
+        quotas: () => new Map(Object.entries(quotas)),
+        now: () => NOW,
+        mayEvict: async (names) => names.map(() => true),
+        remove: async (gone) => Boolean((blobs = blobs.filter(({ name }) => name !== gone))),
+      },
+      { ...BLOB_LIMITS, evictionBatch: 3 },
+    );
+    await eviction.free(wanted);
+    return blobs.map(({ project }) => project).join(' ');
+  }
+
+  test('are evicted from the project that has most, however long it keeps them', async () => {
+    expect(await after('b b a a a a a a', shortage(30))).toBe('b b a a a');
+  });
+
+  test('of a team count together', async () => {
+    expect(await after('b b b a/1 a/1 a/2 a/2 a/3', shortage(20))).toMatch(/^b b b( a\/\d){3}$/);
+  });
+
+  test('are evicted first from a project that has more than its quota', async () => {
+    expect(await after('b b b b b a/1 a/2 a/2', shortage(20), { a: 10, b: 50 })).toBe('b b b b b a/2');
+  });
+
+  test('keep half of the space against the uploads of others', async () => {
+    expect(await after('b b b b', shortage(40, { room: 40, project: 'a' }))).toBe('b b b b');
+    expect(await after('b b b b b b', shortage(60, { room: 20, project: 'a' }))).toBe('b b b b');
+  });
+
+  test('give way to what their own project stores', async () => {
+    expect(await after('b a a a', shortage(40, { least: 20, room: 40, project: 'a/web' }))).toBe('b a');
+    expect(await after('b default', shortage(20, { room: 40, project: NO_PROJECT }))).toBe('b');
+  });
+
+  test('are not protected while the log lacks room', async () => {
+    expect(await after('b a', shortage(100, { room: -Infinity }))).toBe('');
+  });
 });

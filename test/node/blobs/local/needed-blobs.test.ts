@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
+import type { Need } from '../../../../node/blobs/api/needs.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import { NeededBlobs } from '../../../../node/blobs/local/needed-blobs.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -7,7 +8,10 @@ import { type BlobName, type Digest, formatName } from '../../../../src/content/
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 
-const treesOf = (trees: readonly string[]) => ({ trees, blobs: [] });
+const treesOf = (trees: readonly string[], some: Partial<Need> = {}): Need[] =>
+  trees.map((digest) => ({ project: 'a', use: 'inputs', content: 'tree', digest, ...some }));
+const blobsOf = (...blobs: readonly Digest[]): Need[] =>
+  treesOf(blobs.map(formatName), { use: 'names', content: 'blob' });
 const textOf = (text: string): Digest => digestOf(Buffer.from(text));
 
 /** Folders in memory that record how often each was read. */
@@ -16,9 +20,16 @@ class Folders {
   readonly reads: string[] = [];
   away = false;
 
-  add(files: readonly string[], folders: readonly Digest[] = [], where: 'here' | 'nowhere' = 'here'): Digest {
+  add(
+    files: readonly (string | Digest)[],
+    folders: readonly Digest[] = [],
+    where: 'here' | 'nowhere' = 'here',
+  ): Digest {
     const bytes = encodeDirectory({
-      files: files.map((name) => ({ name, digest: textOf(name), executable: false, mode: null })),
+      files: files.map((file, at) => {
+        const digest = typeof file === 'string' ? textOf(file) : file;
+        return { name: `file${at}`, digest, executable: false, mode: null };
+      }),
       directories: folders.map((digest, at) => ({ name: `folder${at}`, digest })),
       symlinks: [],
     });
@@ -36,29 +47,35 @@ class Folders {
   }
 }
 
-function setUp(limits: Partial<BlobLimits> = {}) {
+function setUp(limits: Partial<BlobLimits> = {}, space = 1e9) {
   const folders = new Folders();
   const clock = { now: 0 };
   const needed = new NeededBlobs(
-    { read: (name) => folders.read(name), logger: pino({ level: 'silent' }), clock: () => clock.now },
+    {
+      read: (name) => folders.read(name),
+      stat: async () => ({ size: 5 }),
+      space: () => space,
+      logger: pino({ level: 'silent' }),
+      clock: () => clock.now,
+    },
     { ...BLOB_LIMITS, ...limits },
   );
-  return { folders, clock, needed };
+  return { folders, clock, needed, has: (blob: Digest) => needed.has(blob, blob.size) };
 }
 
 describe('what jobs need', () => {
   it('is everything in their trees and nothing else', async () => {
-    const { folders, needed } = setUp();
+    const { folders, needed, has } = setUp();
     const inner = folders.add(['deep']);
     const root = folders.add(['top'], [inner]);
     needed.change({ kind: 'all', needed: treesOf([formatName(root)]) });
     expect(await needed.mark()).toBe(true);
-    for (const name of [root, inner, textOf('top'), textOf('deep')]) expect(needed.has(name)).toBe(true);
-    for (let number = 0; number < 1000; number += 1) expect(needed.has(textOf(`other ${number}`))).toBe(false);
+    for (const name of [root, inner, textOf('top'), textOf('deep')]) expect(has(name)).toBe(true);
+    for (let number = 0; number < 1000; number += 1) expect(has(textOf(`other ${number}`))).toBe(false);
   });
 
   it('is unknown before the first report, and while a folder cannot be read', async () => {
-    const { folders, needed } = setUp();
+    const { folders, needed, has } = setUp();
     expect(await needed.mark()).toBe(false);
     const root = folders.add(['top'], [folders.add(['deep'])]);
     needed.change({ kind: 'all', needed: treesOf([formatName(root)]) });
@@ -66,11 +83,11 @@ describe('what jobs need', () => {
     expect(await needed.mark()).toBe(false);
     folders.away = false;
     expect(await needed.mark()).toBe(true);
-    expect(needed.has(textOf('deep'))).toBe(true);
+    expect(has(textOf('deep'))).toBe(true);
   });
 
   it('is read once, although many trees contain the same folder repeatedly', async () => {
-    const { folders, needed } = setUp();
+    const { folders, needed, has } = setUp();
     let folder = folders.add(['leaf']);
     for (let depth = 0; depth < 60; depth += 1) folder = folders.add([], [folder, folder]);
     const trees = [folder, folders.add(['a'], [folder]), folders.add(['b'], [folder])].map(formatName);
@@ -78,25 +95,25 @@ describe('what jobs need', () => {
     expect(await needed.mark()).toBe(true);
     expect(await needed.mark()).toBe(true);
     expect(folders.reads).toHaveLength(63);
-    expect(needed.has(textOf('leaf'))).toBe(true);
+    expect(has(textOf('leaf'))).toBe(true);
   });
 
   it('grows immediately, and shrinks when space is required', async () => {
-    const { folders, needed } = setUp();
+    const { folders, needed, has } = setUp();
     const [one, other] = [folders.add(['one']), folders.add(['other'])].map(formatName) as [string, string];
     needed.change({ kind: 'all', needed: treesOf([one]) });
     await needed.mark();
     needed.change({ kind: 'some', added: treesOf([other]), dropped: treesOf([one]) });
     await needed.mark();
-    expect([needed.has(textOf('one')), needed.has(textOf('other'))]).toEqual([true, true]);
+    expect([has(textOf('one')), has(textOf('other'))]).toEqual([true, true]);
     expect(needed.forgetStale()).toBe(true);
     await needed.mark();
-    expect([needed.has(textOf('one')), needed.has(textOf('other'))]).toEqual([false, true]);
+    expect([has(textOf('one')), has(textOf('other'))]).toEqual([false, true]);
     expect(needed.forgetStale()).toBe(false);
   });
 
   it('does not include the trees of jobs that ended before space was required', async () => {
-    const { folders, needed } = setUp();
+    const { folders, needed, has } = setUp();
     needed.change({ kind: 'all', needed: treesOf([]) });
     const shared = folders.add(['shared']);
     const kept = folders.add(['kept'], [shared]);
@@ -109,42 +126,110 @@ describe('what jobs need', () => {
     needed.change({ kind: 'some', added: treesOf([]), dropped: treesOf([formatName(shared)]) });
     expect(await needed.mark()).toBe(true);
     expect(folders.reads).toEqual([kept.hash, shared.hash]);
-    expect(needed.has(textOf('shared'))).toBe(true);
+    expect(has(textOf('shared'))).toBe(true);
   });
 
   it('may be uploaded later: a missing folder is looked up again after a while', async () => {
-    const { folders, clock, needed } = setUp({ neededRetryMs: 100 });
+    const { folders, clock, needed, has } = setUp({ neededRetryMs: 100 });
     const late = folders.add(['late'], [], 'nowhere');
     needed.change({ kind: 'all', needed: treesOf([formatName(folders.add([], [late]))]) });
     expect(await needed.mark()).toBe(true);
-    expect([needed.has(late), needed.has(textOf('late'))]).toEqual([true, false]);
+    expect(has(textOf('late'))).toBe(false);
     folders.add(['late']);
     clock.now = 100;
     await needed.mark();
-    expect(needed.has(textOf('late'))).toBe(true);
+    expect(has(textOf('late'))).toBe(true);
   });
 
   it('includes single blobs, of which none is read', async () => {
-    const { folders, needed } = setUp();
+    const { folders, needed, has } = setUp();
     const [layer, other] = [textOf('layer'), textOf('other')];
-    needed.change({ kind: 'all', needed: { trees: [], blobs: [formatName(layer)] } });
+    needed.change({ kind: 'all', needed: blobsOf(layer) });
     await needed.mark();
-    expect([needed.has(layer), needed.has(other), folders.reads]).toEqual([true, false, []]);
+    expect([has(layer), has(other), folders.reads]).toEqual([true, false, []]);
     const none = treesOf([]);
-    needed.change({ kind: 'some', added: { trees: [], blobs: [formatName(other)] }, dropped: none });
-    needed.change({ kind: 'some', added: none, dropped: { trees: [], blobs: [formatName(layer)] } });
+    needed.change({ kind: 'some', added: blobsOf(other), dropped: none });
+    needed.change({ kind: 'some', added: none, dropped: blobsOf(layer) });
     await needed.mark();
-    expect([needed.has(layer), needed.has(other)]).toEqual([true, true]);
+    expect([has(layer), has(other)]).toEqual([true, true]);
     expect(needed.forgetStale()).toBe(true);
-    expect([needed.has(layer), needed.has(other)]).toEqual([false, true]);
+    await needed.mark();
+    expect([has(layer), has(other)]).toEqual([false, true]);
   });
 
   it('is unknown while there are too many folders', async () => {
     const { folders, needed } = setUp({ neededFolders: 8 });
     const trees = Array.from({ length: 20 }, (_, at) => formatName(folders.add([`file${at}`])));
-    needed.change({ kind: 'all', needed: treesOf(trees) });
+    const needs = trees.flatMap((tree, at) => treesOf([tree], { project: `p${at}` }));
+    needed.change({ kind: 'all', needed: needs });
     expect(await needed.mark()).toBe(false);
-    needed.change({ kind: 'some', added: treesOf([]), dropped: treesOf(trees.slice(2)) });
+    needed.change({ kind: 'some', added: [], dropped: needs.slice(2) });
     expect(await needed.mark()).toBe(true);
+  });
+});
+
+describe('what a project keeps', () => {
+  const MB = 1_000_000;
+  const file = (text: string, size = MB): Digest => ({ ...textOf(text), size });
+  const all = (...needed: readonly Need[]) => ({ kind: 'all', needed }) as const;
+  const inputs = (tree: Digest, project = 'a') => treesOf([formatName(tree)], { project });
+
+  it('counts a file once, whatever the number of its trees, and is exact after a drop', async () => {
+    const { folders, needed } = setUp();
+    const [one, other] = [folders.add([file('tool'), file('one')]), folders.add([file('tool'), file('other')])];
+    needed.change(all(...inputs(one), ...inputs(other), ...inputs(one, 'a/web'), ...inputs(one, 'b'), ...blobsOf(one)));
+    const sizes = { a: 3 * MB + one.size + other.size, 'a/web': 2 * MB + one.size };
+    const size = await needed.measure('a/web', 'all');
+    expect([Object.fromEntries(size.inputs), size.bytes]).toEqual([sizes, sizes.a + sizes['a/web'] + 5]);
+    needed.change({ kind: 'some', added: [], dropped: inputs(other) });
+    expect((await needed.measure('a', 'exactJobs')).inputs.get('a')).toBe(2 * MB + one.size);
+  });
+
+  it('does not include a file that is larger than its folder declares', async () => {
+    const { folders, needed, has } = setUp();
+    needed.change(all(...inputs(folders.add([file('large', 1)]))));
+    await needed.mark();
+    const sizes = [1, MB, 1 + BLOB_LIMITS.neededMarksBytes * 8];
+    expect(sizes.map((size) => has(file('large', size)))).toEqual([true, false, false]);
+  });
+
+  it.each([
+    ['its share', { space: 5 * MB, quota: Infinity }],
+    ['its quota', { space: 100 * MB, quota: 2.5 * MB }],
+  ])('ends at %s with its newest trees, which stay as soon as they fit', async (_, { space, quota }) => {
+    const { folders, clock, needed, has } = setUp({}, space);
+    const tree = (name: string) => folders.add([file(name)]);
+    needed.change({ kind: 'limits', limits: { quotas: new Map([['a', quota]]), soleProject: null } });
+    needed.change(all(...['1', '2', '3'].flatMap((name) => inputs(tree(name))), ...inputs(tree('4'), 'b')));
+    await needed.mark();
+    expect(['1', '2', '3', '4'].map((name) => has(file(name)))).toEqual([true, true, false, true]);
+    needed.change({ kind: 'some', added: [], dropped: inputs(tree('1')) });
+    clock.now += BLOB_LIMITS.neededRetryMs;
+    await needed.mark();
+    expect(has(file('3'))).toBe(true);
+  });
+
+  it('is not limited for names, nor for the only project of a cluster', async () => {
+    const { folders, needed, has } = setUp({}, 2);
+    needed.change({ kind: 'limits', limits: { quotas: new Map(), soleProject: 'b' } });
+    needed.change(all(...blobsOf(textOf('layer')), ...inputs(folders.add([file('input')]), 'b')));
+    await needed.mark();
+    expect([has(textOf('layer')), has(file('input'))]).toEqual([true, true]);
+  });
+
+  it('does not stop all eviction by the number of its folders', async () => {
+    const { folders, needed, has } = setUp({ neededFolders: 8, projectFolders: 4 });
+    const trees = Array.from({ length: 20 }, (_, at) => formatName(folders.add([`file${at}`])));
+    needed.change(all(...treesOf(trees), ...inputs(folders.add(['other']), 'b')));
+    expect([await needed.mark(), has(textOf('other'))]).toEqual([true, true]);
+    expect(await needed.measure('a', 'jobs')).toMatchObject({ hasTooManyEntries: true });
+  });
+
+  it('leaves the rest of its share for its uploads', async () => {
+    const { folders, needed } = setUp({}, 10 * MB);
+    needed.change(all(...inputs(folders.add([file('input', 3 * MB)]))));
+    await needed.expectShare('a', 0.19);
+    await needed.expectShare('b', 0.5);
+    await expect(needed.expectShare('a', 0.2)).rejects.toMatchObject({ code: 'storageFull' });
   });
 });

@@ -105,7 +105,7 @@ export class PieceCluster {
     const logger = pino({ level: process.env['BLOB_TEST_LOG'] ?? 'silent' });
     const blobs = await HostedBlobs.open(data, logger, async (_, __, handlers) => this.network.join(id, handlers));
     onTestFinished(() => blobs.close());
-    await blobs.need({ kind: 'all', needed: { trees: [], blobs: [] } });
+    await blobs.need({ kind: 'all', needed: [] });
     const member = { id, folder, blobs };
     this.members.push(member);
     return member;

@@ -49,6 +49,14 @@ describe('manifests in the registry', () => {
     expect(found.filter((name) => name.endsWith(':1'))).toEqual(['default app:1', 'team sub/app:1']);
   });
 
+  it('count with the sizes of their blobs, whatever sizes they declare', async () => {
+    const { pushBlob, putManifest, core } = await serveRegistry();
+    for (const blob of ['{}', 'layer']) await pushBlob('team/app', blob);
+    const image = { ...imageOf('layer'), layers: [{ mediaType: LAYER, digest: digestOf('layer'), size: 0 }] };
+    expect((await putManifest('team/app', '1', image)).status).toBe(201);
+    expect(core.replica.state.names.bytes.of('team')).toBe(`{}layer${JSON.stringify(image)}`.length);
+  });
+
   it('are refused while the repository lacks the blobs that they reference', async () => {
     const { pushBlob, putManifest, blobs, core } = await serveRegistry();
     await pushBlob('team/app', '{}');

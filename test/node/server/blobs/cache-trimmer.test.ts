@@ -58,6 +58,15 @@ describe('caches', () => {
     expect(core.replica.state.names.size).toBe(4);
   });
 
+  it('of the project that has most are removed first, although others were not used for longer', async () => {
+    const { core, trim } = setUp([['old', 30]]);
+    for (const name of ['a', 'b', 'c']) {
+      core.replica.at += 1;
+      core.replica.local(changeNames(['cache', 'other', name], { bytes: 30, digest: `sha256:${name}` }));
+    }
+    expect(await trim({ capacityBytes: 200 })).toEqual(['old', 'b', 'c']);
+  });
+
   it('that are too large alone do not displace the others', async () => {
     expect(
       await setUp([

@@ -1,13 +1,14 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
-import type { NeededChange } from '../../../../node/blobs/local/needed-blobs.ts';
+import type { Need, NeededChange } from '../../../../node/blobs/api/needs.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { Job, JobState, UnfinishedJob } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { ContentName } from '../../../../src/content/names/content-name.ts';
 import { NameTable } from '../../../../src/state/tables/name-table.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 import { ending, jobId } from '../../../src/builders.ts';
 
 const tree = (digit: string): string => `sha256:${digit.repeat(64)}`;
@@ -26,14 +27,16 @@ class FollowedFeed {
   readonly stored = new Map<JobId, Job>();
   readonly looked: JobId[] = [];
   readonly names = new NameTable();
+  readonly schedules = new ClusterState().schedules;
   trees: Set<string> | null = null;
   blobs: Set<string> | null = null;
   updates = 0;
   readonly feed: NeedFeed;
 
   constructor(barrier: () => Promise<void> = async () => {}) {
+    const { projects } = new ClusterState();
     this.feed = new NeedFeed({
-      replica: { state: { jobs: this.jobs, names: this.names }, barrier },
+      replica: { state: { jobs: this.jobs, names: this.names, schedules: this.schedules, projects }, barrier },
       findJob: async (id) => {
         this.looked.push(id);
         return this.stored.get(id) ?? null;
@@ -61,14 +64,12 @@ class FollowedFeed {
   }
 
   #take(change: NeededChange): void {
+    if (change.kind === 'limits') return;
     this.updates += 1;
-    for (const kind of ['trees', 'blobs'] as const) {
-      if (change.kind === 'all') this[kind] = new Set(change.needed[kind]);
-      else {
-        for (const dropped of change.dropped[kind]) expect(this[kind]?.delete(dropped)).toBe(true);
-        for (const added of change.added[kind]) this[kind]?.add(added);
-      }
-    }
+    if (change.kind === 'all') [this.trees, this.blobs] = [new Set(), new Set()];
+    const setOf = ({ content }: Need) => (content === 'tree' ? this.trees : this.blobs);
+    for (const need of change.kind === 'all' ? [] : change.dropped) expect(setOf(need)?.delete(need.digest)).toBe(true);
+    for (const need of change.kind === 'all' ? change.needed : change.added) setOf(need)?.add(need.digest);
   }
 }
 
@@ -123,6 +124,18 @@ describe('the trees that are needed', () => {
     expect([followed.trees, followed.updates]).toEqual([new Set([tree('a'), tree('b')]), 1]);
     followed.jobs.clear();
     followed.feed.restored();
+    expect(followed.trees).toEqual(new Set());
+  });
+
+  it('include the inputs of schedules', async () => {
+    const followed = new FollowedFeed();
+    const withInputs = (digit: string) => ({ spec: { inputs: { rootDigest: tree(digit) } } }) as never;
+    followed.schedules.set('nightly', withInputs('a'));
+    await followed.feed.start();
+    expect(followed.trees).toEqual(new Set([tree('a')]));
+    followed.feed.changed([{ kind: 'schedule', name: 'nightly', schedule: withInputs('b') }]);
+    expect(followed.trees).toEqual(new Set([tree('b')]));
+    followed.feed.changed([{ kind: 'schedule', name: 'nightly', schedule: null }]);
     expect(followed.trees).toEqual(new Set());
   });
 

@@ -116,6 +116,8 @@ export class FakeCore implements Core {
     },
   };
 
+  readonly storage: Mutable<Core['storage']> = { inputsOf: async (projects) => projects.map(() => 0) };
+
   readonly rates: Mutable<Core['rates']> = {
     /** The fake has jobs of the project `default` only. */
     count: (): void => {},

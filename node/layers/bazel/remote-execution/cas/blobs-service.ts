@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import type { MessageInitShape } from '@bufbuild/protobuf';
+import { holderOf } from '../../../../../src/access/holder.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { digestOf, functionOf, messageOf } from '../../translation/digests.ts';
@@ -72,11 +73,11 @@ export function blobsService(store: CasStore): Handlers<Methods> {
       const chunks = await splitBlob(store, digestOf(blobDigest, functionOf(digestFunction), 'blob_digest'));
       return { chunkDigests: chunks.map(messageOf), chunkingFunction: Chunking.FAST_CDC_2020 };
     },
-    async spliceBlob({ blobDigest, chunkDigests, digestFunction }) {
+    async spliceBlob({ blobDigest, chunkDigests, digestFunction }, { identity }) {
       const by = functionOf(digestFunction);
       const whole = blobDigest === undefined ? null : digestOf(blobDigest, by, 'blob_digest');
       const chunks = chunkDigests.map((digest) => digestOf(digest, by, 'chunk_digests'));
-      return { blobDigest: messageOf(await spliceBlob(store, chunks, whole, by)) };
+      return { blobDigest: messageOf(await spliceBlob(store, chunks, whole, { by, project: holderOf(identity) })) };
     },
   };
 }

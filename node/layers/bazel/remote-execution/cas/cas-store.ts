@@ -24,7 +24,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'read' | 'call' | 'folders
       // The store returns the same objects, in order.
       return (await host.call({ method: 'missing', names: digests, acknowledge: 'written' })) as readonly Digest[];
     },
-    async put(digest, source) {
+    async put(digest, source, project) {
       const bytes = exactly(digest, source);
       if (isEmptyBlob(digest)) for await (const _ of bytes);
       // Space is reserved for the bytes that arrive, not for the announced size.
@@ -33,6 +33,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'read' | 'call' | 'folders
         await host.put(nameOf(digest), bytes, {
           size: sizeToReserve(digest),
           keepUntil: null,
+          project,
           acknowledge: 'written',
         });
       }

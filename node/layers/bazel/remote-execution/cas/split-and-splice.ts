@@ -29,11 +29,11 @@ export async function spliceBlob(
   store: CasStore,
   chunks: readonly Digest[],
   whole: Digest | null,
-  by: DigestFunction,
+  { by, project }: { readonly by: DigestFunction; readonly project: string },
 ): Promise<Digest> {
   if (whole !== null && (await store.missing([whole])).length === 0) return whole;
   const digest = whole ?? (await digestOfChunks(store, chunks, by));
-  await store.put(digest, bytesOf(store, chunks));
+  await store.put(digest, bytesOf(store, chunks), project);
   return digest;
 }
 

@@ -7,8 +7,11 @@ export interface CasStore {
    * The missing blobs, in order. Those that exist are kept for a while, because the client will not upload them again.
    */
   missing(digests: readonly Digest[]): Promise<readonly Digest[]>;
-  /** @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`; the errors of the source */
-  put(digest: Digest, source: AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * @param project whose share of the space it uses until it is complete, for a source that a client controls
+   * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`; the errors of the source
+   */
+  put(digest: Digest, source: AsyncIterable<Uint8Array>, project?: string): Promise<void>;
   /** @throws Rejection `notFound`, also when the size differs; `invalidRequest` for a range beyond the end */
   read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
   /** The whole blob, for small ones. @throws as `read`; Rejection `tooLarge` */

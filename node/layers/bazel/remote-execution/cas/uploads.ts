@@ -35,7 +35,7 @@ export class Uploads {
       throw new Fault('overloaded', 'too many uploads are in progress (grpcUploads)');
     }
     const upload = new Upload(this.#options.idleMs);
-    const done = this.#store.put(digest, upload.pieces());
+    const done = this.#store.put(digest, upload.pieces(), project);
     const end = (): void => {
       this.#uploads.delete(name);
       this.#shares.add(project, -1);

@@ -1,0 +1,59 @@
+import { type Refusal, refuseOver } from '../../../src/base/refusal.ts';
+
+/** What a project needs content for. If not all of it may stay, the uses count in this order. */
+export const USES = ['names', 'inputs', 'outputs'] as const;
+
+/** Content that a project keeps from eviction. */
+export interface Need {
+  readonly project: string;
+  readonly use: (typeof USES)[number];
+  /** `tree`: a folder with all below it. */
+  readonly content: 'tree' | 'blob';
+  /** For example `sha256:…`. */
+  readonly digest: string;
+}
+
+export interface StorageLimits {
+  /** The limit `storage` in bytes, by the projects that have one. */
+  readonly quotas: ReadonlyMap<string, number>;
+  /** The project that has the cluster to itself and may use all blob space; null: none. */
+  readonly soleProject: string | null;
+}
+
+/** `all` replaces the whole set. */
+export type NeededChange =
+  | { readonly kind: 'all'; readonly needed: readonly Need[] }
+  | { readonly kind: 'some'; readonly added: readonly Need[]; readonly dropped: readonly Need[] }
+  | { readonly kind: 'limits'; readonly limits: StorageLimits };
+
+/**
+ * `jobs` and `exactJobs` may leave out names, whose trees take long to read. `jobs` and `all` read only what is new, so
+ * they may include content that is no longer needed.
+ */
+export type Precision = 'jobs' | 'all' | 'exactJobs' | 'exact';
+
+/** What a top-level project and all below it keep from eviction. Sizes are in bytes, with one copy of each blob. */
+export interface NeededSize {
+  readonly bytes: number;
+  /** The most that they may keep. */
+  readonly share: number;
+  /** The inputs of jobs and schedules, by the projects that have any. */
+  readonly inputs: ReadonlyMap<string, number>;
+  /** Their trees have more files or folders than a node tracks for them, and were not read completely. */
+  readonly hasTooManyEntries: boolean;
+}
+
+export function keyOfNeed({ project, use, content, digest }: Need): string {
+  return `${use} ${content} ${digest} ${project}`;
+}
+
+/** @param more the bytes that do not fit into the share of the top-level project */
+export function refuseOverSpace(project: string, { bytes, share }: NeededSize, more: number): Refusal {
+  const kept = `the project ${project} keeps ${bytes} bytes from eviction, and this needs ${more} more`;
+  const limit = { name: 'blobSpaceBytes', value: share };
+  return refuseOver(
+    'storageFull',
+    limit,
+    `${kept}; one project may use ${share} bytes of the blob space (--blob-space)`,
+  );
+}

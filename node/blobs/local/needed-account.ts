@@ -1,0 +1,121 @@
+import { Semaphore } from '../../../src/async/semaphore.ts';
+import { type Need, type NeededSize, type Precision, USES } from '../api/needs.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import { NeededSet, type NeededSetDependencies, type Totals } from './needed-set.ts';
+
+export interface NeededAccountDependencies extends NeededSetDependencies {
+  /** The bytes that may be kept from eviction. Names are kept even above it. */
+  readonly budget: () => number;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+}
+
+/** A set is read again when it counts this many more dropped needs than current ones, which limits its memory. */
+const SURPLUS_DROPPED = 1000;
+
+const USES_OF_JOBS = USES.filter((use) => use !== 'names');
+
+/** What one top-level project and all below it need. What its jobs need beyond the budget is not marked. */
+export class NeededAccount {
+  readonly totals: Totals = { bytes: 0, folders: 0, files: 0 };
+  readonly #dependencies: NeededAccountDependencies;
+  readonly #limits: BlobLimits;
+  readonly #sets = new Map<string, NeededSet>();
+  readonly #lock = new Semaphore(1);
+  /** What was cut may fit now, because something was dropped or the budget has changed. */
+  #mayFit = false;
+  /** Before this time, what was cut even by an exact count is not read again for an eviction. */
+  #cutUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(dependencies: NeededAccountDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+  }
+
+  get isEmpty(): boolean {
+    return this.#sets.size === 0;
+  }
+
+  add(need: Need): void {
+    this.#sets
+      .getOrInsertComputed(keyOfSet(need), () => new NeededSet(this.#dependencies, need, this.totals))
+      .add(need);
+  }
+
+  /** @returns whether its blobs may have been marked */
+  drop(need: Need): boolean {
+    const set = this.#sets.get(keyOfSet(need));
+    if (set === undefined) return false;
+    const wasRead = set.drop(need);
+    const isStale = wasRead || set.dropped > 0;
+    this.#mayFit ||= isStale;
+    if (set.size === 0) this.#sets.delete(keyOfSet(need));
+    if (set.size === 0 || set.dropped > set.size + SURPLUS_DROPPED) set.restart();
+    return isStale;
+  }
+
+  restart(): void {
+    for (const set of this.#sets.values()) set.restart();
+  }
+
+  retryMissing(): void {
+    for (const set of this.#sets.values()) set.retryMissing();
+  }
+
+  budgetChanged(): void {
+    this.#mayFit = true;
+    this.#cutUntil = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Reads and marks what is new. @throws Fault as `readFolder` */
+  async read(precision: Precision): Promise<void> {
+    const { clock } = this.#dependencies;
+    const uses: readonly Need['use'][] = precision === 'jobs' || precision === 'exactJobs' ? USES_OF_JOBS : USES;
+    await this.#lock.run(async () => {
+      if (precision === 'jobs' || precision === 'all') {
+        await this.#readNew(uses);
+        if (!this.#mayFit || !this.#isCut() || clock() < this.#cutUntil) return;
+      }
+      const isCut = this.#mayFit && this.#isCut();
+      for (const set of this.#sets.values()) {
+        if (!isCut && !uses.includes(set.use)) continue;
+        if (set.dropped > 0 || (isCut && set.isCut)) set.restart();
+        else set.retryMissing();
+      }
+      if (isCut) this.#mayFit = false;
+      await this.#readNew(isCut ? USES : uses);
+      this.#cutUntil = isCut && this.#isCut() ? clock() + this.#limits.neededRetryMs : Number.NEGATIVE_INFINITY;
+    });
+  }
+
+  /** As far as it has been read. */
+  size(): Omit<NeededSize, 'share'> {
+    const ofInputs = this.#sets.values().filter(({ use }) => use === 'inputs');
+    const inputs = new Map(ofInputs.map(({ project, bytes }) => [project, bytes] as const));
+    return { bytes: this.totals.bytes, inputs, hasTooManyEntries: this.#hasTooManyEntries() };
+  }
+
+  async #readNew(uses: readonly Need['use'][]): Promise<void> {
+    for (const use of uses) {
+      for (const set of this.#sets.values()) {
+        while (set.use === use && !set.isRead) {
+          if (use === 'names') await set.step(Infinity);
+          else if (this.#hasTooManyEntries()) set.cut();
+          else await set.step(this.#dependencies.budget());
+        }
+      }
+    }
+  }
+
+  #isCut(): boolean {
+    return this.#sets.values().some(({ isCut }) => isCut);
+  }
+
+  #hasTooManyEntries(): boolean {
+    return this.totals.folders > this.#limits.projectFolders || this.totals.files > this.#limits.projectFiles;
+  }
+}
+
+function keyOfSet({ use, project }: Need): string {
+  return `${use} ${project}`;
+}

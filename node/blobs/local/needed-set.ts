@@ -1,0 +1,189 @@
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type BlobName, type Digest, parseName } from '../../../src/content/cas/digest.ts';
+import type { Directory } from '../../../src/content/cas/directory.ts';
+import { keyOfNeed, type Need } from '../api/needs.ts';
+
+export interface NeededSetDependencies {
+  /** Null when no member has the folder or it is invalid. @throws Fault when that is unknown */
+  readonly readFolder: (name: BlobName) => Promise<{ readonly directory: Directory; readonly size: number } | null>;
+  /** Null when it is not known now. */
+  readonly sizeOf: (name: BlobName) => Promise<number | null>;
+  /** Protects a blob from eviction; with a size, only if it has that size. */
+  readonly mark: (hash: string, size: number | null) => void;
+}
+
+export interface Totals {
+  bytes: number;
+  folders: number;
+  files: number;
+}
+
+/** What is known about the content so far. */
+interface Walk extends Totals {
+  /** Needs that were not looked at yet. Those of jobs that end before the next walk are never read. */
+  readonly added: Map<string, Need>;
+  /** Folders and single blobs that are being read or come next. */
+  readonly unread: Set<Unread>;
+  /** Those that no member had; a client may still upload them. */
+  readonly missing: Set<Unread>;
+  /** Folders, single blobs and large files that are counted or in one of the two sets. */
+  readonly seen: Set<string>;
+  /** Needs that are counted although they were dropped. */
+  dropped: number;
+  /** Some content was counted but not marked. */
+  isCut: boolean;
+}
+
+interface Unread {
+  readonly content: Need['content'];
+  readonly name: BlobName;
+}
+
+/** Folders that are read concurrently. */
+const READS_AT_ONCE = 8;
+/** Smaller files count once for each different folder that contains them, which saves remembering millions of hashes. */
+const REMEMBERED_FILE_BYTES = 64 * 1024;
+
+/**
+ * The content that one project needs for one use. A walk reads each folder once, adds up the sizes and marks the blobs.
+ *
+ * A folder declares the sizes of its files, and a file is marked only with the declared size. So a folder that declares
+ * less than a file has keeps nothing, and no marked blob is larger than what was counted for it.
+ */
+export class NeededSet {
+  readonly project: string;
+  readonly use: Need['use'];
+  readonly #dependencies: NeededSetDependencies;
+  readonly #totals: Totals;
+  readonly #needs = new Map<string, Need>();
+  #walk = newWalk([]);
+
+  /** @param totals shared by all sets of one top-level project */
+  constructor(dependencies: NeededSetDependencies, { project, use }: Need, totals: Totals) {
+    this.project = project;
+    this.use = use;
+    this.#dependencies = dependencies;
+    this.#totals = totals;
+  }
+
+  get size(): number {
+    return this.#needs.size;
+  }
+
+  get bytes(): number {
+    return this.#walk.bytes;
+  }
+
+  get dropped(): number {
+    return this.#walk.dropped;
+  }
+
+  get isCut(): boolean {
+    return this.#walk.isCut;
+  }
+
+  get isRead(): boolean {
+    return this.#walk.added.size === 0 && this.#walk.unread.size === 0;
+  }
+
+  add(need: Need): void {
+    this.#needs.set(keyOfNeed(need), need);
+    this.#walk.added.set(keyOfNeed(need), need);
+  }
+
+  /** @returns whether its blobs may have been marked */
+  drop(need: Need): boolean {
+    const key = keyOfNeed(need);
+    if (!this.#needs.delete(key) || this.#walk.added.delete(key)) return false;
+    this.#walk.dropped += 1;
+    return true;
+  }
+
+  /** Forgets what was read, and with it what is no longer needed. */
+  restart(): void {
+    const { bytes, folders, files } = this.#walk;
+    this.#count({ bytes: -bytes, folders: -folders, files: -files });
+    this.#walk = newWalk(this.#needs);
+  }
+
+  retryMissing(): void {
+    const { missing, unread } = this.#walk;
+    for (const one of missing) unread.add(one);
+    missing.clear();
+  }
+
+  /** Gives up what is not read yet. */
+  cut(): void {
+    this.#walk.added.clear();
+    this.#walk.unread.clear();
+    this.#walk.isCut = true;
+  }
+
+  /**
+   * Reads a few folders. Calls must not overlap.
+   * @param budget nothing more is marked once the totals have more bytes
+   * @throws Fault as `readFolder`
+   */
+  async step(budget: number): Promise<void> {
+    const { added, unread } = this.#walk;
+    // The trees of jobs are read one after another, so that it is the newest ones that exceed the budget.
+    const roots = unread.size > 0 ? 0 : this.use === 'names' ? READS_AT_ONCE : 1;
+    for (const [key, { content, digest }] of added.entries().take(roots)) {
+      added.delete(key);
+      this.#enqueue({ content, name: parseName(digest) });
+    }
+    const reads = Array.from(unread.values().take(READS_AT_ONCE), (one) => this.#read(one, budget));
+    for (const read of await Promise.allSettled(reads)) if (read.status === 'rejected') throw read.reason;
+  }
+
+  /** It stays in `unread` until everything in it is counted or in `unread` itself. */
+  async #read(one: Unread, budget: number): Promise<void> {
+    const { readFolder, sizeOf, mark } = this.#dependencies;
+    const walk = this.#walk;
+    const folder = one.content === 'tree' ? await readFolder(one.name) : null;
+    const size = one.content === 'tree' ? (folder?.size ?? null) : await sizeOf(one.name);
+    if (walk !== this.#walk) return;
+    walk.unread.delete(one);
+    if (size === null) {
+      walk.missing.add(one);
+      // The blobs of a name existed when it was set, and their holders may return.
+      if (this.use === 'names') mark(one.name.hash, null);
+    } else this.#keep({ ...one.name, size }, budget);
+    for (const { digest } of folder?.directory.files ?? []) {
+      if (digest.size < REMEMBERED_FILE_BYTES || this.#isNew(`${digest.size} ${digest.hash}`))
+        this.#keep(digest, budget);
+    }
+    for (const { digest } of folder?.directory.directories ?? []) this.#enqueue({ content: 'tree', name: digest });
+  }
+
+  #keep({ hash, size }: Digest, budget: number): void {
+    // Declared sizes can be so large that sums of them would lose their precision.
+    this.#count({ bytes: Math.min(size, LIMITS.blobBytes), folders: 0, files: 1 });
+    if (this.#totals.bytes <= budget) this.#dependencies.mark(hash, size);
+    else this.#walk.isCut = true;
+  }
+
+  #enqueue(one: Unread): void {
+    if (!this.#isNew(`${one.content} ${one.name.hash}`)) return;
+    this.#walk.unread.add(one);
+    if (one.content === 'tree') this.#count({ bytes: 0, folders: 1, files: 0 });
+  }
+
+  #isNew(key: string): boolean {
+    const { seen } = this.#walk;
+    return seen.size < seen.add(key).size;
+  }
+
+  #count({ bytes, folders, files }: Totals): void {
+    for (const totals of [this.#walk, this.#totals]) {
+      totals.bytes += bytes;
+      totals.folders += folders;
+      totals.files += files;
+    }
+  }
+}
+
+function newWalk(needs: Iterable<readonly [string, Need]>): Walk {
+  const sets = { added: new Map(needs), unread: new Set<Unread>(), missing: new Set<Unread>() };
+  return { ...sets, seen: new Set(), bytes: 0, folders: 0, files: 0, dropped: 0, isCut: false };
+}

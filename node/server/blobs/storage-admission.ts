@@ -1,0 +1,202 @@
+import type { Consistency } from '../../../src/api/fields/fields.ts';
+import { KeyedLock } from '../../../src/async/keyed-lock.ts';
+import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
+import { CACHE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
+import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
+import { storageOf } from '../../../src/state/admission/storage-limits.ts';
+import type { DeletedName } from '../../../src/state/commands/change-names.ts';
+import { findAbove } from '../../../src/state/placement/project-limits.ts';
+import type { Command, CommandResult } from '../../../src/state/proposal.ts';
+import { type NeededSize, type Precision, refuseOverSpace } from '../../blobs/api/needs.ts';
+import type { ProposalGate, Replica } from '../replica/replica.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import type { NeedFeed } from './need-feed.ts';
+import { type Claim, claimsOf, keepsContent } from './storage-claims.ts';
+
+export interface StorageAdmissionDependencies {
+  readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose'>;
+  readonly feed: Pick<NeedFeed, 'isReporting' | 'ready' | 'has' | 'hold'>;
+  readonly blobs: { measure(project: string, precision: Precision): Promise<NeededSize> };
+}
+
+type Propose = Parameters<ProposalGate['pass']>[2];
+
+/**
+ * Refuses commands by which a project would keep more from eviction than its limit `storage` or its share of the blob
+ * space (ADR 65). The state does not know what trees contain, so the proposing node measures them in its blob thread.
+ */
+export class StorageAdmission implements ProposalGate {
+  readonly #parts: StorageAdmissionDependencies;
+  /** By top-level project: each claim is measured together with those that were admitted before it. */
+  readonly #locks = new KeyedLock<string>(topLevelOf);
+  /** By principal: resolves once its latest submissions were proposed. */
+  readonly #submitting = new Map<string, Promise<void>>();
+
+  constructor(dependencies: StorageAdmissionDependencies) {
+    this.#parts = dependencies;
+  }
+
+  pass(principal: Principal, commands: readonly Command[], propose: Propose): Promise<readonly CommandResult[]> {
+    const mustWait = this.#submitting.has(principal.id) && mayFollowOthers(commands);
+    return mustWait || commands.some(keepsContent) ? this.#pass(principal, commands, propose) : propose(commands);
+  }
+
+  /** The bytes of the inputs of these projects, each with all below it. `stale`: 0 until this node has caught up. */
+  async inputsOf(projects: readonly string[], consistency: Consistency): Promise<readonly number[]> {
+    const { feed, blobs } = this.#parts;
+    if (!feed.isReporting && consistency !== 'stale') await feed.ready();
+    const sizes = new Map<string, NeededSize>();
+    for (const name of new Set(projects.map(topLevelOf))) sizes.set(name, await blobs.measure(name, 'exactJobs'));
+    return projects.map((project) => inputsIn(sizes.get(topLevelOf(project))?.inputs ?? new Map(), project));
+  }
+
+  async #pass(principal: Principal, commands: readonly Command[], propose: Propose): Promise<readonly CommandResult[]> {
+    using held = new DisposableStack();
+    const { refusals, results } = await this.#inOrder(principal, commands, async (before) => {
+      const refused = await this.#admitAll(principal, commands, held);
+      await before;
+      const admitted = commands.filter((_, at) => refused[at] === null);
+      return { refusals: refused, results: admitted.length === 0 ? Promise.resolve([]) : propose(admitted) };
+    });
+    const answers = (await results).values();
+    return refusals.map((refusal) => refusal ?? (answers.next().value as CommandResult));
+  }
+
+  /** Submissions reach the log in the order of the calls, because a job may depend on one that is still being measured. */
+  async #inOrder<Result>(
+    { id }: Principal,
+    commands: readonly Command[],
+    work: (before: Promise<void> | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    if (commands[0]?.kind !== 'submit') return await work(undefined);
+    const before = this.#submitting.get(id);
+    const proposed = Promise.withResolvers<void>();
+    this.#submitting.set(id, proposed.promise);
+    try {
+      return await work(before);
+    } finally {
+      await before;
+      if (this.#submitting.get(id) === proposed.promise) this.#submitting.delete(id);
+      proposed.resolve();
+    }
+  }
+
+  /** After one refusal, a project gets the same one for all further new content of the proposal, without measuring. */
+  async #admitAll(
+    principal: Principal,
+    commands: readonly Command[],
+    held: DisposableStack,
+  ): Promise<readonly (Refusal | null)[]> {
+    const { replica, feed } = this.#parts;
+    const full = new Map<string, Refusal>();
+    const admit = async (claim: Claim): Promise<Refusal | null> => {
+      if (!feed.isReporting) await feed.ready();
+      const isKept = claim.needs.every((need) => feed.has(need));
+      const release = feed.hold(claim.needs);
+      held.defer(release);
+      const refusal = isKept ? null : (full.get(claim.project) ?? (await this.#check(claim, release)));
+      if (refusal === null) return null;
+      release();
+      full.set(claim.project, refusal);
+      return refusal;
+    };
+    const refusals: (Refusal | null)[] = [];
+    for (const command of commands) {
+      let refusal: Refusal | null = null;
+      for (const claim of claimsOf(replica.state, principal, command)) {
+        refusal ??= await this.#locks.run(claim.project, () => admit(claim));
+      }
+      refusals.push(refusal);
+    }
+    return refusals;
+  }
+
+  /** @param release ends the hold on the content of the claim */
+  async #check(claim: Claim, release: () => void): Promise<Refusal | null> {
+    const { replica, blobs } = this.#parts;
+    const { project } = claim;
+    if (await this.#surelyFits(claim)) return null;
+    await replica.barrier();
+    for (;;) {
+      const size = await blobs.measure(project, 'exact');
+      const quota = this.#quotaInTheWay(claim, size);
+      if (quota === null && size.bytes <= size.share && !size.hasTooManyEntries) return null;
+      const deleted = quota === null ? this.#cachesThatGiveWay(claim, size.bytes - size.share) : [];
+      if (deleted.length === 0) {
+        release();
+        return this.#refusal(claim, quota, size, await blobs.measure(project, 'exact'));
+      }
+      throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'changeNames', set: [], deleted, owner: null }]));
+    }
+  }
+
+  /** By figures that may be too high, but need only what is new to be read. */
+  async #surelyFits(claim: Claim): Promise<boolean> {
+    const { replica, blobs } = this.#parts;
+    const { project, use } = claim;
+    // Names stay whatever their size, so those that other nodes have admitted must be known.
+    if (use === 'names') await replica.barrier();
+    const size = await blobs.measure(project, use === 'names' ? 'all' : 'jobs');
+    const unread = use === 'names' ? 0 : replica.state.names.bytes.of(topLevelOf(project));
+    if (size.hasTooManyEntries || this.#quotaInTheWay(claim, size) !== null) return false;
+    if (size.bytes + unread <= size.share) return true;
+    return unread > 0 && (await blobs.measure(project, 'all')).bytes <= size.share;
+  }
+
+  #quotaInTheWay({ project, use, namedBytes }: Claim, { inputs }: NeededSize): Quota | null {
+    const { state } = this.#parts.replica;
+    if (use === 'names' && namedBytes <= 0) return null;
+    return findAbove(state, project, (name, { storageBytes }) => {
+      const bytes = storageOf(state, name).files + inputsIn(inputs, name) + namedBytes;
+      return storageBytes === null || bytes <= storageBytes ? null : { project: name, value: storageBytes, bytes };
+    });
+  }
+
+  /** The least recently used caches of the project that have these bytes together; none if they are not enough. */
+  #cachesThatGiveWay({ project, names, mayDeleteCaches }: Claim, bytes: number): readonly DeletedName[] {
+    if (!mayDeleteCaches || bytes <= 0) return [];
+    const caches = [...this.#parts.replica.state.names.in(CACHE_SPACE, project).values()];
+    // One that is being replaced goes first, because it is counted together with its replacement.
+    const order = (cache: (typeof caches)[number]): number => (names.has(nameKey(cache)) ? 0 : cache.usedAt);
+    let sum = 0;
+    const last = caches.sort((a, b) => order(a) - order(b)).findIndex((cache) => (sum += cache.bytes) >= bytes);
+    const leaving = caches.slice(0, Math.min(last + 1, LIMITS.namesAtOnce));
+    return leaving.map(({ space, name, digest }) => ({ space, project, name, digest }));
+  }
+
+  /** @param wanted with the content of the claim @param now without it */
+  #refusal({ project }: Claim, quota: Quota | null, wanted: NeededSize, now: NeededSize): Refusal {
+    if (quota !== null) {
+      const { project: name, value, bytes } = quota;
+      const stored = storageOf(this.#parts.replica.state, name).files + inputsIn(now.inputs, name);
+      const what = `the project ${name} stores ${stored} bytes of ${value} in inputs, outputs, caches and images`;
+      return refuseOver(
+        'storageFull',
+        { name: 'storage', value },
+        `${what}, and this needs ${bytes - stored} more (storage)`,
+      );
+    }
+    const name = topLevelOf(project);
+    if (wanted.bytes > wanted.share) return refuseOverSpace(name, now, wanted.bytes - now.bytes);
+    return refuse('storageFull', `the inputs and caches of the project ${name} would have too many files or folders`);
+  }
+}
+
+/** A limit `storage`, and what its project would store. */
+interface Quota {
+  readonly project: string;
+  readonly value: number;
+  readonly bytes: number;
+}
+
+function inputsIn(inputs: NeededSize['inputs'], project: string): number {
+  return inputs.entries().reduce((sum, [name, bytes]) => (isInProject(name, project) ? sum + bytes : sum), 0);
+}
+
+function mayFollowOthers(commands: readonly Command[]): boolean {
+  const [first] = commands;
+  if (first?.kind !== 'submit') return false;
+  return commands.length > 1 || first.batch !== undefined || first.spec.dependsOn !== undefined;
+}

@@ -1,0 +1,86 @@
+import type { Principal } from '../../../src/access/auth.ts';
+import { nameKey } from '../../../src/content/names/content-name.ts';
+import { permitNames } from '../../../src/content/names/permit-names.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { topLevelOf } from '../../../src/projects/project-settings.ts';
+import { type Caller, identify, mayIn } from '../../../src/state/access/permissions.ts';
+import { limitJob } from '../../../src/state/admission/limited-jobs.ts';
+import type { ChangeNamesCommand } from '../../../src/state/commands/change-names.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { Need } from '../../blobs/api/needs.ts';
+import { needsOfName, needsOfSpec, soleProjectOf } from './needs-of.ts';
+
+/** The content that a command makes one project keep from eviction. */
+export interface Claim {
+  readonly project: string;
+  readonly use: 'inputs' | 'names';
+  readonly needs: readonly Need[];
+  /** The keys of the names that it sets. */
+  readonly names: ReadonlySet<string>;
+  /** By how much the size of the project's names changes in the state. */
+  readonly namedBytes: number;
+  readonly mayDeleteCaches: boolean;
+}
+
+export function keepsContent(command: Command): boolean {
+  return command.kind === 'changeNames' ? command.set.length > 0 : specOf(command)?.inputs?.rootDigest !== undefined;
+}
+
+/**
+ * The claims that have to be measured. A caller without the permission has none: `apply` refuses its command, and it must
+ * not learn what the project stores.
+ */
+export function claimsOf(state: ClusterState, principal: Principal, command: Command): readonly Claim[] {
+  if (!keepsContent(command)) return [];
+  const caller = identify(state, principal, state.cluster?.clock ?? 0);
+  if ('code' in caller) return [];
+  const claims = command.kind === 'changeNames' ? ofNames(state, caller, command) : ofInputs(caller, specOf(command));
+  return claims.filter(({ project }) => topLevelOf(project) !== soleProjectOf(state));
+}
+
+/** The firings of a schedule need no claim: the schedule keeps their inputs already. */
+function specOf(command: Command): JobSpec | undefined {
+  if (command.kind === 'submit' || command.kind === 'submitGitlabJob') return command.spec;
+  if (command.kind === 'retry') return command.record.spec;
+  if (command.kind === 'createSchedule') return command.settings.spec;
+  return command.kind === 'setSchedule' ? command.change.spec : undefined;
+}
+
+function ofInputs(caller: Caller, spec: JobSpec | undefined): readonly Claim[] {
+  // The children of a job may get their project only here.
+  const limited = spec === undefined || caller.kind !== 'job' ? { spec } : limitJob(caller, spec);
+  if ('code' in limited || limited.spec === undefined) return [];
+  return needsOfSpec(limited.spec)
+    .filter(({ project }) => mayIn(caller, 'jobs:write', project))
+    .map((need) => {
+      return {
+        project: need.project,
+        use: 'inputs',
+        needs: [need],
+        names: new Set(),
+        namedBytes: 0,
+        mayDeleteCaches: true,
+      };
+    });
+}
+
+function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: ChangeNamesCommand): readonly Claim[] {
+  const isPermitted = set.every(({ project }) => mayIn(caller, 'blobs:write', project));
+  if (!isPermitted || (caller.kind !== 'system' && permitNames(caller, set) !== null)) return [];
+  const removed = [...new Set([...set, ...deleted].map(nameKey))].flatMap((key) => names.get(key) ?? []);
+  return Array.from(
+    Map.groupBy(set, ({ project }) => project),
+    ([project, added]) => ({
+      project,
+      use: 'names',
+      needs: added.flatMap(needsOfName),
+      names: new Set(added.map(nameKey)),
+      namedBytes: names.bytes.growth(
+        added,
+        removed.filter((name) => name.project === project),
+      ),
+      mayDeleteCaches: mayIn(caller, 'jobs:write', project),
+    }),
+  );
+}

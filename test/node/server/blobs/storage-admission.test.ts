@@ -1,0 +1,174 @@
+import { pino } from 'pino';
+import { describe, expect, it } from 'vitest';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { NeededBlobs } from '../../../../node/blobs/local/needed-blobs.ts';
+import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
+import { StorageAdmission } from '../../../../node/server/blobs/storage-admission.ts';
+import type { Principal } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { TokenId } from '../../../../src/base/ids.ts';
+import { formatName } from '../../../../src/content/cas/digest.ts';
+import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
+import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
+import {
+  changeNames,
+  createSchedule,
+  createToken,
+  jobId,
+  LOCAL,
+  setProject,
+  submit,
+  TestReplica,
+} from '../../../src/builders.ts';
+import { digestOf } from '../../../support/digest-of.ts';
+
+const MB = 1_000_000;
+/** The size of a folder with one of the files below. */
+const FOLDER = 78;
+const logger = pino({ level: 'silent' });
+
+/** A node with 20 MB of blob space, on which `team` may store `quota` bytes. */
+async function setUp(quota: number | null) {
+  const applied = TestReplica.founded();
+  applied.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  if (quota !== null) applied.local(setProject('team', { limits: { storageBytes: quota } }));
+  const folders = new Map<string, Uint8Array>();
+  const reads: string[] = [];
+  const read = async ({ hash }: { readonly hash: string }): Promise<Uint8Array> => {
+    reads.push(hash);
+    return folders.get(hash) ?? Promise.reject(new Rejection('notFound', 'no member has it'));
+  };
+  const needed = new NeededBlobs(
+    { read, stat: async () => null, space: () => 20 * MB, logger, clock: () => 0 },
+    BLOB_LIMITS,
+  );
+  const replica = {
+    state: applied.state,
+    barrier: async () => {},
+    propose: (by: Principal, commands: readonly Command[]): Promise<readonly CommandResult[]> =>
+      admission.pass(by, commands, async (admitted) => {
+        const results = applied.propose(by, admitted);
+        feed.changed(applied.last.events);
+        return results;
+      }),
+  };
+  const blobs = { need: async (change: Parameters<NeededBlobs['change']>[0]) => needed.change(change) };
+  const feed = new NeedFeed({ replica, findJob: async () => null, blobs, logger });
+  const admission = new StorageAdmission({ replica, feed, blobs: needed });
+  /** Each file is a letter and its size in MB, such as `a2`. */
+  const tree = (...names: readonly string[]): string => {
+    const files = names.map((name) => {
+      const digest = { ...digestOf(Buffer.from(name)), size: Number(name.slice(1)) * MB };
+      return { name: name.slice(0, 1), digest, executable: false, mode: null };
+    });
+    const bytes = encodeDirectory({ files, directories: [], symlinks: [] });
+    folders.set(digestOf(bytes).hash, bytes);
+    return formatName(digestOf(bytes));
+  };
+  const spec = (rootDigest: string, project = 'team/web') => ({ command: ['true'], project, inputs: { rootDigest } });
+  const job = (n: number, root: string, project?: string) => submit(n, { spec: spec(root, project) });
+  const named = (space: string, name: string, file: string) =>
+    changeNames([space, 'team', name], { content: 'tree', digest: tree(file), bytes: Number(file.slice(1)) * MB });
+  const propose = (...commands: Command[]) => replica.propose(LOCAL, commands);
+  const codes = async (...commands: Command[]) => (await propose(...commands)).map((one) => one.ok || one.code);
+  const inputsOf = async (project: string) => (await admission.inputsOf([project], 'linearizable'))[0];
+  return { applied, replica, reads, tree, spec, job, named, propose, codes, inputsOf };
+}
+
+describe('the inputs of a project', () => {
+  it('are refused above its quota, with its use, until jobs have ended', async () => {
+    const { tree, job, propose, codes, inputsOf } = await setUp(5 * MB);
+    expect(await codes(job(1, tree('a3')))).toEqual([true]);
+    const used = await inputsOf('team');
+    expect(used).toBe(3 * MB + FOLDER);
+    const message = `the project team stores ${used} bytes of 5000000 in inputs, outputs, caches and images, and this needs ${used} more (storage)`;
+    const limit = { name: 'storage', value: 5 * MB };
+    expect(await propose(job(2, tree('b3')))).toEqual([{ ok: false, code: 'storageFull', message, limit }]);
+    expect(await codes(job(3, tree('b3'), 'other'), submit(4, { spec: { project: 'team' } }))).toEqual([true, true]);
+    await propose({ kind: 'cancel', job: jobId(1), mode: 'any' });
+    expect(await inputsOf('team')).toBe(0);
+    expect(await codes(job(2, tree('b3')))).toEqual([true]);
+  });
+
+  it('count once and are read once, whatever the number of jobs and trees that share them', async () => {
+    const { reads, tree, job, codes } = await setUp(5 * MB);
+    const same = Array.from({ length: 100 }, (_, at) => job(1 + at, tree('a3')));
+    expect(new Set(await codes(...same))).toEqual(new Set([true]));
+    expect(reads).toHaveLength(1);
+    expect(await codes(job(101, tree('a3', 'b1')), job(102, tree('a3', 'c0')))).toEqual([true, true]);
+  });
+
+  it('that arrive at the same time are admitted as far as they fit', async () => {
+    const { tree, job, codes } = await setUp(5 * MB);
+    const all = await Promise.all(['a2', 'b2', 'c2', 'c2'].map((file, at) => codes(job(1 + at, tree(file)))));
+    expect(all.flat()).toEqual([true, true, 'storageFull', 'storageFull']);
+  });
+
+  it('are refused for single lines of a batch', async () => {
+    const { tree, job, codes } = await setUp(5 * MB);
+    const lines = [job(1, tree('a3')), job(2, tree('b3')), submit(3), job(4, tree('a3'))];
+    expect(await codes(...lines)).toEqual([true, 'storageFull', true, true]);
+  });
+
+  it('do not let a job overtake the one that it depends on', async () => {
+    const { tree, job, codes } = await setUp(5 * MB);
+    const dependent = submit(2, { spec: { dependsOn: [{ job: jobId(1) }] } });
+    expect(await Promise.all([codes(job(1, tree('a3'))), codes(dependent)])).toEqual([[true], [true]]);
+  });
+
+  it('include those of schedules and of retried jobs, and share the quota with names', async () => {
+    const { applied, tree, spec, job, named, propose, codes } = await setUp(5 * MB);
+    await propose(job(1, tree('a3')), { kind: 'cancel', job: jobId(1), mode: 'any' });
+    expect(await codes(createSchedule('nightly', { spec: spec(tree('b3')) }))).toEqual([true]);
+    for (const refused of [
+      { kind: 'retry', job: jobId(1), record: applied.job(1) } as Command,
+      createSchedule('hourly', { spec: spec(tree('c3')) }),
+      { kind: 'setSchedule', name: 'nightly', change: { spec: spec(tree('c6')) } } as const,
+      named('file', 'x', 'c3'),
+    ]) {
+      expect(await codes(refused)).toEqual(['storageFull']);
+    }
+    expect(await codes(named('file', 'x', 'c1'))).toEqual([true]);
+    expect(await codes(job(2, tree('d1')))).toEqual(['storageFull']);
+  });
+
+  it('are not revealed to a token of another project', async () => {
+    const { applied, replica, tree, job } = await setUp(MB);
+    applied.local({ ...createToken('t', []), grants: [{ projects: ['other'], scopes: ['jobs:write'] }] } as Command);
+    const results = await replica.propose({ kind: 'token', id: 'token:t', token: 't' as TokenId }, [
+      job(1, tree('a3')),
+    ]);
+    expect(results).toMatchObject([{ code: 'forbidden' }]);
+  });
+});
+
+describe('half of the blob space', () => {
+  it.each([null, 1000 * MB])('is the most that a team with the quota %s keeps', async (quota) => {
+    const { tree, job, named, propose, codes } = await setUp(quota);
+    expect(await codes(job(1, tree('a5')), named('file', 'x', 'b4'))).toEqual([true, true]);
+    const limit = { name: 'blobSpaceBytes', value: 10 * MB };
+    const message = expect.stringMatching(/^the project team keeps 9000\d+ bytes .* may use 10000000 bytes/);
+    expect(await propose(job(2, tree('c2'), 'team/api'))).toMatchObject([{ code: 'storageFull', limit, message }]);
+    expect(await codes(named('file', 'y', 'c2'))).toEqual(['storageFull']);
+    expect(await codes(job(3, tree('c9'), 'other'))).toEqual([true]);
+  });
+
+  it('is kept by deleting the least recently used caches, if that is enough', async () => {
+    const { applied, tree, job, named, codes } = await setUp(null);
+    for (const name of ['a', 'b', 'c']) {
+      applied.at += 1;
+      await codes(named('cache', name, `${name}3`));
+    }
+    const caches = () => [...applied.state.names.in('cache', 'team').keys()];
+    expect([await codes(job(1, tree('d11'), 'team')), caches()]).toEqual([['storageFull'], ['a', 'b', 'c']]);
+    expect([await codes(named('cache', 'c', 'e3')), caches()]).toEqual([[true], ['a', 'b', 'c']]);
+    expect([await codes(job(1, tree('d3'), 'team')), caches()]).toEqual([[true], ['b', 'c']]);
+  });
+
+  it('is no limit for the project default until a project has settings', async () => {
+    const { tree, job, codes } = await setUp(null);
+    expect(await codes(job(1, tree('a11'), 'default'), setProject('team', {}))).toEqual([true, true]);
+    expect(await codes(job(2, tree('b1'), 'default'))).toEqual(['storageFull']);
+  });
+});
