@@ -27,7 +27,7 @@ export interface Grant extends JobLimits {
 export interface JobLimits {
   /** Names of queues; `ci/*` stands for all that begin with `ci/`. Absent: all. */
   readonly queues?: readonly string[];
-  /** The highest priority. Absent: any. */
+  /** The highest priority. Absent: any, but one above the default counts only within the project. */
   readonly priority?: number;
   /** Absent: `SEPARATED`, because plain processes can reach the files of other jobs and the data of the node. */
   readonly isolation?: readonly ('process' | 'sandbox' | 'image')[];

@@ -39,7 +39,11 @@ const pool = z
 
 const limits = {
   queues: names.describe('The queues that its jobs may use. Default: all.'),
-  priority: z.int().min(0).max(LIMITS.priorityMax).describe('The highest priority of its jobs. Default: no limit.'),
+  priority: z
+    .int()
+    .min(0)
+    .max(LIMITS.priorityMax)
+    .describe('The highest priority of its jobs. Default: any, but one above 50 counts only within the project.'),
   isolation: z
     .array(z.enum(ISOLATIONS))
     .min(1)

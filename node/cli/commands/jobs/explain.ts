@@ -1,5 +1,6 @@
 import type { ExplanationView } from '../../../../src/api/views/views.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { formatCount, formatSize } from '../../../client/format.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
@@ -108,7 +109,10 @@ function describeReason(reason: Reason): string {
       if (reason.wanted > reason.most) {
         return `the limit of ${reason.of} ${reason.name} is below what the job requests: ${unit.format(reason.most)} of ${unit.format(reason.wanted)} ${unit.name}; it cannot start until the limit is raised`;
       }
-      return `${reason.of} ${reason.name} has ${unit.format(reason.used)} of at most ${unit.format(reason.most)} ${unit.name} in use${reason.queues === 'all' ? ' in all queues' : ''}, and the job requests ${unit.format(reason.wanted)}`;
+      const isRoundedUp =
+        reason.limit !== 'running' &&
+        reason.wanted <= (reason.limit === 'cpuMilli' ? LIMITS.countedCpuMilli : LIMITS.countedMemoryBytes);
+      return `${reason.of} ${reason.name} has ${unit.format(reason.used)} of at most ${unit.format(reason.most)} ${unit.name} in use${reason.queues === 'all' ? ' in all queues' : ''}, and the job ${isRoundedUp ? 'counts as' : 'requests'} ${unit.format(reason.wanted)}`;
     }
     default:
       return `${formatCount(reason.runners, 'runner')} ${describeExclusion(reason)}`;

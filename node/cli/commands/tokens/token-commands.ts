@@ -8,7 +8,10 @@ const CREATE_FLAGS = defineFlags({
   '--project <NAME>': { help: 'limit the token to this project, or to subprojects with "team/*"', repeatable: true },
   '--role <ROLE>': 'operator or admin; with --project: reader, submitter or maintainer',
   '--queue <NAME>': { help: 'with --project: allow only this queue', repeatable: true },
-  '--max-priority <N>': { help: 'with --project: highest allowed job priority', parse: wholeNumber },
+  '--max-priority <N>': {
+    help: 'with --project: highest job priority, which then also counts against other projects',
+    parse: wholeNumber,
+  },
   '--isolation <MODE>': {
     help: 'with --project: allow process, sandbox or image; by default, sandbox and image',
     repeatable: true,

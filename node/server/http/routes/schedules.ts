@@ -12,6 +12,8 @@ import {
 } from '../../../../src/api/endpoints/schedules.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
+import { defaultProject } from '../../../../src/projects/default-project.ts';
 import { nameOfSchedule } from '../../../../src/schedules/schedule.ts';
 import { findNamed } from '../../../../src/state/access/find-named.ts';
 import type { FullName } from '../../../../src/state/tables/project-table.ts';
@@ -60,10 +62,11 @@ export function scheduleRoutes(core: Core): readonly Route[] {
     handle(getSchedule, async (request) => json(core.schedules.get(await find(request, 'jobs:read')))),
     handle(setSchedule, async (request) => {
       const { body, query, identity } = request;
-      // The schedule stays in the project that the request names, unless the spec names another.
-      const spec = body.spec && query.project !== undefined && { spec: { project: query.project, ...body.spec } };
-      const change = toSettings({ ...body, ...spec });
-      return json(await core.schedules.set(identity, await find(request, 'jobs:write'), change));
+      const name = await find(request, 'jobs:write');
+      // A spec without a project means `default` only where nothing else names a project.
+      const stays = query.project !== undefined || defaultProject(identity) !== DEFAULT_NAME;
+      const spec = stays && body.spec && { spec: { project: name.project, ...body.spec } };
+      return json(await core.schedules.set(identity, name, toSettings({ ...body, ...spec })));
     }),
     handle(deleteSchedule, async (request) => {
       await core.schedules.delete(request.identity, await find(request, 'jobs:write'));

@@ -93,9 +93,8 @@ export class ScheduleService {
       const { cron, timeZone } = { ...this.#find(name), ...change };
       lines.expectToFire(cron, timeZone, now());
     }
-    const spec = change.spec && { spec: withDefaultProject(identity, change.spec) };
-    await this.#propose(identity, { kind: 'setSchedule', ...this.#inCommand(name), change: { ...change, ...spec } });
-    return this.get(spec === undefined ? name : nameOfSchedule({ ...name, ...spec }));
+    await this.#propose(identity, { kind: 'setSchedule', ...this.#inCommand(name), change });
+    return this.get(change.spec === undefined ? name : nameOfSchedule({ ...name, spec: change.spec }));
   }
 
   async delete(identity: Identity, name: FullName): Promise<void> {

@@ -34,10 +34,10 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { allowsIn, type Grant } from '../../../../src/access/grants.ts';
 import type { GroupId, JobId, NodeId } from '../../../../src/base/ids.ts';
 import type { JobState } from '../../../../src/jobs/job.ts';
-import type { ScheduleSettings } from '../../../../src/schedules/schedule.ts';
+import { nameOfSchedule, type ScheduleSettings } from '../../../../src/schedules/schedule.ts';
 import type { Secret } from '../../../../src/access/secrets/secret.ts';
 import type { Command, Idempotency } from '../../../../src/state/proposal.ts';
-import { projectOfSpec } from '../../../../src/state/access/projects.ts';
+import { type FullName, nameAtLevel } from '../../../../src/state/tables/project-table.ts';
 import { TestReplica } from '../../../src/builders.ts';
 import { type HostedTrees, hostingParts, hostingReplica } from '../hosted/hosting-replica.ts';
 import { queuedExplanation } from '../../../support/command-line/fake-api.ts';
@@ -203,28 +203,28 @@ export class FakeCore implements Core {
     create: async (who: Identity, name: string, settings: ScheduleSettings) => {
       this.calls.push({ method: 'schedules.create', arguments: [who, name, settings] });
       const { existed = false } = this.#change(who, { kind: 'createSchedule', name, settings });
-      return { schedule: await this.schedules.get(name, 'stale'), existed };
+      return { schedule: this.schedules.get(nameOfSchedule({ name, ...settings })), existed };
     },
-    get: async (name: string): Promise<ScheduleView> => {
-      const found = this.replica.state.schedules.get(name);
-      if (found === undefined) throw new Rejection('unknownSchedule', 'there is no such schedule');
-      return toScheduleView(found, [Date.parse(NOW)], 0);
-    },
+    get: ({ name, project }: FullName): ScheduleView =>
+      toScheduleView(this.replica.schedule(name, project), [Date.parse(NOW)], 0),
     list: async (query: ScheduleQuery, consistency: string) => {
       this.calls.push({ method: 'schedules.list', arguments: [query, consistency] });
       const { sees = () => true } = query;
-      const seen = this.replica.state.schedules.values().filter(({ spec }) => sees(projectOfSpec(spec)));
-      const items = await Promise.all(seen.map(({ name }) => this.schedules.get(name, 'stale')));
-      return { items, nextCursor: null };
+      const seen = [...this.replica.state.schedules.values()]
+        .map(nameOfSchedule)
+        .filter(({ project }) => sees(project));
+      return { items: seen.map((name) => this.schedules.get(name)), nextCursor: null };
     },
-    set: async (who: Identity, name: string, change: Partial<ScheduleSettings>): Promise<ScheduleView> => {
-      this.calls.push({ method: 'schedules.set', arguments: [who, name, change] });
-      this.#change(who, { kind: 'setSchedule', name, change });
-      return this.schedules.get(name, 'stale');
+    set: async (who: Identity, name: FullName, change: Partial<ScheduleSettings>): Promise<ScheduleView> => {
+      this.calls.push({ method: 'schedules.set', arguments: [who, name.name, change] });
+      this.#change(who, { kind: 'setSchedule', ...nameAtLevel(this.replica.state, name), change });
+      return this.schedules.get(name);
     },
-    trigger: async (who: Identity, name: string, idempotency: Idempotency | null): Promise<FiringView> => {
-      this.calls.push({ method: 'schedules.trigger', arguments: [who, name, idempotency] });
-      await this.schedules.get(name, 'stale');
+    delete: async (who: Identity, name: FullName): Promise<void> => {
+      this.#change(who, { kind: 'deleteSchedule', ...nameAtLevel(this.replica.state, name) });
+    },
+    trigger: async (who: Identity, name: FullName, idempotency: Idempotency | null): Promise<FiringView> => {
+      this.calls.push({ method: 'schedules.trigger', arguments: [who, name.name, idempotency] });
       return toFiringView({ due: null, at: Date.parse(NOW), outcome: 'fired', job: this.#nextId() });
     },
   };

@@ -32,6 +32,7 @@ const GRANTS: Readonly<Record<string, readonly Grant[]>> = {
   b: [{ projects: ['b'], scopes: PROJECT_SCOPES }],
   c: [{ projects: ['c'], scopes: PROJECT_SCOPES }],
   both: [{ projects: ['a', 'b'], scopes: PROJECT_SCOPES }],
+  tree: [{ projects: ['c', 'c/*'], scopes: PROJECT_SCOPES }],
   writesB: [
     { projects: ['a'], scopes: ROLES.reader },
     { projects: ['b'], scopes: ROLES.submitter },
@@ -70,9 +71,9 @@ interface Kind {
 
 const ofJob = (more: (named: Named) => object, spec: (named: Named) => object = () => ({})): Kind => ({
   create: (named) => [{ ...submit(named.n, { spec: { project: named.project, ...spec(named) } }), ...more(named) }],
-  read: ({ state }, { n }) => {
-    const job = state.jobs.get(jobId(n));
-    return job?.state === 'queued' ? [job.plan.project, job.shared?.holders] : undefined;
+  read: ({ state }, { project }) => {
+    const job = state.jobs.values().find(({ plan }) => plan.project === project);
+    return job?.state === 'queued' ? [job.id, job.shared?.holders] : undefined;
   },
 });
 const ofContent = (space: string): Kind => ({
@@ -252,6 +253,14 @@ describe('a request that names a schedule or a build', () => {
     expect(await put('?project=a', { command: ['moved'], project: 'c' })).toBe(200);
     expect((await ask('writesB', 'DELETE', 'schedules/x')).status).toBe(204);
     expect(commands()).toEqual(['c moved']);
+  });
+
+  it('leaves a schedule in its project if a team sets a spec without one', async () => {
+    const { ask, replica } = await setUp();
+    replica.local(scheduleIn('c/web', 'x'));
+    expect((await ask('tree', 'PUT', 'schedules/x', { spec: { command: ['new'] } })).json()).toMatchObject({
+      project: 'c/web',
+    });
   });
 
   it('gets a location that is unambiguous for the caller', async () => {
