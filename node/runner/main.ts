@@ -58,6 +58,7 @@ async function main(): Promise<void> {
   );
   const why = await runUntilEnd(runner, server, () => ownerOfRunnerFile(layout.lockFile, own) === 'other', options);
   logger.info({ why, live: runner.live }, 'the runner process is exiting');
+  if (why === 'terminated') runner.reportTermination();
   await stopJobs(runner, why, options.graceMs);
   await close();
   removeSocket(own.socket);

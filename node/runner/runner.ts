@@ -151,6 +151,11 @@ export class Runner {
     this.#endAll(cause, this.#options.graceMs);
   }
 
+  /** Tells the node, which may have received the same signal and would otherwise leave the ends unreported. */
+  reportTermination(): void {
+    this.#sendWelcome({ terminated: true });
+  }
+
   #endAll(cause: EndCause, graceMs: number): void {
     this.#devices.stopWaiting(cause);
     this.#attempts.stopAll(cause, graceMs);
@@ -162,7 +167,7 @@ export class Runner {
     this.#attempts.replay();
   }
 
-  #sendWelcome(): void {
+  #sendWelcome(more: { readonly terminated?: true } = {}): void {
     const { incarnation } = this.#options;
     const { held } = this.#attempts;
     const { enclosures, missing, unenforced } = this.#dependencies;
@@ -171,7 +176,15 @@ export class Runner {
       missing: Object.fromEntries(missing),
       ...(unenforced !== null && { unenforced }),
     };
-    this.#dependencies.send({ kind: 'welcome', incarnation, pid: process.pid, held, level: LATEST_LEVEL, ...offered });
+    this.#dependencies.send({
+      kind: 'welcome',
+      incarnation,
+      pid: process.pid,
+      held,
+      level: LATEST_LEVEL,
+      ...offered,
+      ...more,
+    });
   }
 
   #start(assignment: Assignment): void {

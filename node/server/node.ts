@@ -3,7 +3,6 @@ import { multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
-import { whyJobsEnd } from '../worker/machine/why-jobs-end.ts';
 import { answerDispatch } from './answer-dispatch.ts';
 import { formatAddress } from '../platform/net/address.ts';
 import { sharedSettingsOf } from './cluster/setting-comparison.ts';
@@ -122,7 +121,7 @@ async function compose(
     stopped: ended.promise,
     stop: async (mode) => {
       const [why] = await Promise.all([
-        mode === 'keepJobs' && runner !== null ? whyJobsEnd() : null,
+        mode === 'keepJobs' && runner !== null ? runner.whyJobsEnd() : null,
         handOver(replica),
       ]);
       if (why !== null) logger.info({ why }, 'the jobs of this machine cannot outlive the node, so they are ended');

@@ -63,11 +63,11 @@ export function reportsTo(
       assert(result !== undefined, 'each command has a result');
       return result;
     },
-    async stop(incarnation) {
+    async stop(incarnation, what) {
       const known = replica.state.runners.get(runner);
       if (levelOf(replica.state) >= STOPPED_RUNNERS) await propose([{ kind: 'stopRunner', runner, incarnation }]);
-      else if (known?.incarnation === incarnation && known.state !== 'lost') {
-        // At lower levels, a runner without resources is the nearest equivalent.
+      else if (what === 'machine' && known?.incarnation === incarnation && known.state !== 'lost') {
+        // At lower levels, a runner without resources is the nearest equivalent. It would undo a newer registration.
         await propose([{ kind: 'registerRunner', runner, incarnation, total: ZERO, labels: known.labels }]);
       }
     },

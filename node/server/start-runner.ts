@@ -3,6 +3,7 @@ import type { Control } from '../worker/control/control.ts';
 import { imagesFolder } from '../worker/images/image-engine.ts';
 import { removeTemporaryImages } from '../worker/images/open-image-engine.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
+import { whyJobsEnd } from '../worker/machine/why-jobs-end.ts';
 import { openWorker } from '../worker/open-worker.ts';
 import type { Foundation } from './foundation.ts';
 import { archiveLogs } from './open-archivers.ts';
@@ -16,6 +17,8 @@ const ARCHIVE_MS = 3_000;
 
 export interface StartedRunner {
   readonly host: RunnerHost;
+  /** For a node that is stopping: why its jobs cannot outlive it; null if they can. */
+  whyJobsEnd(): Promise<string | null>;
   /** Ends the jobs as planned, reports them, and archives their logs. It waits for a limited time. */
   endJobs(): Promise<void>;
 }
@@ -55,6 +58,10 @@ export async function startRunner(
   await host.start();
   return {
     host,
+    async whyJobsEnd() {
+      const [why, isTerminated] = await Promise.all([whyJobsEnd(), host.isRunnerTerminated()]);
+      return why ?? (isTerminated ? 'the runner process has received TERM too' : null);
+    },
     async endJobs() {
       await host.endJobs();
       if (replica.leader !== null) await archiver.flush(ARCHIVE_MS);

@@ -33,6 +33,8 @@ export type FromRunner =
       readonly missing?: Readonly<Partial<Record<Isolation, string>>>;
       /** As in `OfferedIsolations`. Absent also before version 0.3. */
       readonly unenforced?: string;
+      /** It has received TERM and is ending its jobs. Earlier versions would fail on a new kind of message. */
+      readonly terminated?: true;
     }
   | { readonly kind: 'event'; readonly event: AttemptEvent }
   /** Another node process has connected, so this connection is closed. */

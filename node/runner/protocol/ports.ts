@@ -71,6 +71,8 @@ export type RunnerEvent =
     })
   /** Trying the ways to run jobs may take longer than `connect`. Repeated when the runner process is connected again. */
   | (OfferedIsolations & { readonly kind: 'offers' })
+  /** The runner process has received TERM from another process than this one, and is ending its jobs. */
+  | { readonly kind: 'terminated'; readonly incarnation: Incarnation }
   /**
    * The runner process and its jobs are gone. The supervisor starts a new one automatically; `connect()` then returns
    * its incarnation.

@@ -12,6 +12,8 @@ const POLL_MS = 20;
 const RETRY_PAUSE_MS = 200;
 /** How long a machine without jobs waits until the cluster knows of its stop. There may be no leader. */
 const IDLE_MS = 1_000;
+/** Signals to a group of processes arrive one after another. */
+const SAME_SIGNAL_MS = { before: 2_000, after: 200 };
 
 export interface PlannedEndDependencies {
   readonly assignments: Pick<Assignments, 'list'>;
@@ -35,6 +37,7 @@ export class PlannedEnd {
   readonly #dependencies: PlannedEndDependencies;
   readonly #options: PlannedEndOptions;
   #announcement: { readonly incarnation: Incarnation; readonly done: Promise<void> } | null = null;
+  #terminatedAt = -Infinity;
   #stopped = false;
 
   constructor(dependencies: PlannedEndDependencies, options: PlannedEndOptions) {
@@ -45,9 +48,22 @@ export class PlannedEnd {
   /** Resolves once the cluster assigns no more jobs to this runner process. */
   announce(incarnation: Incarnation): Promise<void> {
     if (this.#announcement?.incarnation !== incarnation) {
-      this.#announcement = { incarnation, done: this.#propose(incarnation) };
+      this.#announcement = { incarnation, done: this.#propose(incarnation, 'process') };
     }
     return this.#announcement.done;
+  }
+
+  /** The runner process has received TERM. */
+  terminated(incarnation: Incarnation): void {
+    this.#terminatedAt = performance.now();
+    void this.announce(incarnation);
+  }
+
+  /** For a node that has just been told to stop: whether its runner process was too, as when Slurm ends a job. */
+  async isRunnerTerminated(): Promise<boolean> {
+    const since = performance.now() - SAME_SIGNAL_MS.before;
+    if (this.#dependencies.assignments.list().length > 0) await sleep(SAME_SIGNAL_MS.after);
+    return this.#terminatedAt >= since;
   }
 
   /**
@@ -57,7 +73,8 @@ export class PlannedEnd {
    */
   async run(incarnation: Incarnation | null): Promise<void> {
     const { supervisor, logger } = this.#dependencies;
-    const announced = incarnation === null ? Promise.resolve() : this.announce(incarnation);
+    if (incarnation !== null) this.#announcement = { incarnation, done: this.#propose(incarnation, 'machine') };
+    const announced = this.#announcement?.done ?? Promise.resolve();
     void announced.then(() => this.#release(incarnation, (job) => !supervisor.mayHaveStarted(attemptOf(job))));
     await supervisor.close('killJobs');
     const deadline = performance.now() + LIMITS.stopReportMs;
@@ -75,11 +92,11 @@ export class PlannedEnd {
   }
 
   /** A refusal is final: the runner is unknown, lost or registered again, so this process gets no jobs either. */
-  async #propose(incarnation: Incarnation): Promise<void> {
+  async #propose(incarnation: Incarnation, what: 'process' | 'machine'): Promise<void> {
     const { reports, logger } = this.#dependencies;
     while (!this.#stopped) {
       try {
-        return await reports.stop(incarnation);
+        return await reports.stop(incarnation, what);
       } catch (err) {
         logger.debug({ err }, 'the stop of the runner is not committed yet');
         await sleep(RETRY_PAUSE_MS, { ref: false });

@@ -186,6 +186,11 @@ export class RunnerHost {
     }
   }
 
+  /** As in `PlannedEnd`. */
+  isRunnerTerminated(): Promise<boolean> {
+    return this.#plannedEnd.isRunnerTerminated();
+  }
+
   /** Ends the jobs of a machine that goes away, and reports that. `stop` must follow. */
   async endJobs(): Promise<void> {
     this.#stopped = true;
@@ -400,6 +405,9 @@ export class RunnerHost {
       case 'offers':
         void this.#offer(this.#abilitiesOf(event));
         break;
+      case 'terminated':
+        this.#plannedEnd.terminated(event.incarnation);
+        break;
       case 'gone':
         void this.#replaceRunner();
         break;
@@ -415,8 +423,8 @@ export class RunnerHost {
     const room = this.#startQueue.ended(event);
     const job = this.#jobOf(event);
     const isEarly = job === undefined && this.#session?.registered !== 'yes';
-    // The runner process may have received a signal without this node, or before it.
-    const isPlanned = event.end.causedBy === 'stoppedRunner' && event.incarnation === this.#session?.incarnation;
+    // Also the end that an earlier runner process left on disk must not bring the job back to that process.
+    const isPlanned = event.end.causedBy === 'stoppedRunner';
     if (isEarly || isPlanned || mayHaveOutputs(event, job)) {
       this.#storing.set(name, event.job);
       if (isPlanned) await this.#plannedEnd.announce(event.incarnation);

@@ -72,8 +72,11 @@ export type ReportResult = { readonly ok: true } | Refusal;
  */
 export interface ReportSink {
   register(registration: Registration): Promise<ReportResult>;
-  /** The cluster assigns no further jobs to this runner process. */
-  stop(incarnation: Incarnation): Promise<void>;
+  /**
+   * The cluster assigns no further jobs to this runner process.
+   * @param what `process`: another one may be registered at the same time
+   */
+  stop(incarnation: Incarnation, what: 'process' | 'machine'): Promise<void>;
   started(starts: readonly AttemptStart[]): Promise<readonly ReportResult[]>;
   /**
    * The cluster may assign the next jobs in the same step.

@@ -71,7 +71,7 @@ export class MachineCheck {
   /** Whether an event of the runner is about a check and not about a job. */
   handles(event: RunnerEvent): boolean {
     if (event.kind === 'gone') this.#checks.clear();
-    if (event.kind === 'gone' || event.kind === 'offers' || !this.#checks.has(event.job)) return false;
+    if (!('job' in event) || !this.#checks.has(event.job)) return false;
     if (event.kind === 'started') return true;
     this.#checks.delete(event.job);
     this.#dependencies.supervisor.forget({ job: event.job, attempt: event.attempt });

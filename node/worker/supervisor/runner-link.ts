@@ -11,6 +11,7 @@ export interface LinkListener {
   event(event: AttemptEvent): void;
   /** The runner process has determined which isolations its machine supports. */
   offers(offered: OfferedIsolations): void;
+  terminated(): void;
   /** Called once, after the last event. `replaced`: another node process has taken over the runner. */
   closed(why: 'broken' | 'replaced'): void;
 }
@@ -88,6 +89,7 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
       clearTimeout(timer);
       return resolve({ kind: 'linked', link: { welcome: message, send, listen, close } });
     }
+    if (message.terminated === true) return listener?.terminated();
     offered = offeredBy(message);
     listener?.offers(offered);
   }

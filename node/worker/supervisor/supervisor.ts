@@ -50,6 +50,8 @@ export function createRunnerSupervisor(
 }
 
 const RECONNECT_DELAYS = { minMs: 100, maxMs: 30_000 };
+/** The pause before a runner process that has received TERM is replaced: this process may be about to stop too. */
+const AFTER_TERM_MS = 1_000;
 /** Runner processes of this level start further processes in attempts. */
 const EXEC_LEVEL = 2;
 
@@ -215,10 +217,15 @@ class Supervisor implements RunnerSupervisor {
     setImmediate(() => {
       // It may be another process under the same incarnation.
       if (isSame) this.#emit({ kind: 'offers', ...offeredBy(link.welcome) });
+      let pauseMs = 0;
       link.listen({
         event: (event) => this.#onEvent(event),
         offers: (offered) => this.#emit({ kind: 'offers', ...offered }),
-        closed: (why) => this.#closed(link, why),
+        terminated: () => {
+          pauseMs = AFTER_TERM_MS;
+          this.#emit({ kind: 'terminated', incarnation: file.incarnation });
+        },
+        closed: (why) => this.#closed(link, why, pauseMs),
       });
       this.#replaceOlder();
     });
@@ -264,15 +271,16 @@ class Supervisor implements RunnerSupervisor {
     setTimeout(() => this.#link === link && void link.close(), this.#options.answerMs).unref();
   }
 
-  #closed(link: RunnerLink, why: 'broken' | 'replaced'): void {
+  #closed(link: RunnerLink, why: 'broken' | 'replaced', pauseMs: number): void {
     if (this.#link !== link || this.#state.kind === 'closed') return;
     this.#link = null;
     this.#state = { kind: 'idle' };
     if (why === 'replaced') this.#logger.error('another node process has taken over the runner of this data folder');
-    else void this.#reconnect();
+    else void this.#reconnect(pauseMs);
   }
 
-  async #reconnect(): Promise<void> {
+  async #reconnect(pauseMs: number): Promise<void> {
+    if (pauseMs > 0) await sleep(pauseMs, { ref: false });
     for (let retries = 0; this.#state.kind !== 'closed'; retries += 1) {
       try {
         await this.connect();

@@ -47,3 +47,13 @@ it('a renewed certificate is used without a restart', async () => {
     return (await quorate(['jobs'], certificateFile)).code === 0 ? true : null;
   });
 });
+
+it('a start without the certificate says so in the status', async () => {
+  const node = cluster().node(0);
+  await node.stop();
+  await node.start('up', ['--no-runner']);
+  const { nodeWarnings } = await node.api.cluster();
+  expect(nodeWarnings).toMatchObject([
+    { code: 'protectionDropped', detail: expect.stringContaining('--http-tls-cert') as string },
+  ]);
+});

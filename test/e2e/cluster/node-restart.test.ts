@@ -1,9 +1,21 @@
-import { access, writeFile } from 'node:fs/promises';
-import { describe, expect, it } from 'vitest';
+import { spawnSync } from 'node:child_process';
+import { access, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { ClusterView } from '../../../src/api/views/views.ts';
 import { isAlive } from '../../support/processes.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import type { NodeProcess } from '../../support/nodes/node-process.ts';
+import { NodeProcess } from '../../support/nodes/node-process.ts';
+
+/** The command becomes the first process of a PID namespace, whose other processes the kernel kills when it exits. */
+const AS_CONTAINER = [
+  ...(process.getuid?.() === 0 ? [] : ['--map-root-user']),
+  '--pid',
+  '--mount-proc',
+  '--kill-child',
+];
+const hasNamespaces = spawnSync('unshare', [...AS_CONTAINER, 'true']).status === 0;
 
 /** Ends when the test creates the file `go`, so that nothing here depends on speed. */
 function heldJob(go: string): object {
@@ -63,6 +75,41 @@ describe('a node that stops while a job runs', () => {
     await cluster().restart(node);
     expect(await node.api.job(id)).toEqual(before);
     expect(await node.api.logs(id)).toBe('kept\n');
+    expect(await node.api.runners()).toMatchObject([{ labels: { host: node.name } }]);
+  });
+
+  it.skipIf(!hasNamespaces)('gives the job its grace period and queues it again if its container ends', async () => {
+    const node = cluster().node(0);
+    const { nodeId } = await node.requireFile();
+    await cluster().wantVoters(1);
+    const folder = join(cluster().folder, 'container');
+    const prefix = ['sh', '-c', 'echo $$ >unshare.pid && exec unshare "$@"', 'sh', ...AS_CONTAINER];
+    const container = new NodeProcess({ name: 'container', folder, place: { prefix, env: {}, socketPath: null } });
+    onTestFinished(() => container.destroy());
+    const ports = ['--http', '--p2p', '--grpc'].flatMap((flag) => [flag, '127.0.0.1:0']);
+    // With this lease, only a report can end the attempt.
+    await container.start('up', ['--join', await node.readSecret('join.token'), '--runner-lease', '1h', ...ports]);
+    await node.api.http.post(`/v1/runners/${nodeId}/drain`, {});
+    const script = `[ "$QUORATE_ATTEMPT" = 2 ] && exit; trap 'sleep 0.2; echo saved; exit 0' TERM; echo up; sleep 600 & wait`;
+    const { id } = await node.api.submit({ command: ['sh', '-c', script] });
+    await waitUntil('the job to write', async () => ((await node.api.logs(id)) === 'up\n' ? true : null));
+    await waitUntil('the different lease to be reported', async () => {
+      const { nodeWarnings } = (await node.api.http.get('/v1/cluster')).json<ClusterView>();
+      return nodeWarnings?.find(({ detail }) => detail.includes('--runner-lease')) ?? null;
+    });
+
+    // The ids in its node.json are those inside the namespace.
+    const outer = (await readFile(join(folder, 'unshare.pid'), 'utf8')).trim();
+    const first = Number(await readFile(`/proc/${outer}/task/${outer}/children`, 'utf8'));
+    expect(first).toBeGreaterThan(1);
+    process.kill(first, 'SIGTERM');
+    expect(await container.ended()).toEqual({ code: 0, signal: null });
+    const stopped = { state: 'lost', reason: 'its runner was stopped', exitCode: 0 };
+    expect(await node.api.job(id)).toMatchObject({ state: 'queued', attempts: [stopped] });
+
+    await node.api.http.post(`/v1/runners/${nodeId}/undrain`, {});
+    expect(await node.api.waitFinal(id)).toMatchObject({ state: 'succeeded', attempts: [stopped, { runner: nodeId }] });
+    expect((await node.api.http.get(`/v1/jobs/${id}/logs?attempt=1`)).text).toBe('up\nsaved\n');
   });
 });
 

@@ -162,6 +162,12 @@ describeFaults('the pods of the Kubernetes manifest', () => {
     expect((await first!.api.http.get('/readyz', { headers: { host: 'quorate.example' } })).status).toBe(403);
   });
 
+  it('name URLs at which other pods reach them', async () => {
+    const { members } = await pods.pods[0]!.api.cluster();
+    const urls = pods.pods.map(({ name }) => `http://${name}.quorate-peers.jobs.svc:8750`);
+    expect(members.map(({ http }) => http ?? '').toSorted()).toEqual(urls);
+  });
+
   it('serve gRPC to other pods', () => {
     const url = 'http://quorate-0.quorate-peers:8752';
     expect(pods.runIn(pods.pods[1]!, process.execPath, '-e', CHECK_HEALTH, url).trim()).toBe('0');

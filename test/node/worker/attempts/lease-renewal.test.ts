@@ -69,7 +69,11 @@ describe('LeaseRenewal', () => {
     const { renewal, reported, asked } = setUp({ leader: LEADER, alone: 'among others', answer: 'renewed' });
     renewal.start(INCARNATION);
     await expect.poll(() => reported.length).toBeGreaterThan(2);
-    expect(asked[0]).toEqual([LEADER, 'dispatch', { kind: 'renewLease', runner: SELF, incarnation: INCARNATION }]);
+    expect(asked[0]).toEqual([
+      LEADER,
+      'dispatch',
+      { kind: 'renewLease', runner: SELF, incarnation: INCARNATION, lostAfterMs: 15_000 },
+    ]);
     for (const granted of reported) expect(granted).toBeLessThanOrEqual(100);
   });
 

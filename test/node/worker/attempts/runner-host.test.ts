@@ -432,6 +432,25 @@ describe('RunnerHost of a machine that goes away', () => {
     expect(cluster.system(assign(1, 2, SELF, incarnation))).toMatchObject([{ ok: false }]);
   });
 
+  it('does the same with the end that a stopped runner process left on disk', async () => {
+    const cluster = TestReplica.founded();
+    const earlier = { runner: SELF, incarnation: LEFT.incarnation };
+    cluster.system({ kind: 'raiseLevel', level: 3 }, register(SELF, earlier.incarnation));
+    cluster.local(submit(1, { placement: earlier }));
+    const { host, proposed } = setUp([SELF], [{ ...stopped(1), ...earlier }], { state: cluster.state });
+    await host.start();
+    await expect.poll(() => proposed.map(({ kind }) => kind)).toEqual(['stopRunner', 'ended', 'registerRunner']);
+  });
+
+  it('knows whether its runner process was signalled together with the node', async () => {
+    const { host, apply, emit } = await running(3);
+    apply([submit(1, { placement })], 'local');
+    expect(await host.isRunnerTerminated()).toBe(false);
+    const asking = host.isRunnerTerminated();
+    emit({ kind: 'terminated', incarnation });
+    expect(await asking).toBe(true);
+  });
+
   it('queues a job that may run only once again only if it cannot have started', async () => {
     const { host, cluster, apply, asked } = await running(3);
     const resources = { cpu: 0.5 };
