@@ -57,8 +57,8 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
     remedy: 'wait for jobs to finish: quorate jobs --state queued',
   },
   storageFull: {
-    meaning: 'The project has reached its storage limit for files or logs.',
-    remedy: 'remove caches or images, wait until old jobs are purged, or ask for a higher limit: quorate project show',
+    meaning: 'The project has reached its limit for files or logs, or its share of the blob space.',
+    remedy: 'cancel waiting jobs, remove caches or images, or ask for a higher limit: quorate project show',
   },
   tooManyRequests: {
     meaning: 'The node or the cluster has reached the limit that the message names.',

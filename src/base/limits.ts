@@ -34,7 +34,7 @@ export const LIMITS = {
   blobUploadIdleMs: 60 * 60 * 1000,
   /** Unfinished uploads of blobs over gRPC on one node. */
   grpcUploads: 4096,
-  /** All blobs of one node, unless `--blob-space` is set. */
+  /** All blobs of one node, unless `--blob-space` is set. One project may keep half of it from eviction. */
   blobSpaceBytes: 64 * 1024 * 1024 * 1024,
   /** Nodes that store each blob (`--blob-copies`). */
   blobCopies: 7,

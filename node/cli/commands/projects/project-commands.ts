@@ -21,7 +21,7 @@ export const PROJECT = defineCommand({
         '--max-running <N>': { help: 'maximum number of running jobs, or "none"', parse: wholeNumberOrNone },
         '--max-cpu <N>': { help: 'maximum total CPUs of running jobs, or "none"', parse: decimalOrNone },
         '--max-memory <SIZE>': 'maximum total memory of running jobs, or "none"',
-        '--max-storage <SIZE>': 'maximum total size of outputs, caches and images, or "none"',
+        '--max-storage <SIZE>': 'maximum total size of inputs, outputs, caches and images, or "none"',
         '--max-logs <SIZE>': 'maximum total size of job logs, or "none"',
         '--max-requests <N>': { help: 'maximum requests per second to each node, or "none"', parse: atLeastOneOrNone },
       },
