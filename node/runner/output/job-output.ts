@@ -4,10 +4,10 @@ import type { Logger } from 'pino';
 import { maskedLines } from '../../../src/access/secrets/secret.ts';
 import type { OutputStream } from '../../platform/attempts/output-times.ts';
 import { type AttemptLayout, FILE_MODE } from '../../platform/attempts/attempt-layout.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 import type { MakePipe, Pipe } from '../system/make-pipe.ts';
 import type { Assignment } from '../protocol/ports.ts';
-import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from './secret-mask.ts';
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants;
 const STREAMS = ['stdout', 'stderr'] as const;

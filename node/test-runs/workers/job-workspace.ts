@@ -1,6 +1,5 @@
 import { pipeline } from 'node:stream/promises';
 import { unpackTar } from 'modern-tar/fs';
-import { maskedLines } from '../../../src/access/secrets/secret.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
@@ -8,6 +7,7 @@ import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { ExecSession } from '../../../src/client/streams/exec-in-job.ts';
 import { HOLD } from '../../client/held-job.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import { PROJECT, RELOCATE, scriptInJob, stepFolder } from './job-layout.ts';
 import { type Shell, supervise } from './run-step.ts';
@@ -28,7 +28,7 @@ interface Attached extends Pick<Workspace, 'machine' | 'pool'> {
   readonly job: JobView;
   readonly hold: ExecSession;
   readonly root: string;
-  readonly secrets: readonly string[];
+  readonly masked: MaskedTexts;
 }
 
 /** Runs steps as commands in a running job. The job ends when this process exits. */
@@ -48,7 +48,7 @@ export class JobWorkspace implements Workspace {
 
   /** @throws WorkerLost */
   static async attach(client: QuorateClient, job: JobView, naming: Naming, signal: AbortSignal): Promise<JobWorkspace> {
-    const names = ['QUORATE_DEVICE_LABELS', ...(job.spec.secrets ?? [])];
+    const names = ['QUORATE_DEVICE_LABELS', 'QUORATE_TOKEN', ...(job.spec.secrets ?? [])];
     try {
       signal.throwIfAborted();
       const hold = await client.jobs.exec(job.id, { command: ['sh', '-c', ATTACH, 'sh', ...names] });
@@ -62,7 +62,11 @@ export class JobWorkspace implements Workspace {
         job,
         hold,
         root: `${work}/${PROJECT}`,
-        secrets: values.flatMap(maskedLines),
+        // printenv adds a newline.
+        masked: new MaskedTexts(
+          values.map((value) => value.slice(0, -1)),
+          [IDENTITY_TOKEN_START],
+        ),
       });
     } catch (error) {
       await client.jobs.cancel(job.id).catch(() => undefined);
@@ -71,7 +75,8 @@ export class JobWorkspace implements Workspace {
   }
 
   mask(text: string): string {
-    return this.#attached.secrets.reduce((masked, secret) => masked.replaceAll(secret, '***'), text);
+    const mask = new SecretMask(this.#attached.masked);
+    return Buffer.concat([mask.push(Buffer.from(text)), mask.end()]).toString();
   }
 
   async run(step: Step, folder: string, limits: StepLimits): Promise<FinishedStep> {

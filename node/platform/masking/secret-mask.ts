@@ -1,26 +1,31 @@
 import { LIMITS } from '../../../src/base/limits.ts';
-import { formsOf } from './secret-forms.ts';
+import { type Forms, formsOf, KEY_BYTES } from './secret-forms.ts';
 
 const MASK = Buffer.from('***');
+const LINE_BREAK: ReadonlySet<number | undefined> = new Set(Buffer.from('\r\n'));
 const NOTHING = Buffer.alloc(0);
 
 /** How every identity token of a job begins. The runner does not know these tokens: any node may sign them. */
 export const IDENTITY_TOKEN_START = Buffer.from('{"alg":"ES256","typ":"JWT","kid":').toString('base64url');
 
-/** The number of leading bytes that form the lookup key of a text; each text is longer. */
-const KEY_BYTES = 4;
 /** At most one of this many entries in the key table is used. */
 const PLACES_PER_KEY = 32;
 const PLACE_BITS_MIN = 8;
 /** 2^32 divided by the golden ratio, for multiplicative hashing (Knuth, vol. 3, 6.4). */
 const SPREAD = 0x9e3779b1;
 
+/** The texts with one key, in Latin-1. They are sorted at their first use, so that those which begin alike are neighbours. */
+interface Candidates {
+  texts: string[];
+  isSorted: boolean;
+  hasBase64: boolean;
+}
+
 /**
  * The texts to mask, indexed by their first bytes, so that the cost per byte of output hardly depends on their number.
  */
 export class MaskedTexts {
-  /** In Latin-1. They are sorted at their first use, so that those which begin alike are next to each other. */
-  readonly #byKey = new Map<number, { texts: string[]; isSorted: boolean }>();
+  readonly #byKey = new Map<number, Candidates>();
   /**
    * A hash table of keys with possible collisions. For most positions of an output it shows that no text starts there.
    */
@@ -35,24 +40,26 @@ export class MaskedTexts {
   /** @param tokenStarts each is masked together with the rest of the token that it begins */
   constructor(values: Iterable<string>, tokenStarts: readonly string[] = []) {
     this.#tokenStarts = tokenStarts;
-    for (const start of tokenStarts) this.#addText(Buffer.from(start));
+    for (const start of tokenStarts) this.#addText(Buffer.from(start), 'plain');
     for (const value of values) this.add(value);
   }
 
   /** Adds all forms of a secret. The largest one takes some tens of milliseconds. */
   add(value: string): void {
-    for (const form of formsOf(value)) this.#addText(form);
+    const forms = formsOf(value);
+    for (const kind of ['plain', 'base64'] as const) for (const form of forms[kind]) this.#addText(form, kind);
   }
 
-  #addText(form: Buffer): void {
+  #addText(form: Buffer, kind: keyof Forms): void {
     const [key, text] = [form.readInt32BE(0), form.toString('latin1')];
     const others = this.#byKey.get(key);
     if (others !== undefined) {
       others.texts.push(text);
       others.isSorted = false;
+      others.hasBase64 ||= kind === 'base64';
       return;
     }
-    this.#byKey.set(key, { texts: [text], isSorted: true });
+    this.#byKey.set(key, { texts: [text], isSorted: true, hasBase64: kind === 'base64' });
     this.#onlyKey = this.#byKey.size === 1 ? form.subarray(0, KEY_BYTES) : null;
     for (let length = 1; length < KEY_BYTES; length += 1) this.#prefixes.add(text.slice(0, length));
     const isFull = this.#byKey.size * PLACES_PER_KEY > this.#places.length;
@@ -63,13 +70,13 @@ export class MaskedTexts {
     for (const one of isFull ? this.#byKey.keys() : [key]) this.#places[Math.imul(one, SPREAD) >>> this.#shift] = 1;
   }
 
-  #textsWith(key: number): readonly string[] {
+  #candidatesFor(key: number): Candidates | undefined {
     const found = this.#byKey.get(key);
     if (found?.isSorted === false) {
       found.texts = [...new Set(found.texts)].toSorted();
       found.isSorted = true;
     }
-    return found?.texts ?? [];
+    return found;
   }
 
   /** The next position at which a text may start, or the length of the output. */
@@ -100,19 +107,21 @@ export class MaskedTexts {
   lengthAt(output: Buffer, at: number, then: 'goesOn' | 'ends'): number | 'more' {
     const left = output.length - at;
     if (left < KEY_BYTES) return then === 'goesOn' ? 'more' : 0;
-    const texts = this.#textsWith(output.readInt32BE(at));
+    const { texts = [], hasBase64 = false } = this.#candidatesFor(output.readInt32BE(at)) ?? {};
     let longest = 0;
-    // The texts from `low` to `high` begin with the `same` bytes as the output.
+    let skipped = 0;
+    // The texts from `low` to `high` begin with the `same` bytes as the output, apart from a skipped line break.
     for (let low = 0, high = texts.length, same = KEY_BYTES; low < high; same += 1) {
       const first = texts[low] as string;
       if (first.length === same) {
-        const length = this.#tokenStarts.includes(first) ? tokenLengthAt(output, at, then) : same;
+        const length = this.#tokenStarts.includes(first) ? tokenLengthAt(output, at, then) : same + skipped;
         if (length === 'more') return length;
         longest = Math.max(longest, length);
         low += 1;
       }
-      if (same === left) return low < high && then === 'goesOn' ? 'more' : longest;
-      const byte = output[at + same] as number;
+      while (hasBase64 && skipped < LINE_BREAK.size && LINE_BREAK.has(output[at + same + skipped])) skipped += 1;
+      const byte = output[at + same + skipped];
+      if (byte === undefined) return low < high && then === 'goesOn' ? 'more' : longest;
       low = firstFrom(byte, same, texts, low, high);
       high = firstFrom(byte + 1, same, texts, low, high);
     }

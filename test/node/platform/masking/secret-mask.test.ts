@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../../node/runner/output/secret-mask.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../../node/platform/masking/secret-mask.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 
 const TOKEN = 'correct horse/battery+staple?';
@@ -40,6 +40,16 @@ describe('a secret in an output', () => {
     expect(mask([long], `a ${long} b`)).toBe('a *** b');
     const wrapped = base64(long).replaceAll(/.{76}/g, '$&\n');
     expect(mask([long], wrapped)).toMatch(/^(\*\*\*\n?)+.{0,3}$/);
+  });
+
+  it.each(['\n', '\r\n'])('is masked in base64 wherever the line break %j is', (lineBreak) => {
+    const text = base64(TOKEN).slice(0, -2);
+    for (let at = 1; at < text.length; at += 1) {
+      const wrapped = text.slice(0, at) + lineBreak + text.slice(at);
+      const result = mask([TOKEN], wrapped);
+      expect(result.replace(lineBreak, '')).toMatch(/^.{0,3}\*\*\*$/);
+      expect(mask([TOKEN], ...wrapped.split(''))).toBe(result);
+    }
   });
 
   it('is masked line by line, except for short lines', () => {
