@@ -108,7 +108,10 @@ export async function createServices(
   const membership = new Membership({ self, replica, network, logger }, foundation.introduced);
   const search = new MemberSearch({ replica, network, logger }, (members) => membership.setReportedMembers(members));
   const loadOf: LoadOf = (runner) => capacity.loadBeyondJobs(replica.state, runner);
-  const room = new HeapRoom(() => capacity.heaps());
+  const room = new HeapRoom(
+    () => capacity.heaps(),
+    () => replica.state.holdings.liveJobs,
+  );
   const upgrades = new UpgradeService({ self, replica, network, folder, runnerLevel: running.runnerLevel });
   const prepareLevel: LeaderDutiesDependencies['prepareLevel'] = (...request) => upgrades.prepare(...request);
   const wrong = Promise.withResolvers<WrongState>();

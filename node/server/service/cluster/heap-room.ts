@@ -1,12 +1,19 @@
 import { getHeapStatistics } from 'node:v8';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import type { Holding, Shares } from '../../../../src/base/shares.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
 
 /**
  * V8 collects garbage at the latest when the used memory is halfway between what was live and its limit. So above this
  * value at least 0.7 of the limit is live, and the rest is needed to keep working.
  */
 const FULL = 0.85;
+/** Up to this value, projects that have few of the jobs may still submit. */
+const FULL_FOR_ALL = 0.9;
+/** With this part of the present jobs as the limit, a project has room while it has less than a quarter of them. */
+const CROWDED = 0.85;
 /** The limit of V8 includes the space of new objects, on 64 bits; the process dies when old ones fill the rest. */
 const YOUNG_BYTES = 96 * 2 ** 20;
 
@@ -27,21 +34,29 @@ export function heapShare(): number {
  */
 export class HeapRoom {
   readonly #heaps: () => Iterable<HeapUse>;
+  readonly #liveJobs: () => Shares;
 
   /** @param heaps the use of this node, and of others as far as it is known */
-  constructor(heaps: () => Iterable<HeapUse>) {
+  constructor(heaps: () => Iterable<HeapUse>, liveJobs: () => Shares) {
     this.#heaps = heaps;
+    this.#liveJobs = liveJobs;
   }
 
-  /** @throws Fault `overloaded` */
-  expectRoom(): void {
+  /** @param specs of the new jobs; absent: not known @throws Fault `overloaded` */
+  expectRoom(specs?: readonly Pick<JobSpec, 'project'>[]): void {
     for (const { node, share } of this.#heaps()) {
-      if (share < FULL) continue;
+      if (share < FULL || (share < FULL_FOR_ALL && specs !== undefined && this.#areFew(specs))) continue;
       const percent = Math.round(share * 100);
       throw new Fault(
         'overloaded',
         `the node ${node} uses ${percent} % of its memory limit: it accepts jobs again when others have ended`,
       );
     }
+  }
+
+  #areFew(specs: readonly Pick<JobSpec, 'project'>[]): boolean {
+    const jobs = this.#liveJobs();
+    const wanted = specs.map(({ project = DEFAULT_NAME }): Holding => [project, 1]);
+    return jobs.hasRoom(Math.ceil(jobs.total * CROWDED), wanted);
   }
 }

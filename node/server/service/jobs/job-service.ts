@@ -91,13 +91,13 @@ export class JobService {
 
   /** Resolves with the results in order, once a quorum has all items. Jobs that a job submits become its children. */
   async submit(identity: Identity, given: readonly SubmitItem[]): Promise<readonly SubmitResult[]> {
-    this.#parts.room.expectRoom();
     const parent = identity.principal.job?.id;
     const items = given.map((item) => ({
       ...item,
       id: item.id ?? (uuidv7() as JobId),
       spec: withDefaultProject(identity, parent === undefined ? item.spec : { parent, ...item.spec }),
     }));
+    this.#parts.room.expectRoom(items.map(({ spec }) => spec));
     for (const { id } of items) this.#inFlight.add(id);
     try {
       const stored = dependenciesOf(items).filter((id) => !this.#inFlight.has(id) && !this.#replica.state.jobs.has(id));
