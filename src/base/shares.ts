@@ -72,12 +72,12 @@ export class Shares {
     for (const level of levelsOf(project)) {
       const next = account.below.get(level) ?? newAccount();
       const left = most - (account.total - next.total);
-      most = Math.ceil((left * withReserve(limit, depth + 1)) / withReserve(limit, depth));
+      most = partOf(left, withReserve(limit, depth + 1), withReserve(limit, depth));
       account = next;
       depth += 1;
     }
     const left = most - (account.total - account.own);
-    return account.own <= Math.ceil((left * limit) / withReserve(limit, depth));
+    return account.own <= partOf(left, limit, withReserve(limit, depth));
   }
 }
 
@@ -115,6 +115,11 @@ export class Surplus {
 /** The most that all projects hold together, or all within one name of `depth` levels. */
 export function withReserve(limit: number, depth = 0): number {
   return limit + Math.ceil((limit * RESERVE) / (depth + 1));
+}
+
+/** Rounds down, so that something is left, except for the last one. */
+function partOf(left: number, part: number, whole: number): number {
+  return Math.max(Math.floor((left * part) / whole), Math.min(left, 1));
 }
 
 function newAccount(): Account {

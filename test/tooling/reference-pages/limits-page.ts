@@ -1,4 +1,5 @@
-import { LIMITS } from '../../../src/base/limits.ts';
+import { LIMITS, type LimitName } from '../../../src/base/limits.ts';
+import { SHARING } from '../shared-limits/sharing.ts';
 import { markdownTable } from './markdown-table.ts';
 
 /** @param source the text of src/base/limits.ts, whose comments are the descriptions */
@@ -9,14 +10,41 @@ export function limitsPage(source: string): string {
   const rows = Object.entries(LIMITS).map(([name, value]) => {
     const description = comments.get(name);
     if (description === undefined) throw new Error(`src/base/limits.ts has no comment of one line above ${name}`);
-    return [`\`${name}\``, describeValue(name, value), description];
+    return [
+      `\`${name}\``,
+      describeValue(name, value),
+      SHARED[SHARING[name as LimitName]?.kind ?? 'separate'],
+      description,
+    ];
   });
   return `# Limits
 
 A request that exceeds a limit is refused, and the [error](errors.md) has the name and value of the limit. These limits are the same on every node and cannot be changed, except where the table names a flag.
 
-${markdownTable(['limit', 'value', 'applies to'], rows)}
+${markdownTable(['limit', 'value', 'shared', 'applies to'], rows)}
+
+## Shared limits
+
+Most limits apply to one job, request or other object. Those with an entry under "shared" apply to all projects together.
+
+**reserve**: below the limit nothing is refused, and a project that is alone gets all of it. On top of it there is a reserve of a quarter, and a project may hold four fifths of what the others leave of both together. If one team has 1,000 secrets, the next one can still set 200, and a third one 40. The same applies at each level of a name: all projects in \`team-a/*\` together leave room for \`team-b\`, and \`acme/a\` for \`acme/b\`.
+
+**largest loses**: above the limit, the projects that hold most lose their oldest records. The audit log has a [reserve](../operations/audit.md#limits) for this.
+
+Requests, uploads, tokens and logins count for the project of their token. All tokens for the whole cluster count as one project. For the limits of the cluster this applies from [level 3](../operations/upgrading.md#levels).
+
+**undivided**:
+
+${markdownTable(['limits', 'why'], undivided())}
 `;
+}
+
+const SHARED = { separate: '', refusing: 'reserve', removing: 'largest loses', undivided: 'undivided' } as const;
+
+function undivided(): string[][] {
+  const all = Object.entries(SHARING).flatMap(([name, one]) => (one.kind === 'undivided' ? [{ name, ...one }] : []));
+  const byReason = Map.groupBy(all, ({ reason }) => reason);
+  return Array.from(byReason, ([reason, limits]) => [limits.map(({ name }) => `\`${name}\``).join(', '), reason]);
 }
 
 const DAY_MS = 24 * 60 * 60 * 1000;

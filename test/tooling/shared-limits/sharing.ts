@@ -1,0 +1,111 @@
+import type { LimitName } from '../../../src/base/limits.ts';
+
+/**
+ * Why no project can use up each limit for the others. The type checker asks for every new limit here, and
+ * shared-limits.test.ts exhausts the shared ones. docs/reference/limits.md is generated from this.
+ */
+export type Sharing =
+  /** It limits one object, request or client, or it is a time: what one project does takes nothing from another. */
+  | { readonly kind: 'separate' }
+  /** It has a reserve for projects that hold less. */
+  | { readonly kind: 'refusing' }
+  /** The projects that hold most lose their oldest records. */
+  | { readonly kind: 'removing' }
+  /** There is one for the cluster or the node, but it is not divided, for this reason. */
+  | { readonly kind: 'undivided'; readonly reason: string };
+
+export const REFUSING = [
+  'liveJobs',
+  'idempotencyKeys',
+  'groups',
+  'schedules',
+  'secrets',
+  'contentNames',
+  'allContentParts',
+  'tokens',
+  'exchangedTokens',
+  'httpInflight',
+  'hostedRequests',
+  'batchesInFlight',
+  'batchRefs',
+  'logFollowers',
+  'eventFollowers',
+  'blobUploads',
+  'grpcUploads',
+  'mirrorFetches',
+  'execProcesses',
+] as const;
+
+export const REMOVING = [
+  'finalJobs',
+  'invocations',
+  'auditSettings',
+  'auditAccess',
+  'auditSecrets',
+  'auditActivity',
+  'auditRefused',
+] as const;
+
+// prettier-ignore
+const SEPARATE = [
+  'specBytes', 'batchLineBytes', 'batchJobs', 'batchChunkJobs', 'batchRefLength', 'bodyBytes', 'publicBodyBytes',
+  'blobBytes', 'blobNames', 'batchedBlobBytes', 'blobUploadIdleMs', 'blobCopies', 'treeEntries', 'treeDepth',
+  'treeNameBytes', 'treePathBytes', 'treeTargetBytes', 'commandArguments', 'envVariables', 'sandboxTmpBytes', 'countedCpuMilli', 'countedMemoryBytes', 'sandboxSettingsEntries', 'sandboxSettingsFileBytes',
+  'workdirBytes', 'workdirPartBytes', 'jobProcessesMax', 'memoryLimitMinBytes', 'outputPatterns',
+  'patternAlternatives', 'labels', 'constraints', 'customResources', 'devices', 'deviceLength', 'nameLength',
+  'idempotencyKeyLength', 'idempotencyTtlMs', 'dependencies', 'childDepth', 'liveChildren', 'groupTtlMs',
+  'idleGroupTtlMs', 'retentionMs', 'retentionMaxMs', 'groupRunningMax', 'cronLength', 'catchUpMaxMs',
+  'invocationTtlMs', 'invocationBytes', 'gitlabTokenLength', 'gitlabJobs', 'gitlabJobBytes', 'gitlabVariablesBytes',
+  'gitlabArtifactBytes', 'pipelineFileBytes', 'pipelineValues', 'pipelineNesting', 'pipelineIncludes',
+  'pipelineFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
+  'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes',
+  'testFileBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
+  'secretNameLength', 'secretBytes', 'jobSecrets', 'contentNameLength', 'namesAtOnce', 'contentParts',
+  'nameTtlMaxMs', 'nameFallbacks', 'cacheBytes', 'manifestBytes', 'jobCaches', 'mirroredTagTtlMs',
+  'imageNameLength', 'services', 'queueWeightMax', 'projectLevels', 'projectWeightMax', 'priorityMax', 'retryMax',
+  'preemptions', 'runnersLost', 'startPausesMs', 'attempts', 'timeoutMaxMs', 'waitMaxMs', 'listMax', 'listScanMax',
+  'listCharacters', 'tokenCheckMs', 'tokenGraceMaxMs', 'grants', 'grantNames', 'identityRules', 'identityClaims',
+  'identityKeysLength', 'identityKeysKeptMs', 'identityTokenLength', 'clockDifferenceMs', 'identityTtlMs',
+  'exchangedTokensEach', 'exchangedTokenTtlMaxMs', 'joinTokenUses', 'joinTokenTtlMaxMs', 'tokenRunners',
+  'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
+  'drainWaitMs', 'execSilentMs', 'keptAttemptsMs',
+] as const;
+
+export const SHARING: Readonly<Record<LimitName, Sharing>> = {
+  ...each(REFUSING, { kind: 'refusing' }),
+  ...each(REMOVING, { kind: 'removing' }),
+  ...undivided(
+    ['queues', 'projects', 'gitlabConnections', 'identityProviders', 'signingKeys', 'members', 'auditFollowers'],
+    'Only a token with `cluster:write` or `admin` can use it.',
+  ),
+  ...undivided(
+    ['hostedRunners'],
+    'Only runners use it, whose tokens need `cluster:write` to be created. They serve all projects.',
+  ),
+  ...undivided(
+    ['runnerAttempts', 'hostedRunnerJobs'],
+    'Jobs wait instead of being refused, and the scheduler gives free places to the projects by fair share.',
+  ),
+  ...undivided(
+    ['batchUnreadBytes'],
+    'Each batch has 2 MiB of its own, which is enough for a client that reads its responses.',
+  ),
+  ...undivided(
+    ['auditReserve'],
+    'It is the reserve of the audit log, and the projects with most entries lose theirs first.',
+  ),
+  ...undivided(
+    ['httpConnections', 'httpPublicInflight'],
+    'They are used before a token is known. Idle connections are closed when there is no room. Keep clients that you do not trust away with a firewall or proxy.',
+  ),
+  ...undivided(['blobSpaceBytes', 'inputFilesBytes', 'keptAttempts', 'keptLogBytes'], 'Disk space.'),
+  ...each(SEPARATE, { kind: 'separate' }),
+};
+
+function undivided<Name extends LimitName>(names: readonly Name[], reason: string): Record<Name, Sharing> {
+  return each(names, { kind: 'undivided', reason });
+}
+
+function each<Name extends LimitName>(names: readonly Name[], sharing: Sharing): Record<Name, Sharing> {
+  return Object.fromEntries(names.map((name) => [name, sharing])) as Record<Name, Sharing>;
+}
