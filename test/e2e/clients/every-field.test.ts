@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { PublishBuildEvent } from '../../../node/layers/bazel/protocol/gen/google/devtools/build/v1/publish_build_event_pb.js';
 import { httpRoutes as runnerRoutes } from '../../../node/layers/gitlab/runner-api/http-routes.ts';
 import { layerServices } from '../../../node/layers/layers.ts';
 import type { Endpoint } from '../../../src/api/endpoints/endpoint.ts';
@@ -197,7 +198,7 @@ describe('a bad value is refused or kept as it is, and never makes a request fai
       for (const fields of all) expect([fields, await push(fields)]).toEqual([fields, 400]);
     }
     expect(await push({ annotations: { a: '\ud800' } })).toBe(400);
-    expect(await push({ layers: [1, 2].map(() => ({ ...blob, size: Number.MAX_SAFE_INTEGER })) })).toBe(400);
+    for (const size of [-1, 0.5, 2 ** 53]) expect(await push({ layers: [{ ...blob, size }] })).toBe(400);
   });
 
   it('in every method of gRPC', async () => {
@@ -206,7 +207,7 @@ describe('a bad value is refused or kept as it is, and never makes a request fai
     const context = { host: {}, core: {}, logger: {}, settings: { cacheProperties: [] } };
     const faults: string[] = [];
     for (const { service } of await layerServices(context as never)) {
-      const calls = client.service(service as never) as unknown as Record<
+      const calls = client.service(service) as unknown as Record<
         string,
         (request: object) => Promise<unknown> | AsyncIterable<unknown>
       >;
@@ -225,5 +226,10 @@ describe('a bad value is refused or kept as it is, and never makes a request fai
       }
     }
     expect(faults).toEqual([]);
+    const event = { eventTime: { seconds: 1n }, event: { case: 'invocationAttemptStarted', value: {} } } as const;
+    const started = { projectId: 'x\0x', buildEvent: { streamId: { invocationId: 'x' }, event } };
+    await expect(client.service(PublishBuildEvent).publishLifecycleEvent(started)).rejects.toThrow(
+      'must not contain NUL',
+    );
   });
 });

@@ -1,11 +1,14 @@
 import type { Metadata } from '@grpc/grpc-js';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
+import { z } from 'zod';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
+import { checkInput } from '../../../../src/base/check-input.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
+import { shortText } from '../../../../src/base/fields.ts';
 import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import {
   type EventPack,
@@ -45,6 +48,7 @@ interface Source {
 
 /** How often the update is retried when another node has stored events of the same build in the meantime. */
 const TRIES = 10;
+const namedProject = z.object({ project_id: shortText });
 
 /**
  * Stores the events that build tools send. An event is acknowledged once it is stored in a blob and the cluster state
@@ -180,7 +184,9 @@ function checkId(id: string): string {
   });
 }
 
+/** Any text is accepted that a name can have: builds pass the `--project_id` that they had for other servers. */
 function projectOf(projectId: string): string {
+  checkInput(namedProject, { project_id: projectId });
   return projectId === '' ? DEFAULT_NAME : projectId;
 }
 
