@@ -1,6 +1,8 @@
-import type { JobLimits } from '../../access/grants.ts';
+import { type Grant, type JobLimits, scopeNotHeld } from '../../access/grants.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Job } from '../../jobs/job.ts';
 import { confinePriority, DEFAULT_PRIORITY, type JobPlan } from '../../jobs/plan.ts';
+import type { Caller } from '../access/permissions.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -20,4 +22,17 @@ export function scopePriority(
   return isConfined && levelOf(state) >= PRIORITY_SCOPES
     ? { plan: confinePriority(plan), priorityScope: 'project' }
     : { plan };
+}
+
+/** A token whose high priorities count only within its project must not obtain one whose priorities count everywhere. */
+export function refuseWiderPriority(
+  state: ClusterState,
+  caller: Caller,
+  grants: readonly Grant[] = [],
+): Refusal | null {
+  if (caller.kind !== 'token' || levelOf(state) < PRIORITY_SCOPES) return null;
+  const held = { ...caller, grants: (caller.grants ?? []).map((grant) => ({ priority: DEFAULT_PRIORITY, ...grant })) };
+  const wider = grants.find((grant) => grant.priority !== undefined && scopeNotHeld(held, grant) !== null);
+  if (wider === undefined) return null;
+  return refuse('forbidden', `this needs a token with the highest priority ${wider.priority} or more`, 'grants');
 }

@@ -5,6 +5,7 @@ import type { Grant } from '../../access/grants.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
+import { refuseWiderPriority } from '../admission/priority-scope.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import {
   type ChecksOf,
@@ -69,7 +70,9 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
   audit: ({ id, name }) => ({ action: 'createToken', kind: 'token', objects: [id, name], count: 1 }),
   apply(changes, { id, name, hash, scopes, grants, expiresAt, runners }, caller) {
     const { tokens } = changes.state;
-    const refusal = permitDelegation(caller, { scopes, expiresAt, ...(grants && { grants }) });
+    const refusal =
+      permitDelegation(caller, { scopes, expiresAt, ...(grants && { grants }) }) ??
+      refuseWiderPriority(changes.state, caller, grants);
     if (refusal !== null) return refusal;
     if (runners !== undefined && !mayAddRunners(caller)) {
       return refuse(

@@ -8,6 +8,7 @@ import { refuseLogin } from '../access/login-tokens.ts';
 import { type Caller, permitDelegation } from '../access/permissions.ts';
 import { permitControl, refuseLastAdmin } from '../access/token-control.ts';
 import { moveUses, usesOf } from '../access/token-uses.ts';
+import { refuseWiderPriority } from '../admission/priority-scope.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isId, isTime, optional, positiveUpTo } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
@@ -90,6 +91,7 @@ function refuseRotation(
   return (
     (caller.kind === 'token' ? permitControl(caller, old) : null) ??
     permitDelegation(caller, { scopes: [], expiresAt }) ??
+    refuseWiderPriority(state, caller, old.grants) ??
     (schedules.length + gitlabConnections.length === 0 ? null : refuseLogin(state, caller)) ??
     (expiresAt === null ? null : refuseLastAdmin(state, new Set([old.id])))
   );

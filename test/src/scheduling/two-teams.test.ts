@@ -239,6 +239,14 @@ describe('the two teams of the manual', () => {
     expect(cluster.place()).toEqual([11, 12, 13, 14, 15, 16, 17, 18]);
   });
 
+  it('cannot create a token whose priority counts against the other', () => {
+    const cluster = new TwoTeams();
+    const grant = { projects: ['team-a'], scopes: ROLES.submitter };
+    cluster.local({ ...createToken('lead', ['tokens:write']), grants: [grant] } as Command);
+    const tokens = [{}, { priority: 50 }, { priority: 51 }].map((more, n) => tokenWith(`t${n}`, { ...grant, ...more }));
+    expect(cluster.propose(bearer('lead'), tokens).map(({ ok }) => ok)).toEqual([true, true, false]);
+  });
+
   it('compete by priority at level 2, as members of version 0.2 compute it', () => {
     const cluster = new TwoTeams(2);
     cluster.submitAs('team-b', 10);
