@@ -1,8 +1,11 @@
 import { z } from 'zod';
-import { identifier } from '../../base/fields.ts';
+import { shortText } from '../../base/fields.ts';
+import { hash32 } from '../../base/hash.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { harmlessPattern } from '../../invocations/harmless-text.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
+import { nameAtLevel } from '../../state/tables/project-table.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
 import { projectOfName } from '../fields/project-field.ts';
 import { endpoint } from './endpoint.ts';
 import { consistency, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
@@ -13,12 +16,13 @@ import { type InvocationView, invocationView, startOf, toInvocationView } from '
 const params = z.strictObject({ id: z.string().regex(INVOCATION_ID, 'must be the invocation id of a build') });
 const cursor = z
   .string()
-  .max(2 * LIMITS.nameLength)
+  .max(LIMITS.nameLength)
   .regex(/^\d+\.[!-~]+$/, 'must be the `nextCursor` of the previous page')
   .optional()
   .describe('The `nextCursor` of the previous page.');
 
-const buildQuery = readQuery.extend({ project: projectOfName });
+/** Build tools may report any text as their project. */
+const buildQuery = readQuery.extend({ project: shortText.optional().describe(projectOfName.description ?? '') });
 
 export const listInvocations = endpoint({
   method: 'GET',
@@ -26,12 +30,12 @@ export const listInvocations = endpoint({
   scope: 'jobs:read',
   project: 'each',
   summary: 'List builds, newest first',
-  query: z.strictObject({ ...pageQuery, cursor, project: identifier.optional(), consistency }),
+  query: z.strictObject({ ...pageQuery, cursor, project: shortText.optional(), consistency }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(invocationView) } },
-  answer({ invocations }, { query }, { sees, isAdmin }) {
-    const places = [...invocations.values()]
+  answer(state, { query }, { sees, isAdmin }) {
+    const places = [...state.invocations.values()]
       .filter(({ project }) => sees(project) && (query.project === undefined || project === query.project))
-      .map((invocation) => ({ place: cursorOf(invocation), invocation }))
+      .map((invocation) => ({ place: cursorOf(state, invocation), invocation }))
       .filter(({ place }) => query.cursor === undefined || place < query.cursor)
       .toSorted((a, b) => (a.place < b.place ? 1 : -1));
     const page = places.slice(0, query.limit);
@@ -83,6 +87,8 @@ export function viewFor(
 const TIME_DIGITS = 16;
 
 /** A cursor that sorts by start time, and is stable while other builds are added or removed. */
-function cursorOf(invocation: Invocation): string {
-  return `${String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0')}.${invocation.id}:${invocation.project}`;
+function cursorOf(state: ClusterState, invocation: Invocation): string {
+  const { name, project } = nameAtLevel(state, state.invocations.nameOf(invocation));
+  const start = String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0');
+  return project === undefined ? `${start}.${name}` : `${start}.${name}:${hash32(project)}`;
 }

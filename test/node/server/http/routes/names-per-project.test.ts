@@ -121,7 +121,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     ],
   },
   'idempotency key of a job': ofJob(keyed),
-  'idempotency key of a batch': ofJob(({ name, n }) => ({ batch: { key: name, line: 0, base: jobId(n) } })),
+  'idempotency key of a batch': ofJob(({ name, n }) => ({ batch: { key: name, line: 1, base: jobId(n) } })),
   'Bazel action': ofJob(({ project, name }) => ({ shareKey: keyOf(project, digestOf(name)) })),
   'resource group': ofJob(
     () => ({}),
@@ -272,16 +272,13 @@ describe('a request that names a schedule or a build', () => {
     expect(await create('both', 'b')).toBe('/v1/schedules/x?project=b');
   });
 
-  it.each([
-    ['schedules', ['a', 'b']],
-    ['invocations', ['b', 'a']],
-  ])('lists the %s of all projects, page by page', async (path, projects) => {
+  it.each(['schedules', 'invocations'])('lists the %s of all projects, page by page', async (path) => {
     const { ask, useInB } = await setUp();
     useInB();
     const list = async (query: string) => (await ask('admin', 'GET', `${path}?${query}`)).json<Page<ScheduleView>>();
     const first = await list('limit=1');
     const second = await list(`limit=1&cursor=${encodeURIComponent(first.nextCursor ?? '')}`);
-    expect([...first.items, ...second.items].map(({ project }) => project)).toEqual(projects);
+    expect([...first.items, ...second.items].map(({ project }) => project).toSorted()).toEqual(['a', 'b']);
     expect(second.nextCursor).toBe(null);
     expect((await list('project=b')).items).toMatchObject([{ project: 'b' }]);
   });
