@@ -75,6 +75,18 @@ describe('the events of a build', () => {
     expect((await http.invocations.list({ limit: 1 })).items).toEqual([built]);
   });
 
+  it('are kept apart from those with the same id in another project', async () => {
+    const id = randomUUID();
+    async function* inProject(projectId: string, until: number): ReturnType<typeof events> {
+      for await (const request of events(id, 1, until)) yield { ...request, projectId } as Request;
+    }
+    await publish(inProject('team-a', 3));
+    await publish(inProject('team-b', 2));
+    const countIn = async (project: string) => (await http.invocations.get(id, { project })).events.count;
+    expect([await countIn('team-a'), await countIn('team-b')]).toEqual([3, 2]);
+    await expect(http.invocations.get(id)).rejects.toMatchObject({ code: 'conflict' });
+  });
+
   it('are refused if there is a gap', async () => {
     const id = randomUUID();
     await publish(events(id, 1, 2));

@@ -76,9 +76,11 @@ export class BuildEvents {
       isLast: ({ orderedBuildEvent }) => orderedBuildEvent?.event?.event.case === 'componentStreamFinished',
       signal: call.signal,
     });
+    // Clients may name the project only in their first request.
+    let projectId: string | undefined;
     for await (const batch of batches) {
       const events = batch.map(({ orderedBuildEvent }) => expectEvent(orderedBuildEvent));
-      const projectId = batch[0]?.projectId ?? '';
+      projectId ??= batch[0]?.projectId ?? '';
       await this.#keep({ id: idOf(events), project: projectOf(projectId), identity: call.identity }, events, call);
       for (const { streamId, sequenceNumber } of events) yield { streamId, sequenceNumber };
     }
@@ -127,7 +129,7 @@ export class BuildEvents {
     ) => Promise<{ readonly events: KeptEvents; readonly facts: InvocationFacts } | null>,
   ): Promise<void> {
     for (let tried = 1; ; tried += 1) {
-      const known = await this.#parts.core.invocation(id).catch(nullIfUnknown);
+      const known = await this.#parts.core.invocation(id, project);
       if (known !== null && !allowsIn(identity, 'jobs:write', known.project)) {
         throw new Rejection('forbidden', 'another client reported this invocation');
       }
@@ -140,11 +142,6 @@ export class BuildEvents {
       }
     }
   }
-}
-
-function nullIfUnknown(error: unknown): null {
-  if (error instanceof Rejection && error.code === 'notFound') return null;
-  throw error;
 }
 
 function eventsOf(known: InvocationView | null): KeptEvents {
