@@ -33,16 +33,16 @@ Most limits apply to one job, request or other object. Those with an entry under
 
 Requests, uploads, tokens and logins count for the project of their token. All tokens for the whole cluster count as one project. For the limits of the cluster this applies from [level 3](../operations/upgrading.md#levels).
 
-**undivided**:
+**see below**: these are shared in other ways.
 
-${markdownTable(['limits', 'why'], undivided())}
+${markdownTable(['limits', 'why'], explained())}
 `;
 }
 
-const SHARED = { separate: '', refusing: 'reserve', removing: 'largest loses', undivided: 'undivided' } as const;
+const SHARED = { separate: '', refusing: 'reserve', removing: 'largest loses', explained: 'see below' } as const;
 
-function undivided(): string[][] {
-  const all = Object.entries(SHARING).flatMap(([name, one]) => (one.kind === 'undivided' ? [{ name, ...one }] : []));
+function explained(): string[][] {
+  const all = Object.entries(SHARING).flatMap(([name, one]) => (one.kind === 'explained' ? [{ name, ...one }] : []));
   const byReason = Map.groupBy(all, ({ reason }) => reason);
   return Array.from(byReason, ([reason, limits]) => [limits.map(({ name }) => `\`${name}\``).join(', '), reason]);
 }

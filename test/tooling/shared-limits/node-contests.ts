@@ -127,8 +127,8 @@ async function batchRefs(): Promise<Contest> {
     async take(project) {
       const call = open(served, project, 'POST', '/v1/jobs/batch');
       call.write(`${JSON.stringify({ ref: 'first', command: ['true'], project })}\n`);
-      const { value = '' } = await linesOf(await responseTo(call)).next();
-      return value.includes('"error"') ? value : null;
+      const line = String((await linesOf(await responseTo(call)).next()).value);
+      return line.includes('"id"') ? null : line;
     },
   };
 }

@@ -11,8 +11,8 @@ export type Sharing =
   | { readonly kind: 'refusing' }
   /** The projects that hold most lose their oldest records. */
   | { readonly kind: 'removing' }
-  /** There is one for the cluster or the node, but it is not divided, for this reason. */
-  | { readonly kind: 'undivided'; readonly reason: string };
+  /** There is one for the cluster or the node, but it needs neither of the two, for this reason. */
+  | { readonly kind: 'explained'; readonly reason: string };
 
 export const REFUSING = [
   'liveJobs',
@@ -74,36 +74,45 @@ const SEPARATE = [
 export const SHARING: Readonly<Record<LimitName, Sharing>> = {
   ...each(REFUSING, { kind: 'refusing' }),
   ...each(REMOVING, { kind: 'removing' }),
-  ...undivided(
+  ...explained(
     ['queues', 'projects', 'gitlabConnections', 'identityProviders', 'signingKeys', 'members', 'auditFollowers'],
     'Only a token with `cluster:write` or `admin` can use it.',
   ),
-  ...undivided(
+  ...explained(
     ['hostedRunners'],
     'Only runners use it, whose tokens need `cluster:write` to be created. They serve all projects.',
   ),
-  ...undivided(
+  ...explained(
     ['runnerAttempts', 'hostedRunnerJobs'],
     'Jobs wait instead of being refused, and the scheduler gives free places to the projects by fair share.',
   ),
-  ...undivided(
+  ...explained(
     ['batchUnreadBytes'],
     'Each batch has 2 MiB of its own, which is enough for a client that reads its responses.',
   ),
-  ...undivided(
+  ...explained(
     ['auditReserve'],
     'It is the reserve of the audit log, and the projects with most entries lose theirs first.',
   ),
-  ...undivided(
+  ...explained(
     ['httpConnections', 'httpPublicInflight'],
     'They are used before a token is known. Idle connections are closed when there is no room. Keep clients that you do not trust away with a firewall or proxy.',
   ),
-  ...undivided(['blobSpaceBytes', 'inputFilesBytes', 'keptAttempts', 'keptLogBytes'], 'Disk space.'),
+  // test/node/server/blobs/storage-admission.test.ts and test/node/blobs/local/eviction.test.ts exhaust it.
+  ...explained(
+    ['blobSpaceBytes'],
+    'A project, with those below it, can keep at most half of it from eviction. Outputs are evicted from the project that has most.',
+  ),
+  ...explained(['inputFilesBytes'], 'It is a cache. A file that was removed is written again from its blob.'),
+  ...explained(
+    ['keptAttempts', 'keptLogBytes'],
+    'Logs are stored as blobs within seconds after the attempt, and are then read from there.',
+  ),
   ...each(SEPARATE, { kind: 'separate' }),
 };
 
-function undivided<Name extends LimitName>(names: readonly Name[], reason: string): Record<Name, Sharing> {
-  return each(names, { kind: 'undivided', reason });
+function explained<Name extends LimitName>(names: readonly Name[], reason: string): Record<Name, Sharing> {
+  return each(names, { kind: 'explained', reason });
 }
 
 function each<Name extends LimitName>(names: readonly Name[], sharing: Sharing): Record<Name, Sharing> {
