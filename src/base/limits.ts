@@ -1,7 +1,7 @@
 /**
  * Every limit that a user can reach, under the name that errors report. docs/reference/limits.md is generated from the
- * comments, and its units from the suffixes of the names: `Bytes`, `Ms`, `Length` and `Characters`. Each also needs an entry in
- * test/tooling/shared-limits/sharing.ts, which says why no project can use it up for the others.
+ * comments, and its units from the suffixes of the names: `Bytes`, `Ms`, `Length` and `Characters`. Each also needs an
+ * entry in test/tooling/shared-limits/sharing.ts, which says why no project can use it up for the others.
  */
 export const LIMITS = {
   /** A job spec as JSON. */
@@ -108,7 +108,7 @@ export const LIMITS = {
   retentionMs: 7 * 24 * 60 * 60 * 1000,
   /** The largest `retention`. */
   retentionMaxMs: 365 * 24 * 60 * 60 * 1000,
-  /** Final jobs that are kept, approximately. Above it, those of the projects with most are removed, by the end of their retention. */
+  /** Final jobs that are kept, approximately. Above it, the projects with most lose those that expire first. */
   finalJobs: 1_000_000,
   /** The largest `maxRunning` of a group. */
   groupRunningMax: 1_000_000,
