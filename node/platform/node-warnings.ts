@@ -11,6 +11,7 @@ export const NODE_WARNING_CODES = [
   'commandLineMissing',
   'credentialsLeft',
   'noLogReserve',
+  'bulkPortInUse',
   'protectionDropped',
   'certificateProblem',
   'settingDiffers',

@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { Membership } from '../cluster/membership.ts';
 import { encodeNodeKey } from '../../platform/libp2p/identity.ts';
@@ -11,6 +12,7 @@ import type { Replica } from '../replica/replica.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 import { BlobClient } from './blob-client.ts';
 import { registerBlobMetrics } from './blob-metrics.ts';
+import { checkBulkPort } from './check-bulk-port.ts';
 import { MemberFeed } from './member-feed.ts';
 import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
 import { StorageAdmission } from './storage-admission.ts';
@@ -28,6 +30,7 @@ export interface OpenBlobsDependencies {
   readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose' | 'setGate'>;
   readonly findJob: NeedFeedDependencies['findJob'];
   readonly logger: Logger;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
   readonly registry: Registry;
   readonly privateKey: PrivateKey;
   readonly clusterKey: Uint8Array;
@@ -71,7 +74,12 @@ export async function openBlobs(
     (opened) => opened.close(),
   );
   registerBlobMetrics(registry, blobs);
-  const blobMembers = new MemberFeed({ self, network, members: () => membership.members(), isLeaving, blobs, logger });
+  const setMembers: BlobClient['setMembers'] = async (others, selfLeaves) => {
+    await blobs.setMembers(others, selfLeaves);
+    if (others.length > 0) await checkBulkPort({ ...dependencies, blobs }, config.bulk.port);
+  };
+  const members = () => membership.members();
+  const blobMembers = new MemberFeed({ self, network, members, isLeaving, blobs: { setMembers }, logger });
   blobMembers.start();
   shutdown.defer(() => blobMembers.stop());
   const neededBlobs = new NeedFeed({ replica, findJob, blobs, logger });
