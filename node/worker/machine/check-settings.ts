@@ -41,13 +41,7 @@ export async function checkSettings(
 /** The runner process opens the data folder itself to that user, but not the folders above it. */
 async function tryJobUser(user: string, dataDir: string): Promise<string | null> {
   const above = dirname(realpathSync(dataDir));
-  const [program = '', ...args] = [
-    ...becomeUser(findJobAccount(user), 'asItsPrograms'),
-    '/bin/sh',
-    '-c',
-    'cd "$0"',
-    above,
-  ];
+  const [program, ...args] = [...becomeUser(findJobAccount(user), 'asItsPrograms'), '/bin/sh', '-c', 'cd "$0"', above];
   try {
     await promisify(execFile)(program, args, { env: {}, timeout: TRIAL_MS });
     return null;

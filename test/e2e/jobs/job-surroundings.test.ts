@@ -23,9 +23,10 @@ const TRY_TO_WRITE = 'if (: > "${PATH##*:}/new") 2> /dev/null; then echo writabl
 let temp: TempFolder;
 
 beforeAll(async () => {
-  // podman 4 refuses long paths.
-  temp = await makeTempFolder('job');
+  // Podman 4 refuses long paths for some of its folders.
+  temp = await makeTempFolder('job-surroundings-in-a-long-folder');
   await chmod(temp.path, 0o755);
+  await mkdir(join(temp.path, 'tools/sdk'), { recursive: true });
   await writeFile(join(temp.path, 'registries.conf'), '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n');
 });
 
@@ -64,7 +65,14 @@ describe.skipIf(missing !== null).each([
 
   beforeAll(async () => {
     node = await makeNode(name);
-    await node.start('dev', [...LISTEN, ...flags]);
+    await node.start('dev', [
+      ...LISTEN,
+      ...flags,
+      '--sandbox-path',
+      join(temp.path, 'tools'),
+      '--sandbox-path',
+      '/no/such/folder',
+    ]);
     const { id: job } = await node.api.submit({ command: ['sh', '-ec', MAKE_FILES], outputs: ['d'] });
     await node.api.waitFinal(job);
     const { rootDigest } = (await node.api.http.get(`/v1/jobs/${job}/outputs`)).json<OutputsView>();
@@ -80,6 +88,11 @@ describe.skipIf(missing !== null).each([
     const folder = isolation === 'image' ? '/quorate' : join(node.dataDir, 'runner');
     expect(await run(CALL_NODE, { ...spec, commandLine: true })).toBe(`/bin:${folder}/command-line/bin\n`);
     expect(await run('echo "$PATH"', spec)).toBe('/bin\n');
+  });
+
+  it('sees what its node adds to sandboxes, which warns about the rest', async () => {
+    expect(await run(`ls ${temp.path}/tools`, { isolation: 'sandbox' })).toBe('sdk\n');
+    expect((await node.api.cluster()).nodeWarnings?.map(({ code }) => code)).toContain('sandboxPathMissing');
   });
 
   it.each(['sandbox', 'image'])('cannot change the command line: %s', async (isolation) => {

@@ -18,7 +18,7 @@ import { rm } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { LIMITS } from '../../../../src/base/limits.ts';
 
-/** Comparing a usual /etc takes some milliseconds, so not every job pays for it. */
+/** Comparing a usual /etc takes about 20 ms, so not every job pays for it. */
 const CURRENT_FOR_MS = 2_000;
 /** The times of files are coarse: a file that changed this recently may change again without getting a later one. */
 const SETTLED_AFTER_MS = 1_000;
