@@ -5,6 +5,7 @@ import { LIMITS } from '../../src/base/limits.ts';
 import { BlobHost } from './blob-host.ts';
 import { singleChunk } from '../platform/streams/single-chunk.ts';
 import { toPlain } from '../platform/threads/plain-error.ts';
+import { reportsOf } from './local/kept-shares.ts';
 import { putAll } from './put-all.ts';
 import { packLogs } from './pack-logs.ts';
 import type {
@@ -122,7 +123,11 @@ async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGr
         return { port: grpc.port };
       case 'packLogs':
         return await packLogs(call.folder, call.attempts, (digest, bytes) =>
-          host.put(digest, bytes, { size: digest.size, keepUntil: Date.now() + LIMITS.retentionMs }),
+          host.put(digest, bytes, {
+            size: digest.size,
+            keepUntil: Date.now() + LIMITS.retentionMs,
+            project: reportsOf(call.project),
+          }),
         );
       case 'close':
         await grpc?.close();

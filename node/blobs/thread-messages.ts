@@ -6,7 +6,7 @@ import type { JobTreesOptions, TreeCall, TreeResults } from './api/job-trees.ts'
 import type { ByteRange } from './bytes/blob-bytes.ts';
 import type { BlobMember } from './peers/holders.ts';
 import type { MirrorCall, MirroredRegistry } from './api/registry-mirror.ts';
-import type { NeededChange, NeededSize, Precision } from './api/needs.ts';
+import type { NeededChange, NeededSize, Precision } from './local/needs.ts';
 import type { Acknowledge } from './local/local-store.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import type { PlainError } from '../platform/threads/plain-error.ts';

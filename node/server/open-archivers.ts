@@ -4,7 +4,7 @@ import { systemDisk } from '../blobs/bytes/disk.ts';
 import { Semaphore } from '../../src/async/semaphore.ts';
 import type { HostedLogs } from './hosted/hosted-logs.ts';
 import { LogMirror } from './logs/log-mirror.ts';
-import { LogArchiver, registerLogMetrics } from './logs/log-archiver.ts';
+import { LogArchiver, type LogArchiverDependencies, registerLogMetrics } from './logs/log-archiver.ts';
 import type { Replica } from './replica/replica.ts';
 import { runnerLayout, runnerRoot, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { Foundation } from './foundation.ts';
@@ -19,7 +19,7 @@ export function mirrorLogs(
   const folder = join(config.dataDir, 'mirrored-logs');
   // The mirror itself finds what an earlier process left.
   const archiver = new LogArchiver(
-    { packs: blobs, replica, lacksLog: async () => false, logger },
+    { packs: blobs, replica, lacksLog: async () => false, projectOf: projectIn(jobs), logger },
     { folder, logs: 'copied' },
   );
   const findJob = (id: JobId) => jobs.find(id);
@@ -40,7 +40,10 @@ export function archiveHostedLogs(
     const past = (await jobs.find(id))?.past.find((one) => one.attempt === attempt);
     return past?.via === logs.self && past.silent !== true && (await jobs.findWholeLog(id, attempt)) === null;
   };
-  const archiver = new LogArchiver({ packs: blobs, replica, lacksLog, logger }, { folder: logs.folder, logs: 'own' });
+  const archiver = new LogArchiver(
+    { packs: blobs, replica, lacksLog, projectOf: projectIn(jobs), logger },
+    { folder: logs.folder, logs: 'own' },
+  );
   logs.archiveWith(archiver, lacksLog);
   return logs;
 }
@@ -58,9 +61,16 @@ export function archiveLogs(
     const wasRun = job?.past.some((past) => past.attempt === attempt && past.startedAt !== null) === true;
     return wasRun && (await jobs.findWholeLog(id, attempt)) === null;
   };
-  const archiver = new LogArchiver({ packs: blobs, replica, lacksLog, logger }, { folder, logs: 'own' });
+  const archiver = new LogArchiver(
+    { packs: blobs, replica, lacksLog, projectOf: projectIn(jobs), logger },
+    { folder, logs: 'own' },
+  );
   shutdown.defer(() => archiver.stop());
   registerLogMetrics(registry, archiver);
   archiver.start();
   return archiver;
+}
+
+function projectIn(jobs: Services['jobs']): LogArchiverDependencies['projectOf'] {
+  return async ({ job }) => (await jobs.find(job))?.plan.project;
 }

@@ -7,10 +7,11 @@ export interface LogPacks {
    * Packs as many logs as fit into one blob, in the given order. A larger log is packed only when it is requested
    * alone.
    * @param folder the folder in which the runner keeps its attempts
+   * @param project that of all attempts, if it is known
    * @throws Fault `diskFull`, `diskFailed`; Rejection `hashMismatch` when a log is still being written; an Error when
    *   one cannot be read
    */
-  packLogs(folder: string, attempts: readonly AttemptKey[]): Promise<LogPack>;
+  packLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogPack>;
 }
 
 export interface LogPack {
@@ -29,4 +30,5 @@ export interface LogCall {
   readonly method: 'packLogs';
   readonly folder: string;
   readonly attempts: readonly AttemptKey[];
+  readonly project: string | undefined;
 }

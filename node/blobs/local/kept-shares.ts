@@ -1,6 +1,6 @@
 import { NO_PROJECT, Shares } from '../../../src/base/shares.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
-import { projectAbove, topLevelOf } from '../../../src/projects/project-settings.ts';
+import { projectAbove } from '../../../src/projects/project-settings.ts';
 
 /** Whether the next blob of a project is evicted. Blobs are offered in the order in which their time ends. */
 export interface Victims {
@@ -11,6 +11,14 @@ export interface Victims {
 
 /** Of the space that no project keeps from eviction, the part in which only a project's own puts evict its outputs. */
 const PROTECTED_PART = 1 / 2;
+
+/**
+ * The name under which a project keeps logs and build events. They do not count towards its limit `storage`; those of all
+ * projects together are treated like one more project, which is divided among them.
+ */
+export function reportsOf(project: string | undefined): string {
+  return project === undefined ? NO_PROJECT : `${NO_PROJECT}/${project}`;
+}
 
 /** The blobs of this node that projects want to keep until some time, such as outputs, and whose turn it is to lose some. */
 export class KeptShares {
@@ -58,7 +66,8 @@ export class KeptShares {
 }
 
 function ownerOf(project: string): string {
-  return project === NO_PROJECT ? DEFAULT_NAME : topLevelOf(project);
+  const [first = '', second = DEFAULT_NAME] = project.split('/', 2);
+  return first === NO_PROJECT ? second : first;
 }
 
 function withAbove(project: string): readonly string[] {

@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { type Need, type NeededSize, type Precision, USES } from '../api/needs.ts';
+import { type Need, type NeededSize, type Precision, USES } from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededSet, type NeededSetDependencies, type Totals } from './needed-set.ts';
 

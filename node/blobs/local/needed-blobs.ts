@@ -12,7 +12,7 @@ import {
   type Precision,
   refuseOverSpace,
   type StorageLimits,
-} from '../api/needs.ts';
+} from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { BloomFilter } from './bloom-filter.ts';
 import { NeededAccount } from './needed-account.ts';

@@ -1,7 +1,7 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, type Digest, parseName } from '../../../src/content/cas/digest.ts';
 import type { Directory } from '../../../src/content/cas/directory.ts';
-import { keyOfNeed, type Need } from '../api/needs.ts';
+import { keyOfNeed, type Need } from './needs.ts';
 
 export interface NeededSetDependencies {
   /** Null when no member has the folder or it is invalid. @throws Fault when that is unknown */

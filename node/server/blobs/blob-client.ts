@@ -29,7 +29,7 @@ import type {
   PutResult,
   BulkAddresses,
 } from '../../blobs/api/blob-store.ts';
-import type { NeededChange, NeededSize, Precision } from '../../blobs/api/needs.ts';
+import type { NeededChange, NeededSize, Precision } from '../../blobs/local/needs.ts';
 import { gathered, ThreadStreams } from '../../platform/threads/thread-streams.ts';
 
 interface Waiting {
@@ -195,8 +195,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     return await this.#call({ method: 'serveGrpc', options, core }, [core]);
   }
 
-  async packLogs(folder: string, attempts: readonly AttemptKey[]): Promise<LogPack> {
-    return await this.#call({ method: 'packLogs', folder, attempts });
+  async packLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogPack> {
+    return await this.#call({ method: 'packLogs', folder, attempts, project });
   }
 
   async resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName> {

@@ -8,7 +8,7 @@ import { limitJob } from '../../../src/state/admission/limited-jobs.ts';
 import type { ChangeNamesCommand } from '../../../src/state/commands/change-names.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
-import type { Need } from '../../blobs/api/needs.ts';
+import type { Need } from '../../blobs/local/needs.ts';
 import { needsOfName, needsOfSpec, soleProjectOf } from './needs-of.ts';
 
 /** The content that a command makes one project keep from eviction. */

@@ -24,6 +24,8 @@ export interface LogArchiverDependencies {
   readonly replica: Pick<Replica, 'propose' | 'barrier'>;
   /** Whether the job is kept and the location of this attempt's log is not recorded yet. */
   readonly lacksLog: (attempt: AttemptKey) => Promise<boolean>;
+  /** Undefined when the job is not kept any more. */
+  readonly projectOf: (attempt: AttemptKey) => Promise<string | undefined>;
   readonly logger: Logger;
 }
 
@@ -129,8 +131,10 @@ export class LogArchiver {
 
   /** @returns the attempts that are done in this lane */
   async #archive(attempts: readonly AttemptKey[]): Promise<readonly AttemptKey[]> {
-    const { packs, replica } = this.#parts;
-    const { blob, logs, left, large } = await packs.packLogs(this.#options.folder, attempts);
+    const { packs, replica, projectOf } = this.#parts;
+    // A large log is packed alone, so its project loses it before others lose theirs.
+    const project = attempts.length === 1 ? await projectOf(attempts[0] as AttemptKey) : undefined;
+    const { blob, logs, left, large } = await packs.packLogs(this.#options.folder, attempts, project);
     if (blob !== null) {
       const copied = this.#options.logs === 'copied' ? ({ copied: true } as const) : {};
       const [result] = await replica.propose(SYSTEM, [{ kind: 'archiveLogs', blob, logs, ...copied }]);

@@ -87,8 +87,7 @@ it('a team is charged for its inputs, and evicts no outputs of another team', as
   };
   const inputs = await submitWith(2 * MIB);
   expect((await team.http.get('/v1/projects/a')).json<ProjectView>().stored).toMatchObject({ inputs });
-  const headers = { authorization: `Bearer ${await cluster().adminToken()}`, 'content-type': 'application/json' };
-  await fetch(`http://${http}/v1/projects/a`, { method: 'PUT', headers, body: '{"limits":{"storage":"11MiB"}}' });
+  await api.http.send('PUT', '/v1/projects/a', { body: JSON.stringify({ limits: { storage: '11MiB' } }) });
   expect(await submitWith(MIB)).toEqual({ name: 'storage', value: 11 * MIB });
   expect((await api.http.get(`/v1/jobs/${other.id}/outputs/out`)).status).toBe(200);
 });

@@ -3,6 +3,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { EventPack } from '../../../../src/invocations/invocation.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
+import { reportsOf } from '../../../blobs/local/kept-shares.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import { digestOfBytes } from '../remote-execution/cas/digest-of-bytes.ts';
@@ -28,7 +29,7 @@ export class EventPacks {
 
   /**
    * Resolves when the events are durable.
-   * @param project which keeps them, like the outputs of its jobs
+   * @param project that of the build
    * @throws Rejection `tooLarge` (invocationBytes); Fault `diskFull`, `diskFailed`
    */
   async add(packs: readonly EventPack[], bytes: Uint8Array, project?: string): Promise<readonly EventPack[]> {
@@ -47,7 +48,11 @@ export class EventPacks {
     const whole = Buffer.concat(parts);
     const digest = await digestOfBytes(whole, 'sha256');
     const keepUntil = this.#parts.now() + LIMITS.invocationTtlMs;
-    await this.#parts.host.put(digest, singleChunk(whole), { size: whole.length, keepUntil, project });
+    await this.#parts.host.put(digest, singleChunk(whole), {
+      size: whole.length,
+      keepUntil,
+      project: reportsOf(project),
+    });
     return [...before, { blob: formatName(digest), bytes: whole.length }];
   }
 

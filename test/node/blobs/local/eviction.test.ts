@@ -4,6 +4,7 @@ import type { Shortage } from '../../../../node/blobs/bytes/space.ts';
 import type { BlobIndex, UsedBlob } from '../../../../node/blobs/local/blob-index.ts';
 import { Eviction } from '../../../../node/blobs/local/eviction.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { reportsOf } from '../../../../node/blobs/local/kept-shares.ts';
 import { NO_PROJECT } from '../../../../src/base/shares.ts';
 import { type BlobName, blobName } from '../../../../src/content/cas/digest.ts';
 
@@ -26,9 +27,11 @@ function shortage(bytes: number, some: Partial<Shortage> = {}): Shortage {
 /** @param blobs by their last use */
 function indexOf(blobs: () => readonly UsedBlob[]): Pick<BlobIndex, 'leastUsed'> {
   return {
-    leastUsed: async (limit, after, { from = 0, to = Infinity } = {}) =>
+    leastUsed: async (limit, after, times) =>
       blobs()
-        .filter(({ lastUse }) => lastUse > (after?.lastUse ?? from - 1) && lastUse <= to)
+        .filter(
+          ({ lastUse }) => lastUse > (after?.lastUse ?? (times?.from ?? 0) - 1) && lastUse <= (times?.to ?? Infinity),
+        )
         .slice(0, limit),
   };
 }
@@ -187,6 +190,11 @@ describe('blobs that projects keep until some time', () => {
 
   test('are evicted first from a project that has more than its quota', async () => {
     expect(await after('b b b b b a/1 a/2 a/2', shortage(20), { a: 10, b: 50 })).toBe('b b b b b a/2');
+  });
+
+  test('do not exceed the quota by logs, of which the project with most loses first', async () => {
+    const [a, b] = [reportsOf('a'), reportsOf('b')];
+    expect(await after(`a ${b} ${a} ${a} ${a}`, shortage(20), { a: 10 })).toBe(`a ${b} ${a}`);
   });
 
   test('keep half of the space against the uploads of others', async () => {

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
-import type { Need } from '../../../../node/blobs/api/needs.ts';
+import type { Need } from '../../../../node/blobs/local/needs.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import { NeededBlobs } from '../../../../node/blobs/local/needed-blobs.ts';
 import { digestOf } from '../../../support/digest-of.ts';

@@ -43,7 +43,8 @@ function setUp() {
     },
   };
   const packs = {
-    packLogs: async (_folder: string, attempts: readonly AttemptKey[]) => {
+    packLogs: async (_folder: string, attempts: readonly AttemptKey[], project?: string) => {
+      expect(project).toBe(attempts.length === 1 ? 'web' : undefined);
       asked.push([...attempts]);
       return await behaviour.pack(attempts);
     },
@@ -51,7 +52,10 @@ function setUp() {
   const lacksLog = async (key: AttemptKey) => !noted.includes(attemptName(key));
   const create = (logs: 'own' | 'copied' = 'own'): LogArchiver => {
     const logger = pino({ level: 'silent' });
-    const archiver = new LogArchiver({ packs, replica, lacksLog, logger }, { folder, logs, limits: LIMITS });
+    const archiver = new LogArchiver(
+      { packs, replica, lacksLog, projectOf: async () => 'web', logger },
+      { folder, logs, limits: LIMITS },
+    );
     open.push(archiver);
     return archiver;
   };
