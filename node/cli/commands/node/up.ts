@@ -40,5 +40,5 @@ On the next machine, within a day${shown === null ? `, with a copy of ${joinToke
 function reachability(node: RunningNode): string {
   if (!/^(127\.|localhost|\[?::1)/.test(node.p2p)) return '';
   return `
-This works only on this machine, because the node listens on ${node.p2p}. For other machines, restart it with --p2p ADDRESS:8751.`;
+This works only on this machine, because the node listens on ${node.p2p}. For other machines, restart it with its other settings and --p2p ADDRESS:8751.`;
 }
