@@ -78,7 +78,7 @@ describe('the events of a build', () => {
   it('are kept apart from those with the same id in another project', async () => {
     const id = randomUUID();
     async function* inProject(projectId: string, until: number): ReturnType<typeof events> {
-      for await (const request of events(id, 1, until)) yield { ...request, projectId } as Request;
+      for await (const request of events(id, 1, until)) yield { ...request, projectId };
     }
     await publish(inProject('team-a', 3));
     await publish(inProject('team-b', 2));
