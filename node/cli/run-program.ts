@@ -1,4 +1,5 @@
 import { Command, CommanderError, Option } from 'commander';
+import { hideTokens } from './flags/hide-tokens.ts';
 import { EXIT } from './terminal/exit-codes.ts';
 import { COMMANDS } from './command-list.ts';
 import { addCommand, addFlags } from './flags/add-command.ts';
@@ -13,6 +14,7 @@ const VERSION_REQUESTED = 'quorate.version';
 
 /** Runs the command that the arguments name, and ends the process with its exit code. */
 export async function runProgram(args: readonly string[]): Promise<never> {
+  hideTokens(args);
   const context = processContext();
   const code = await runCommand(context, args);
   // An error here means that neither stream can be written, so it cannot be reported.

@@ -1,6 +1,7 @@
 import { QuorateClient } from '../../../src/client/client.ts';
 import { findCluster, splitAddresses } from '../../../src/client/http/find-cluster.ts';
 import { plainValue } from '../../../src/base/plain-value.ts';
+import { shownAddress } from '../../../src/client/http/transport.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
 import { findLogin } from './logins.ts';
 import type { ConnectionOptions } from './options.ts';
@@ -26,6 +27,9 @@ export function connect({ env, stderr }: CommandContext, options: ConnectionOpti
     return new QuorateClient({ urls, token: token === '' ? null : token, onWarning });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    throw new UsageError(`invalid node address: ${urls.join(', ')}`, 'use the form http://127.0.0.1:8750');
+    throw new UsageError(
+      `invalid node address: ${urls.map(shownAddress).join(', ')}`,
+      'use the form http://127.0.0.1:8750',
+    );
   }
 }

@@ -24,7 +24,7 @@ const template = jobSpecSchema
 const common = {
   url: shortText
     .min(1)
-    .refine(isServer, 'must be an http or https URL without a query')
+    .refine(isServer, 'must be an http or https URL without credentials or a query')
     .describe('The URL of the server, such as `https://gitlab.example`.'),
   ca: z
     .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
@@ -33,7 +33,7 @@ const common = {
 
 function isServer(given: string): boolean {
   const url = URL.parse(given);
-  if (url === null || url.search !== '' || url.hash !== '' || url.username !== '') return false;
+  if (url === null || url.search !== '' || url.hash !== '' || url.username + url.password !== '') return false;
   return url.protocol === 'https:' || url.protocol === 'http:';
 }
 

@@ -14,12 +14,12 @@ const LOOPBACK = new Set(['127.0.0.1', '[::1]', 'localhost']);
 const short = shortText.min(1);
 
 /** The URL of an issuer of identity tokens. */
-export const issuer = short.refine(isIssuer, 'must be an https URL without a query');
+export const issuer = short.refine(isIssuer, 'must be an https URL without credentials or a query');
 
 /** Keys that are fetched without TLS could be forged. */
 function isIssuer(given: string): boolean {
   const url = URL.parse(given);
-  if (url === null || url.search !== '' || url.hash !== '' || url.username !== '') return false;
+  if (url === null || url.search !== '' || url.hash !== '' || url.username + url.password !== '') return false;
   return url.protocol === 'https:' || (url.protocol === 'http:' && LOOPBACK.has(url.hostname));
 }
 

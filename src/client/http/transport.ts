@@ -160,11 +160,18 @@ function refuseRepetition(result: Unanswered, url: string): void {
 /** `HOST:PORT` means `http://HOST:PORT`. @throws TypeError */
 export function baseUrl(text: string): string {
   const url = new URL(/^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? text : `http://${text}`);
-  if (url.protocol !== 'http:' && url.protocol !== 'https:') throw new TypeError(`${text} is not an http or https URL`);
+  const shown = shownAddress(text);
+  if (url.protocol !== 'http:' && url.protocol !== 'https:')
+    throw new TypeError(`${shown} is not an http or https URL`);
   if (url.username !== '' || url.search !== '' || url.hash !== '') {
-    throw new TypeError(`${text} must consist only of scheme, host, port and path`);
+    throw new TypeError(`${shown} must consist only of scheme, host, port and path`);
   }
   return `${url.origin}${url.pathname.replace(/\/+$/, '')}`;
+}
+
+/** An invalid address for a message, which may end up in a log: without what may be a password or a token. */
+export function shownAddress(text: string): string {
+  return text.replace(/^([a-z][a-z0-9+.-]*:\/\/)?.*@/is, '$1***@').replace(/([?#]).*/s, '$1***');
 }
 
 /** Codes for answers to HEAD, which have no body. */

@@ -1,4 +1,5 @@
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { harmlessAddress } from '../../../../src/invocations/harmless-text.ts';
 
 export interface FetchFileOptions {
   /** Host names or NAME:PORT; `*.example.com` matches all subdomains. */
@@ -47,9 +48,9 @@ function refusalOf({ host }: URL, code: number): Error {
 function expectAllowed(uri: string, hosts: readonly string[]): URL {
   const place = URL.parse(uri);
   if (place === null || !/^https?:$/.test(place.protocol)) {
-    throw new Rejection('invalidRequest', `${JSON.stringify(uri.slice(0, 200))} is not an HTTP or HTTPS URL`, {
-      field: 'uris',
-    });
+    // Bazel prints the message, and the URL may contain a password.
+    const shown = JSON.stringify(harmlessAddress(uri));
+    throw new Rejection('invalidRequest', `${shown} is not an HTTP or HTTPS URL`, { field: 'uris' });
   }
   if (hosts.some((host) => isWithin(place, host))) return place;
   throw new Rejection('forbidden', `fetching from ${place.host} is not allowed: see --allow-fetch`, { field: 'uris' });
