@@ -1,79 +1,61 @@
-import { createHash, randomBytes } from 'node:crypto';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { ENDPOINTS } from '../../../src/api/endpoints/table.ts';
+import type { Page } from '../../../src/api/views/views.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
+import type { NodeSite } from '../../support/nodes/cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
-import { waitUntil } from '../../support/wait-until.ts';
+import { Canaries } from '../../support/secrets/canaries.ts';
+import { ENTRANCES, type Site } from '../../support/secrets/entrances.ts';
 
 const ANY_PORT = ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0'];
+/** Paths that never end, or whose answer is searched as a file. */
+const NOT_READ = ['/v1/events', '/v1/audit/stream', '/v1/jobs/:id/exec', '/v1/cluster/backup'];
 
-/** Prints its secret in every way that is masked, then waits to be looked at. */
-const SCRIPT = `
-  printf %s "$CANARY" | sha256sum | cut -d' ' -f1
-  echo "whole $CANARY"
-  printf %s "$CANARY" | cut -c1-20 | tr -d '\\n'; sleep 0.5; printf %s "$CANARY" | cut -c21-
-  printf user:%s "$CANARY" | base64 -w0; echo
-  echo "$CANARY" >&2
-  while [ ! -e "$GO" ]; do sleep 0.05; done`;
+/** Nodes that may pull images from the registry of the test, which has no certificate. */
+const SITE: NodeSite = {
+  listen: () => ANY_PORT,
+  place(_, folder) {
+    const registries = join(dirname(folder), 'registries.conf');
+    writeFileSync(registries, '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n');
+    return { prefix: [], env: { CONTAINERS_REGISTRIES_CONF: registries }, socketPath: null };
+  },
+};
 
-describe('a secret', () => {
-  const cluster = useCluster({ size: 3 });
+describe('secrets', () => {
+  const flags = ['--no-print-tokens', '--log-level', 'trace', '--allow-fetch', '127.0.0.1'];
+  const cluster = useCluster({ size: 3, flags, site: SITE });
 
-  it('reaches only the job: no data folder, backup, log, response or command line contains it', async () => {
-    const [first, second, third] = cluster().nodes as [NodeProcess, NodeProcess, NodeProcess];
-    const canary = randomBytes(24).toString('hex');
-    // Stands in the job's spec, as a canary would without secrets: what does not find this one finds nothing.
-    const control = randomBytes(24).toString('hex');
-    const go = join(cluster().folder, 'go');
-    const answers: string[] = [];
-
-    const set = await quorate(second, ['secret', 'set', 'CANARY', '--json'], canary);
-    expect(set.code, set.stderr).toBe(0);
-    const job = await first.api.submit({
-      command: ['sh', '-c', SCRIPT],
-      env: { CONTROL: control, GO: go },
-      secrets: ['CANARY'],
-      constraints: [`host == ${third.name}`],
-    });
-    await waitUntil('the job to have written all', async () => {
-      return (await first.api.logs(job.id, 'stream=stderr')) === '***\n' ? true : null;
-    });
-    expect(await processesWith(control)).toEqual([]);
-    expect(await processesWith(canary)).toEqual([]);
-    expect((await processesWith('while [ ! -e')).length).toBeGreaterThan(0);
-    await writeFile(go, '');
-    expect((await second.api.waitFinal(job.id)).state).toBe('succeeded');
-
-    const log = await second.api.logs(job.id, 'stream=stdout');
-    const hash = createHash('sha256').update(canary).digest('hex');
-    expect(log).toMatch(new RegExp(`^${hash}\\nwhole \\*\\*\\*\\n\\*\\*\\*\\n.{0,8}\\*\\*\\*.{0,4}\\n$`));
-
+  it('appear in no log, event, audit record, response, report, blob, backup, data folder or argument', async () => {
+    const site = await openSite();
+    const { canaries, control, env } = site;
+    const stopWatching = watch(site);
+    const uses = Object.entries(ENTRANCES).map(([name, use]) => expect.soft(use(site), name).resolves.toBeUndefined());
+    await Promise.all(uses);
+    await stopWatching();
+    await seeResponses(site);
     const backup = join(cluster().folder, 'quorate.backup');
-    const made = await quorate(first, ['backup', backup]);
-    expect(made.code, made.stderr).toBe(0);
-    for (const node of cluster().nodes) {
-      for (const path of ['/v1/secrets', `/v1/jobs/${job.id}`, '/v1/jobs', `/v1/jobs/${job.id}/logs`]) {
-        answers.push(expectStatus(await node.api.http.get(path), 200).text);
-      }
-    }
-    const holders = await filesWith(control, cluster().folder);
-    for (const node of cluster().nodes) expect(holders.some((path) => path.startsWith(node.dataDir))).toBe(true);
-    expect(holders).toContain(backup);
-    const encoded = Buffer.from(canary).toString('base64');
-    for (const text of [canary, canary.slice(0, 20), canary.slice(20), encoded]) {
-      expect(await filesWith(text, cluster().folder)).toEqual([]);
-      expect(answers.join('').includes(text)).toBe(false);
+    expect(await runQuorate(['backup', backup], { env })).toMatchObject({ code: 0 });
+    await canaries.seeFiles(cluster().folder);
+
+    expect(canaries.leaks()).toEqual([]);
+    const searched = canaries.placesOf(control).join('\n');
+    const folders = cluster().nodes.map(({ dataDir }) => dataDir);
+    for (const place of [...folders, backup, '/blobs/', '/logs', '/events', 'the arguments']) {
+      expect(searched).toContain(place);
     }
     await expectLostIn(backup);
   });
 
-  async function quorate(node: NodeProcess, args: readonly string[], stdin = '') {
-    const { http } = await node.requireFile();
-    const env = { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: await cluster().adminToken() };
-    return runQuorate(args, { env, stdin });
+  async function openSite(): Promise<Site> {
+    const { api } = cluster().node(0);
+    const env = { QUORATE_URL: api.http.url, QUORATE_TOKEN: await cluster().adminToken() };
+    return { cluster: cluster(), canaries: new Canaries(), api, env, control: randomUUID() };
   }
 
   /** The key stays with the old cluster: the new one reports what has to be set again. */
@@ -85,31 +67,50 @@ describe('a secret', () => {
     node.token = await cluster().adminToken();
     await node.start('up', ANY_PORT);
     const listed = expectStatus(await node.api.http.get('/v1/secrets'), 200).json();
-    expect(listed).toMatchObject({ items: [{ name: 'CANARY', state: 'lost' }] });
-    const spec = { command: ['sh', '-c', 'test "$CANARY" = "new value"'], secrets: ['CANARY'] };
+    expect(listed).toMatchObject({
+      items: expect.arrayContaining([expect.objectContaining({ name: 'KEY', state: 'lost' })]),
+    });
+    const spec = { command: ['sh', '-c', 'test "$KEY" = "new value"'], secrets: ['KEY'] };
     const refused = expectStatus(await node.api.http.post('/v1/jobs', spec), 422).json();
     expect(refused).toMatchObject({ code: 'unknownSecret', field: 'secrets[0]' });
-    expectStatus(await node.api.http.post('/v1/secrets', { name: 'CANARY', value: 'new value' }), 200);
+    expectStatus(await node.api.http.post('/v1/secrets', { name: 'KEY', value: 'new value' }), 200);
     const { id } = await node.api.submit(spec);
     expect((await node.api.waitFinal(id)).state).toBe('succeeded');
   }
 });
 
-async function filesWith(text: string, folder: string): Promise<readonly string[]> {
-  const found: string[] = [];
-  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-    const path = join(entry.parentPath, entry.name);
-    if (entry.isFile() && (await readFile(path)).includes(text)) found.push(path);
-  }
-  return found;
+/** Follows the events and looks at the processes until the returned function is called. */
+function watch({ cluster, canaries }: Site): () => Promise<void> {
+  const stopping = new AbortController();
+  onTestFinished(() => stopping.abort());
+  const { signal } = stopping;
+  const followEvents = async (): Promise<void> => {
+    const client = await cluster.client(cluster.node(1));
+    for await (const event of client.events.follow({ signal })) canaries.see('an event', JSON.stringify(event));
+  };
+  const watchProcesses = async (): Promise<void> => {
+    for (; !signal.aborted; await setTimeout(100)) await canaries.seeProcesses();
+  };
+  const watching = Promise.allSettled([followEvents(), watchProcesses()]);
+  return async () => {
+    stopping.abort();
+    await watching;
+    expect(canaries.placesOf('succeeded')).toContain('an event');
+  };
 }
 
-async function processesWith(text: string): Promise<readonly string[]> {
-  const found: string[] = [];
-  for (const pid of await readdir('/proc')) {
-    if (!/^\d+$/.test(pid)) continue;
-    const line = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-    if (line.includes(text)) found.push(pid);
+/** Reads every endpoint, for each object that its list has. The audit log and the metrics are among them. */
+async function seeResponses({ cluster, canaries, api }: Site): Promise<void> {
+  const paths = ENDPOINTS.filter(({ method, path }) => method === 'GET' && !NOT_READ.includes(path));
+  for (const { path, query } of paths) {
+    const [list = '', parameter, rest = ''] = path.split(/\/:(\w+)/);
+    const listed = parameter === undefined ? null : await api.http.get(list);
+    const objects = listed?.status === 200 ? listed.json<Page<Record<string, string>>>().items : [];
+    const whole = query?.safeParse({ limit: '1000' }).success === true ? '?limit=1000' : '';
+    const all = listed === null ? [path] : objects.map((one) => `${list}/${one[parameter ?? '']}${rest}`);
+    for (const one of all.filter((each) => !each.endsWith('/wait'))) {
+      const queries = one.endsWith('/logs') ? ['?stream=stdout', '?stream=stderr'] : [whole];
+      for (const each of queries) canaries.see(one, (await cluster.node(1).api.http.get(one + each)).text);
+    }
   }
-  return found;
 }

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
-import { environmentOfImage } from '../../support/packages/kubernetes-manifest.ts';
+import { environmentOfImage, readStatefulSet } from '../../support/packages/kubernetes-manifest.ts';
 import { killAllOf, processesOf } from '../../support/processes.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -139,6 +139,13 @@ describe('quorate up', () => {
       expect(node.welcome).toContain(join(data, file));
       expect(node.welcome + node.log()).not.toContain((await readFile(join(data, file), 'utf8')).trim());
     }
+  });
+
+  it('is started in the same way by the manifest and the unit', async () => {
+    const [container] = readStatefulSet().spec.template.spec.containers;
+    expect(container.env).toContainEqual({ name: 'QUORATE_NO_PRINT_TOKENS', value: 'true' });
+    const unit = await readFile(join(import.meta.dirname, '../../../deploy/systemd/quorate.service'), 'utf8');
+    expect(unit).toMatch(/^Environment=QUORATE_NO_PRINT_TOKENS=true$/m);
   });
 
   it('exits immediately on a second signal, even if the stop hangs', async () => {
