@@ -6,6 +6,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import { createLru } from '../../platform/lru.ts';
 import {
+  isExempt,
   type Need,
   type NeededChange,
   type NeededSize,
@@ -45,7 +46,7 @@ export class NeededBlobs {
   /** Accounts that may have something to mark. */
   readonly #changed = new Set<NeededAccount>();
   readonly #sizes = createLru<string, number>(KNOWN_SIZES);
-  #storage: StorageLimits = { quotas: new Map(), soleProject: null };
+  #storage: StorageLimits = { quotas: new Map(), exempt: 'none' };
   /** False until the first `all` change arrives. */
   #isKnown = false;
   #retriedAt = Number.NEGATIVE_INFINITY;
@@ -194,7 +195,7 @@ export class NeededBlobs {
   }
 
   #shareOf(project: string): number {
-    if (project === this.#storage.soleProject) return Infinity;
+    if (isExempt(project, this.#storage.exempt)) return Infinity;
     return Math.floor(this.#dependencies.space() * this.#limits.projectPart);
   }
 

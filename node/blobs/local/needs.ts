@@ -1,4 +1,5 @@
 import { type Refusal, refuseOver } from '../../../src/base/refusal.ts';
+import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 
 /** What a project needs content for. If not all of it may stay, the uses count in this order. */
 export const USES = ['names', 'inputs', 'outputs'] as const;
@@ -16,8 +17,12 @@ export interface Need {
 export interface StorageLimits {
   /** The limit `storage` in bytes, by the projects that have one. */
   readonly quotas: ReadonlyMap<string, number>;
-  /** The project that has the cluster to itself and may use all blob space; null: none. */
-  readonly soleProject: string | null;
+  /** The projects that may use all blob space instead of a share. */
+  readonly exempt: 'all' | 'default' | 'none';
+}
+
+export function isExempt(topLevel: string, exempt: StorageLimits['exempt']): boolean {
+  return exempt === 'all' || (exempt === 'default' && topLevel === DEFAULT_NAME);
 }
 
 /** `all` replaces the whole set. */

@@ -6,15 +6,15 @@ import type { JobId } from '../../../src/base/ids.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { Need, NeededChange } from '../../blobs/local/needs.ts';
+import type { Need, NeededChange, StorageLimits } from '../../blobs/local/needs.ts';
 import { NeededCounts } from './needed-counts.ts';
-import { needsOfName, needsOfSpec, storageLimitsOf } from './needs-of.ts';
+import { exemptOf, needsOfName, needsOfSpec, storageLimitsOf, type TeamsState } from './needs-of.ts';
 
 const RETRY_MS = 500;
 
 export interface NeedFeedDependencies {
   readonly replica: {
-    readonly state: Pick<Replica['state'], 'jobs' | 'names' | 'schedules' | 'projects'>;
+    readonly state: Pick<Replica['state'], 'jobs' | 'names' | 'schedules'> & TeamsState;
     barrier(): Promise<void>;
   };
   /** Finds a job, unfinished or final. @returns null when there is none with this ID */
@@ -50,6 +50,7 @@ export class NeedFeed {
   readonly #unknown = new Set<JobId>();
   /** `waiting`: the state may be older than what was acknowledged. */
   #state: 'waiting' | 'counting' | 'reporting' = 'waiting';
+  #reportedFor = { exempt: 'none' as StorageLimits['exempt'], providers: 0 };
   #finding = false;
   #stopped = false;
 
@@ -107,7 +108,7 @@ export class NeedFeed {
       else if (change.kind === 'contentName') this.#onName(change.key, change.name);
       else if (change.kind === 'schedule') this.#onSchedule(change.name, change.schedule);
     }
-    if (changes.some(({ kind }) => kind === 'project')) this.#reportLimits();
+    if (this.#haveLimitsChanged(changes)) this.#reportLimits();
     this.#report();
   }
 
@@ -202,8 +203,19 @@ export class NeedFeed {
     awaited.tree = tree;
   }
 
+  #haveLimitsChanged(changes: readonly ChangeEvent[]): boolean {
+    if (changes.some(({ kind }) => kind === 'project')) return true;
+    const { state } = this.#dependencies.replica;
+    // Identity providers have no events.
+    if (state.identityProviders.size !== this.#reportedFor.providers) return true;
+    return changes.some(({ kind }) => kind === 'token') && exemptOf(state) !== this.#reportedFor.exempt;
+  }
+
   #reportLimits(): void {
-    this.#send({ kind: 'limits', limits: storageLimitsOf(this.#dependencies.replica.state) });
+    const { state } = this.#dependencies.replica;
+    const limits = storageLimitsOf(state);
+    this.#reportedFor = { exempt: limits.exempt, providers: state.identityProviders.size };
+    this.#send({ kind: 'limits', limits });
   }
 
   #report(): void {

@@ -8,8 +8,8 @@ import { limitJob } from '../../../src/state/admission/limited-jobs.ts';
 import type { ChangeNamesCommand } from '../../../src/state/commands/change-names.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
-import type { Need } from '../../blobs/local/needs.ts';
-import { needsOfName, needsOfSpec, soleProjectOf } from './needs-of.ts';
+import { isExempt, type Need } from '../../blobs/local/needs.ts';
+import { exemptOf, needsOfName, needsOfSpec } from './needs-of.ts';
 
 /** The content that a command makes one project keep from eviction. */
 export interface Claim {
@@ -36,7 +36,8 @@ export function claimsOf(state: ClusterState, principal: Principal, command: Com
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
   if ('code' in caller) return [];
   const claims = command.kind === 'changeNames' ? ofNames(state, caller, command) : ofInputs(caller, specOf(command));
-  return claims.filter(({ project }) => topLevelOf(project) !== soleProjectOf(state));
+  const exempt = exemptOf(state);
+  return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
 }
 
 /** The firings of a schedule need no claim: the schedule keeps their inputs already. */

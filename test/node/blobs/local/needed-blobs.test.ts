@@ -199,7 +199,7 @@ describe('what a project keeps', () => {
   ])('ends at %s with its newest trees, which stay as soon as they fit', async (_, { space, quota }) => {
     const { folders, clock, needed, has } = setUp({}, space);
     const tree = (name: string) => folders.add([file(name)]);
-    needed.change({ kind: 'limits', limits: { quotas: new Map([['a', quota]]), soleProject: null } });
+    needed.change({ kind: 'limits', limits: { quotas: new Map([['a', quota]]), exempt: 'none' } });
     needed.change(all(...['1', '2', '3'].flatMap((name) => inputs(tree(name))), ...inputs(tree('4'), 'b')));
     await needed.mark();
     expect(['1', '2', '3', '4'].map((name) => has(file(name)))).toEqual([true, true, false, true]);
@@ -209,9 +209,9 @@ describe('what a project keeps', () => {
     expect(has(file('3'))).toBe(true);
   });
 
-  it('is not limited for names, nor for the only project of a cluster', async () => {
+  it('is not limited for names, nor in a cluster without teams', async () => {
     const { folders, needed, has } = setUp({}, 2);
-    needed.change({ kind: 'limits', limits: { quotas: new Map(), soleProject: 'b' } });
+    needed.change({ kind: 'limits', limits: { quotas: new Map(), exempt: 'all' } });
     needed.change(all(...blobsOf(textOf('layer')), ...inputs(folders.add([file('input')]), 'b')));
     await needed.mark();
     expect([has(textOf('layer')), has(file('input'))]).toEqual([true, true]);

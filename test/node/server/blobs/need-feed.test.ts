@@ -34,9 +34,10 @@ class FollowedFeed {
   readonly feed: NeedFeed;
 
   constructor(barrier: () => Promise<void> = async () => {}) {
-    const { projects } = new ClusterState();
+    const { projects, tokens, identityProviders } = new ClusterState();
+    const teams = { projects, tokens, identityProviders };
     this.feed = new NeedFeed({
-      replica: { state: { jobs: this.jobs, names: this.names, schedules: this.schedules, projects }, barrier },
+      replica: { state: { jobs: this.jobs, names: this.names, schedules: this.schedules, ...teams }, barrier },
       findJob: async (id) => {
         this.looked.push(id);
         return this.stored.get(id) ?? null;

@@ -26,6 +26,7 @@ import { digestOf } from '../../../support/digest-of.ts';
 const MB = 1_000_000;
 /** The size of a folder with one of the files below. */
 const FOLDER = 78;
+const TEAM_TOKEN = { ...createToken('t', []), grants: [{ projects: ['other'], scopes: ['jobs:write'] }] } as Command;
 const logger = pino({ level: 'silent' });
 
 /** A node with 20 MB of blob space, on which `team` may store `quota` bytes. */
@@ -135,7 +136,7 @@ describe('the inputs of a project', () => {
 
   it('are not revealed to a token of another project', async () => {
     const { applied, replica, tree, job } = await setUp(MB);
-    applied.local({ ...createToken('t', []), grants: [{ projects: ['other'], scopes: ['jobs:write'] }] } as Command);
+    applied.local(TEAM_TOKEN);
     const results = await replica.propose({ kind: 'token', id: 'token:t', token: 't' as TokenId }, [
       job(1, tree('a3')),
     ]);
@@ -146,6 +147,7 @@ describe('the inputs of a project', () => {
 describe('half of the blob space', () => {
   it.each([null, 1000 * MB])('is the most that a team with the quota %s keeps', async (quota) => {
     const { tree, job, named, propose, codes } = await setUp(quota);
+    await propose(TEAM_TOKEN);
     expect(await codes(job(1, tree('a5')), named('file', 'x', 'b4'))).toEqual([true, true]);
     const limit = { name: 'blobSpaceBytes', value: 10 * MB };
     const message = expect.stringMatching(/^the project team keeps 9000\d+ bytes .* may use 10000000 bytes/);
@@ -156,6 +158,7 @@ describe('half of the blob space', () => {
 
   it('is kept by deleting the least recently used caches, if that is enough', async () => {
     const { applied, tree, job, named, codes } = await setUp(null);
+    await codes(TEAM_TOKEN);
     for (const name of ['a', 'b', 'c']) {
       applied.at += 1;
       await codes(named('cache', name, `${name}3`));
@@ -166,8 +169,17 @@ describe('half of the blob space', () => {
     expect([await codes(job(1, tree('d3'), 'team')), caches()]).toEqual([[true], ['b', 'c']]);
   });
 
+  it('is no limit for any project until a token is limited to projects', async () => {
+    const { tree, job, codes, inputsOf } = await setUp(null);
+    // Lets the feed start, so that it has to notice the token.
+    await inputsOf('ci');
+    expect(await codes(job(1, tree('a11'), 'ci'), TEAM_TOKEN)).toEqual([true, true]);
+    expect(await codes(job(2, tree('b1'), 'ci'))).toEqual(['storageFull']);
+  });
+
   it('is no limit for the project default until a project has settings', async () => {
     const { tree, job, codes } = await setUp(null);
+    await codes(TEAM_TOKEN);
     expect(await codes(job(1, tree('a11'), 'default'), setProject('team', {}))).toEqual([true, true]);
     expect(await codes(job(2, tree('b1'), 'default'))).toEqual(['storageFull']);
   });
