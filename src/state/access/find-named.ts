@@ -9,8 +9,9 @@ const LISTED_PROJECTS = 10;
 
 /**
  * Finds the record that a caller means by a name. Without a project it is the only one for which the caller has the
- * scope. No project is preferred: a call would otherwise reach another record as soon as that project uses the name too.
+ * scope.
  *
+ * @param choose picks one of several; undefined: the name is ambiguous
  * @returns null if there is none, or none that the caller may know of
  * @throws Rejection `conflict` if there are several; `forbidden` if the caller may know of it but lacks the scope
  */
@@ -19,6 +20,7 @@ export function findNamed<Value>(
   { name, project }: ScopedName,
   caller: Rights,
   scope: Scope,
+  choose?: (several: readonly Value[]) => Value | undefined,
 ): Value | null {
   const visible = table
     .named(name)
@@ -26,6 +28,8 @@ export function findNamed<Value>(
     .filter((one) => (project === undefined || one.project === project) && isVisibleTo(caller, one.project));
   const allowed = visible.filter((one) => allowsIn(caller, scope, one.project));
   if (allowed.length > 1) {
+    const chosen = choose?.(allowed.map(({ value }) => value));
+    if (chosen !== undefined) return chosen;
     const listed = allowed.slice(0, LISTED_PROJECTS).map((one) => one.project);
     const more = allowed.length > listed.length ? ` and ${allowed.length - listed.length} more` : '';
     const message = `${name} exists in the projects ${listed.join(', ')}${more}: specify the project`;

@@ -14,7 +14,7 @@ import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { defaultProject } from '../../../../src/projects/default-project.ts';
-import { nameOfSchedule } from '../../../../src/schedules/schedule.ts';
+import { nameOfSchedule, type Schedule } from '../../../../src/schedules/schedule.ts';
 import { findNamed } from '../../../../src/state/access/find-named.ts';
 import type { FullName } from '../../../../src/state/tables/project-table.ts';
 import type { Core } from '../../service/core.ts';
@@ -35,7 +35,7 @@ export function scheduleRoutes(core: Core): readonly Route[] {
     scope: Scope,
   ): Promise<FullName> {
     const found = await core.state.read(consistency, ({ schedules }) =>
-      findNamed(schedules, { name, project }, identity, scope),
+      findNamed(schedules, { name, project }, identity, scope, (several) => ownFirstOf(several, identity)),
     );
     if (found === null) throw new Rejection('unknownSchedule', `there is no schedule ${name}`);
     return nameOfSchedule(found);
@@ -78,4 +78,17 @@ export function scheduleRoutes(core: Core): readonly Route[] {
       return json(await core.schedules.trigger(identity, await find(request, 'jobs:write'), idempotency));
     }),
   ];
+}
+
+/**
+ * A name keeps meaning the caller's own schedule when others use it later. A newer schedule is never chosen, because a
+ * call that reached the older one would then silently reach another.
+ */
+function ownFirstOf(schedules: readonly Schedule[], identity: Identity): Schedule | undefined {
+  const isOwn = (one: Schedule): boolean =>
+    one.owner.id === identity.principal.id || nameOfSchedule(one).project === defaultProject(identity);
+  const own = schedules.find(isOwn);
+  const isFirst = (first: Schedule): boolean =>
+    schedules.every((other) => other === first || (!isOwn(other) && other.createdAt > first.createdAt));
+  return own !== undefined && isFirst(own) ? own : undefined;
 }

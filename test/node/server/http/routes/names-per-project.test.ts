@@ -19,6 +19,7 @@ import {
   createToken,
   groupId,
   jobId,
+  LOCAL,
   noteInvocation,
   START,
   submit,
@@ -204,7 +205,7 @@ describe('a request that names a schedule or a build', () => {
     for (const [id, grants] of Object.entries(GRANTS)) {
       core.tokensByText.set(id, { principal: bearer(id), scopes: [], grants });
     }
-    core.tokensByText.set('admin', { principal: bearer('admin'), scopes: ['admin'] });
+    core.tokensByText.set('admin', { principal: bearer('admin', 'token:admin'), scopes: ['admin'] });
     const served = await serve(core);
     const ask = (token: string, method: string, path: string, json?: unknown) =>
       served.ask(method, `/v1/${path}`, { headers: { authorization: `Bearer ${token}` }, json });
@@ -238,6 +239,21 @@ describe('a request that names a schedule or a build', () => {
     expect((await ask('writesB', 'DELETE', 'schedules/x')).status).toBe(403);
     expect((await ask('a', 'DELETE', 'schedules/x')).status).toBe(204);
     expect(replica.state.schedules.size).toBe(0);
+  });
+
+  it.each([
+    { first: ['local', 'default'], later: ['b', 'b'], found: 'default' },
+    { first: ['admin', 'ops'], later: ['b', 'b'], found: 'ops' },
+    { first: ['b', 'b'], later: ['admin', 'default'], found: 'conflict' },
+    { first: ['admin', 'ops'], later: ['admin', 'b'], found: 'conflict' },
+  ] as const)('gives an administrator $found if $first used a name before $later', async ({ first, later, found }) => {
+    const { ask, replica } = await setUp();
+    for (const [by, project] of [first, later]) {
+      replica.at += 1;
+      replica.propose(by === 'local' ? LOCAL : bearer(by), [scheduleIn(project, 'nightly')]);
+    }
+    const { project, code } = (await ask('admin', 'GET', 'schedules/nightly')).json<Record<string, string>>();
+    expect(project ?? code).toBe(found);
   });
 
   it('changes only the schedule that is meant', async () => {
