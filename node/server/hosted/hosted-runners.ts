@@ -25,7 +25,7 @@ import { type LogMask, LogMasks, type Output } from './log-masks.ts';
 import { RunnerLeases } from './runner-leases.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
 import type { JobTokens } from '../identity/job-tokens.ts';
-import { isRunnerToken } from '../identity/token-service.ts';
+import { hasEnded, isRunnerToken } from '../identity/token-service.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 
 export interface HostedRunnersDependencies {
@@ -128,11 +128,11 @@ export class HostedRunners {
   }
 
   /**
-   * Assigns the next job to the runner.
+   * Assigns the next job to the runner, unless the token of this request has ended meanwhile: a job comes with secrets.
    * @param waitMs how long to wait for one
    * @returns null: there is none
    */
-  async nextJob(at: Placement, waitMs: number, signal: AbortSignal): Promise<LiveJob | null> {
+  async nextJob(at: HostedRegistration, waitMs: number, signal: AbortSignal): Promise<LiveJob | null> {
     const until = performance.now() + waitMs;
     this.#pollers += 1;
     try {
@@ -140,7 +140,7 @@ export class HostedRunners {
         const change = this.#change.promise;
         const job = await this.#assigning.run(() => this.#assign(at, signal));
         const leftMs = until - performance.now();
-        if (job !== null || signal.aborted || leftMs <= 0) return job;
+        if (job !== null || leftMs <= 0 || this.#isOver(at, signal)) return job;
         await withTimeout(change, leftMs, signal);
       }
     } finally {
@@ -261,9 +261,14 @@ export class HostedRunners {
     setTimeout(wake, Math.max(GATHER_MS, this.#search.pauseMs)).unref();
   }
 
-  async #assign({ runner, incarnation }: Placement, signal: AbortSignal): Promise<LiveJob | null> {
+  #isOver({ hosted }: HostedRegistration, signal: AbortSignal): boolean {
+    return signal.aborted || hasEnded(this.#parts.replica.state, hosted.token);
+  }
+
+  async #assign(at: HostedRegistration, signal: AbortSignal): Promise<LiveJob | null> {
+    const { runner, incarnation } = at;
     const { state, propose } = this.#replica();
-    for (let tries = 0; tries < TRIES && !signal.aborted; tries += 1) {
+    for (let tries = 0; tries < TRIES && !this.#isOver(at, signal); tries += 1) {
       if (state.runners.get(runner)?.incarnation !== incarnation) return null;
       const next = this.#search.next(state, runner);
       if (next === null) return null;

@@ -215,13 +215,17 @@ export function jobIdentity(attempt: JobAttempt, { limits, plan }: Pick<Job, 'li
 const LOCAL: Identity['principal'] = { id: 'local', token: null, kind: 'local' };
 
 /** The job, while the token of this attempt is valid. At a hosted runner that ends with the token of the runner. */
-export function jobOfToken({ jobs, runners, tokens }: ClusterState, { id, attempt }: JobAttempt): LiveJob | null {
-  const job = jobs.get(id);
+export function jobOfToken(state: ClusterState, { id, attempt }: JobAttempt): LiveJob | null {
+  const job = state.jobs.get(id);
   if (job === undefined || !isLive(job) || job.current.attempt !== attempt) return null;
-  const { hosted } = runners.get(job.current.runner) ?? {};
-  if (hosted === undefined) return job;
-  const token = tokens.get(hosted.token);
-  return token === undefined || hasExpired(token) ? null : job;
+  const { hosted } = state.runners.get(job.current.runner) ?? {};
+  return hosted !== undefined && hasEnded(state, hosted.token) ? null : job;
+}
+
+/** Whether a token that this state has known was revoked or has expired. */
+export function hasEnded({ tokens }: Pick<ClusterState, 'tokens'>, id: TokenId): boolean {
+  const token = tokens.get(id);
+  return token === undefined || hasExpired(token);
 }
 
 function hasExpired({ expiresAt }: TokenRecord): boolean {

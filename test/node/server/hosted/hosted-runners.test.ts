@@ -5,7 +5,7 @@ import { Leases } from '../../../../node/server/leader/leases.ts';
 import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
-import { ended, ending, I1, jobId, submit, TestReplica } from '../../../src/builders.ts';
+import { createToken, ended, ending, I1, jobId, submit, TestReplica } from '../../../src/builders.ts';
 import { hostingParts, hostingReplica } from './hosting-replica.ts';
 
 const H1 = 'hosted-1' as NodeId;
@@ -24,6 +24,7 @@ const LONG_MS = 60_000;
 async function setUp(silenceMs = REGISTRATION.hosted.silenceMs) {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 2 });
+  replica.local(createToken('t', ['jobs:read']));
   const renewed: unknown[] = [];
   const network = { isCut: false };
   const parts = hostingParts();
@@ -60,7 +61,7 @@ describe('a node with hosted runners', () => {
   it('assigns a job to a runner, whose start and end another node may receive', async () => {
     const { replica, nodes, submitted } = await setUp();
     submitted(1);
-    const job = await nodes[0].nextJob(AT, 0, NEVER);
+    const job = await nodes[0].nextJob(REGISTRATION, 0, NEVER);
     expect(job).toMatchObject({ id: jobId(1), state: 'assigned', current: { attempt: 1, runner: H1 } });
     const attempt = { job: jobId(1), attempt: 1, incarnation: I1 };
     await nodes[1].started(attempt);
@@ -72,7 +73,7 @@ describe('a node with hosted runners', () => {
   it('reports at the end of a job which outputs were truncated, and why', async () => {
     const { replica, nodes, submitted, parts } = await setUp();
     submitted(1);
-    await nodes[0].nextJob(AT, 0, NEVER);
+    await nodes[0].nextJob(REGISTRATION, 0, NEVER);
     parts.logs.cuts = () => new Map([['stdout', 'at 9 bytes']]);
     await nodes[0].ended({ job: jobId(1), attempt: 1, incarnation: I1 }, ending({ reason: 'it ended' }));
     const [end] = replica.job(1).past;
@@ -84,14 +85,14 @@ describe('a node with hosted runners', () => {
     const { replica, nodes } = await setUp();
     const { index } = replica;
     await nodes[1].register(REGISTRATION);
-    expect([await nodes[1].nextJob(AT, 0, NEVER), replica.index]).toEqual([null, index]);
+    expect([await nodes[1].nextJob(REGISTRATION, 0, NEVER), replica.index]).toEqual([null, index]);
     await nodes[1].register({ ...REGISTRATION, labels: { executor: 'fleet', os: 'linux' } });
     expect(replica.state.runners.get(H1)?.labels).toEqual({ executor: 'fleet', os: 'linux' });
   });
 
   it('lets runners wait for a job, and gives each job to one of them', async () => {
     const { nodes, submitted } = await setUp();
-    const waiting = [nodes[0].nextJob(AT, LONG_MS, NEVER), nodes[1].nextJob(AT, LONG_MS, NEVER)];
+    const waiting = [nodes[0].nextJob(REGISTRATION, LONG_MS, NEVER), nodes[1].nextJob(REGISTRATION, LONG_MS, NEVER)];
     submitted(1);
     submitted(2);
     const jobs = await Promise.all(waiting);
@@ -104,21 +105,33 @@ describe('a node with hosted runners', () => {
     const ids = ['hosted-2', 'hosted-3'] as NodeId[];
     for (const runner of ids) await node.register({ ...REGISTRATION, runner });
     const search = vi.spyOn(replica.state.queue, 'mayHaveClass');
-    for (const runner of [H1, ...ids]) expect(await node.nextJob({ ...AT, runner }, 0, NEVER)).toBeNull();
+    for (const runner of [H1, ...ids]) expect(await node.nextJob({ ...REGISTRATION, runner }, 0, NEVER)).toBeNull();
     expect(search).toHaveBeenCalledTimes(1);
     submitted(1);
-    expect(await node.nextJob(AT, 0, NEVER)).toMatchObject({ id: jobId(1) });
+    expect(await node.nextJob(REGISTRATION, 0, NEVER)).toMatchObject({ id: jobId(1) });
   });
 
   it('assigns nothing to a runner that is gone', async () => {
     const { replica, nodes, submitted } = await setUp();
     const client = new AbortController();
-    const waiting = nodes[0].nextJob(AT, LONG_MS, client.signal);
+    const waiting = nodes[0].nextJob(REGISTRATION, LONG_MS, client.signal);
     client.abort();
     expect(await waiting).toBeNull();
     submitted(1);
-    expect(await nodes[0].nextJob({ ...AT, incarnation: 'old' as Incarnation }, 0, NEVER)).toBeNull();
+    expect(await nodes[0].nextJob({ ...REGISTRATION, incarnation: 'old' as Incarnation }, 0, NEVER)).toBeNull();
     expect(replica.job(1).state).toBe('queued');
+  });
+
+  it.each([
+    { kind: 'revokeToken', id: 't' as TokenId },
+    { kind: 'rotateToken', id: 't' as TokenId, newId: 'u' as TokenId, hash: 'h' },
+  ] as const)('gives no job to a request that was waiting before $kind', async (command) => {
+    const { replica, nodes, submitted } = await setUp();
+    replica.system({ kind: 'raiseLevel', level: 3 });
+    const waiting = nodes[0].nextJob(REGISTRATION, LONG_MS, NEVER);
+    replica.local(command);
+    submitted(1);
+    expect([await waiting, replica.job(1).state]).toEqual([null, 'queued']);
   });
 
   it('refuses reports about a job that the runner does not hold', async () => {
@@ -133,7 +146,7 @@ describe('a node with hosted runners', () => {
   it('queues the jobs of a runner that leaves', async () => {
     const { replica, nodes, submitted } = await setUp();
     submitted(1);
-    await nodes[0].nextJob(AT, 0, NEVER);
+    await nodes[0].nextJob(REGISTRATION, 0, NEVER);
     await nodes[1].leave(AT);
     await nodes[0].leave(AT);
     expect([replica.job(1).state, replica.state.runners.size]).toEqual(['queued', 0]);
@@ -170,7 +183,7 @@ describe('the leases of hosted runners', () => {
     leases.start();
     await pass(0);
     submitted(1);
-    await nodes[0].nextJob(AT, 0, NEVER);
+    await nodes[0].nextJob(REGISTRATION, 0, NEVER);
     await pass(0);
     const renew = (...jobs: number[]): void => {
       expect(leases.renew(H1, I1, jobs.map(jobId))).toBe('renewed');
