@@ -11,16 +11,18 @@ export interface CertificateOptions {
   /** It is not valid before this many days have passed. */
   readonly startsInDays?: number;
   readonly usage?: 'serverAuth' | 'clientAuth';
+  /** The common name of its subject. */
+  readonly name?: string;
+  /** Signs it. Absent: it signs itself. */
+  readonly issuer?: Pick<TlsConfig, 'certificateFile' | 'keyFile'>;
 }
 
 /**
- * Makes a certificate that signs itself, as `cert.pem` and `key.pem` in the folder. Files of before are replaced by new
+ * Makes a certificate as `cert.pem` and `key.pem` in the folder. Files of before are replaced by new
  * ones, as programs that renew certificates do.
  */
-export function makeCertificate(
-  folder: string,
-  { hosts = ['localhost', '127.0.0.1'], validity = 'valid', usage, startsInDays }: CertificateOptions = {},
-): TlsConfig {
+export function makeCertificate(folder: string, options: CertificateOptions = {}): TlsConfig {
+  const { hosts = ['localhost', '127.0.0.1'], validity = 'valid', usage, startsInDays, issuer } = options;
   const files = { certificateFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') };
   const [certificate, key, request] = ['cert.new', 'key.new', 'request.new'].map((name) => join(folder, name)) as [
     string,
@@ -29,13 +31,17 @@ export function makeCertificate(
   ];
   const names = hosts.map((host) => `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`).join(',');
   const curve = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-  openssl('req', ...curve, '-subj', '/CN=quorate.test', '-keyout', key, '-out', request);
+  openssl('req', ...curve, '-subj', `/CN=${options.name ?? 'quorate.test'}`, '-keyout', key, '-out', request);
   const extensions = join(folder, 'extensions.new');
   const extended = usage === undefined ? '' : `extendedKeyUsage=${usage}\n`;
   writeFileSync(extensions, `subjectAltName=${names}\nbasicConstraints=critical,CA:TRUE\n${extended}`);
   const days = validity === 'valid' ? '30' : '-1';
   const common = ['-in', request, '-extfile', extensions, '-days', days, '-out', certificate];
-  if (startsInDays === undefined) openssl('x509', '-req', '-signkey', key, ...common);
+  const signer =
+    issuer === undefined
+      ? ['-signkey', key]
+      : ['-CA', issuer.certificateFile, '-CAkey', issuer.keyFile, '-set_serial', '1'];
+  if (startsInDays === undefined) openssl('x509', '-req', ...signer, ...common);
   else openssl('ca', '-selfsign', '-keyfile', key, ...laterStart(folder, startsInDays), ...common);
   renameSync(certificate, files.certificateFile);
   renameSync(key, files.keyFile);

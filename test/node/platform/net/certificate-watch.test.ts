@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { CertificateWatch } from '../../../../node/platform/net/certificate-watch.ts';
 import { type CertificateOptions, makeCertificate } from '../../../support/certificate.ts';
@@ -38,6 +39,23 @@ it.each<[CertificateOptions, RegExp]>([
   const { certificate } = makeCertificate(folder, { usage: 'serverAuth' });
   await watch.review();
   expect(seen).toMatchObject({ used: certificate, problem: null });
+});
+
+it('keeps a valid certificate instead of one with an expired intermediate, but ignores an expired root', async () => {
+  const { watch, seen, first, folder } = await watching();
+  const issuer = makeCertificate(folder, { validity: 'expired', name: 'root' });
+  const root = { ...issuer, certificateFile: join(folder, 'root.pem'), keyFile: join(folder, 'root.key') };
+  await writeFile(root.certificateFile, root.certificate);
+  await writeFile(root.keyFile, root.key);
+  const intermediate = makeCertificate(folder, { validity: 'expired', name: 'intermediate', issuer: root });
+  const { certificate, certificateFile } = makeCertificate(folder);
+  await writeFile(certificateFile, certificate + intermediate.certificate);
+  await watch.review();
+  expect(seen.used).toBe(first.certificate);
+  expect(seen.problem).toMatch(/stays in use.* has an intermediate certificate that expired at /);
+  await writeFile(certificateFile, certificate + root.certificate);
+  await watch.review();
+  expect(seen).toMatchObject({ used: certificate + root.certificate, problem: null });
 });
 
 it('takes a certificate that is not valid yet only once it is', async () => {
