@@ -21,7 +21,7 @@ import { removeFolder } from '../worker/images/own-user-namespace.ts';
 import { LogRoom } from './storage/log-room.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
 import { Reactions } from './reactions.ts';
-import { SETTINGS_FILE } from './storage/node-files.ts';
+import { PREVIOUS_SETTINGS_FILE, type SecretName, SETTINGS_FILE } from './storage/node-files.ts';
 
 /** The dependencies that all parts of a running node share. */
 export interface Foundation {
@@ -91,6 +91,11 @@ async function beginWithSettings(parts: Pick<Foundation, 'config' | 'folder' | '
 }
 
 export async function storeSettings({ config, folder }: Pick<Foundation, 'config' | 'folder'>): Promise<void> {
-  const text = `${JSON.stringify(config.history.next, null, 2)}\n`;
-  if ((await folder.readSecret(SETTINGS_FILE)) !== text) await folder.writeSecret(SETTINGS_FILE, text);
+  const store = async (name: SecretName, settings: object): Promise<void> => {
+    const text = `${JSON.stringify(settings, null, 2)}\n`;
+    if ((await folder.readSecret(name)) !== text) await folder.writeSecret(name, text);
+  };
+  // In this order, so that a crash never leaves weaker settings without their warnings.
+  await store(PREVIOUS_SETTINGS_FILE, config.history.previous);
+  await store(SETTINGS_FILE, config.history.next);
 }

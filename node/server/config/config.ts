@@ -47,10 +47,12 @@ export interface NodeConfig {
 export interface SettingsHistory {
   /** `unknown`: an earlier version did not store them, or they cannot be read. */
   readonly last: 'none' | 'unknown' | 'used' | 'replaced';
-  /** A sentence for each protection that only the last start had. */
+  /** A sentence for each protection that was dropped when the settings were last replaced. */
   readonly dropped: readonly string[];
   /** What the data folder stores for the next start. It contains no tokens or keys. */
   readonly next: Readonly<Record<string, unknown>>;
+  /** The settings that `next` replaces, now or at an earlier start. Empty: there were none. */
+  readonly previous: Readonly<Record<string, unknown>>;
 }
 
 export const DEFAULT_COPIES = 2;

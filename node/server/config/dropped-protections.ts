@@ -2,6 +2,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { DEFAULT_COPIES } from './config.ts';
 import { FLAG_OF, type SettingName, type Settings } from './settings.ts';
+import type { Source } from './sources.ts';
 
 /** Returns what is weaker now than before; false if nothing is. */
 type Comparison = (before: Settings, now: Settings) => string | false;
@@ -35,14 +36,27 @@ const OF_JOBS = {
   },
 } satisfies Partial<Record<SettingName, Comparison>>;
 
-/** One sentence for each setting that protected something at the last start and no longer does. */
-export function droppedProtections(before: Settings, now: Settings): readonly string[] {
+/** One sentence for each setting that protected something before and no longer does, with its former value. */
+export function droppedProtections({ raw, settings: before }: Source, now: Settings): readonly string[] {
   const comparisons: Record<string, Comparison> = { ...OF_NODE, ...(now.runner !== false && OF_JOBS) };
   return Object.entries(comparisons).flatMap(([name, compare]) => {
     const weaker = compare(before, now);
     if (weaker === false) return [];
-    return `${weaker}: if that is not intended, restart with ${FLAG_OF[name as SettingName]} as at the last start`;
+    const names = [name as SettingName, KEY_OF[name as SettingName] ?? []].flat();
+    const flags = names.flatMap((one) => flagsOf(one, { raw, settings: before })).join(' ');
+    return `${weaker}: if that is not intended, start with your other settings and ${flags}`;
   });
+}
+
+const KEY_OF: Partial<Record<SettingName, SettingName>> = { httpTlsCert: 'httpTlsKey', grpcTlsCert: 'grpcTlsKey' };
+
+/** A setting as it is written on the command line. */
+function flagsOf(name: SettingName, { raw, settings }: Source): readonly string[] {
+  const flag = FLAG_OF[name];
+  if (settings[name] === undefined) return [];
+  if (typeof settings[name] === 'boolean') return [flag];
+  if (name === 'labels') return Object.entries(settings.labels ?? {}).map((label) => `${flag} ${label.join('=')}`);
+  return [`${flag} ${String(raw[name])}`];
 }
 
 function ifRemoved(name: SettingName, weaker: string): Comparison {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
-import { NODE_FILE, SETTINGS_FILE } from '../storage/node-files.ts';
+import { NODE_FILE, PREVIOUS_SETTINGS_FILE, SETTINGS_FILE } from '../storage/node-files.ts';
 import type { SettingsHistory } from './config.ts';
 import { droppedProtections } from './dropped-protections.ts';
 import type { RawSettings, SettingName, Settings } from './settings.ts';
@@ -16,6 +16,8 @@ const ADDRESSES: readonly SettingName[] = ['http', 'p2p', 'grpc'];
 /** The next start may have another working directory. */
 const PATHS: readonly SettingName[] = ['httpTlsCert', 'httpTlsKey', 'grpcTlsCert', 'grpcTlsKey'];
 
+const NO_SETTINGS: Source = { raw: {}, settings: {} };
+
 /**
  * Returns the settings of this start. A restart has those of the last start. Any other start has only the given ones,
  * because a setting could not be removed otherwise.
@@ -29,18 +31,33 @@ export async function withLastSettings(
 ): Promise<{ readonly settings: Settings; readonly history: SettingsHistory }> {
   const isRestart = file === 'none' && namesOf(given.raw).every((name) => OF_A_RESTART.includes(name));
   const path = join(dataDir, SETTINGS_FILE);
-  const result = ({ settings, raw }: Source, last: SettingsHistory['last'], dropped: readonly string[] = []) => ({
+  const result = ({ settings, raw }: Source, last: SettingsHistory['last'], previous = NO_SETTINGS) => ({
     settings,
-    history: { last, dropped, next: storedOf(raw) },
+    history: {
+      last,
+      dropped: droppedProtections(previous, settings),
+      next: storedOf(raw),
+      previous: storedOf(previous.raw),
+    },
   });
   if (!existsSync(path)) return result(given, isRestart && existsSync(join(dataDir, NODE_FILE)) ? 'unknown' : 'none');
   try {
     const last = await checkFile(path);
-    if (isRestart) return result(mergeSources(last, given), 'used');
-    return result(given, 'replaced', droppedProtections(last.settings, given.settings));
+    if (isRestart) return result(mergeSources(last, given), 'used', await readPrevious(dataDir));
+    return result(given, 'replaced', last);
   } catch (error) {
     if (isRestart || !(error instanceof Rejection)) throw error;
     return result(given, 'unknown');
+  }
+}
+
+/** They serve only for warnings, so a node starts without them. */
+async function readPrevious(dataDir: string): Promise<Source> {
+  try {
+    return await checkFile(join(dataDir, PREVIOUS_SETTINGS_FILE));
+  } catch (error) {
+    if (error instanceof Rejection) return NO_SETTINGS;
+    throw error;
   }
 }
 

@@ -8,6 +8,8 @@ import { storageError } from '../../platform/fs/storage-error.ts';
 export const NODE_FILE = 'node.json';
 /** The settings of the last start, in the format of a configuration file. */
 export const SETTINGS_FILE = 'settings.json';
+/** The settings that those replaced, in the same format. */
+export const PREVIOUS_SETTINGS_FILE = 'previous-settings.json';
 
 /**
  * Readable by their owner only. `cluster.key`: the pre-shared key of the cluster's network; `introduction.json`: the
@@ -23,7 +25,8 @@ export type SecretName =
   | 'removed.json'
   | 'wrong-state.json'
   | 'rejoin.json'
-  | typeof SETTINGS_FILE;
+  | typeof SETTINGS_FILE
+  | typeof PREVIOUS_SETTINGS_FILE;
 
 /** Rewritten at each start as `node.json` in the data folder. */
 export interface NodeFile {

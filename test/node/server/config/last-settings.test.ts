@@ -24,6 +24,7 @@ async function start(flags: RawSettings = {}, more: Partial<ConfigRequest> = {})
   const defaults = { mode: 'up', file: undefined, env: {}, defaultDataDir: data, defaultLogLevel: 'info' } as const;
   const config = await loadNodeConfig({ ...defaults, flags, ...more });
   await writeFile(join(data, 'settings.json'), JSON.stringify(config.history.next));
+  await writeFile(join(data, 'previous-settings.json'), JSON.stringify(config.history.previous));
   return config;
 }
 
@@ -53,6 +54,24 @@ it('uses only the given settings at any other start, so that settings can be rem
   expect((await start({}, { file })).runner?.cpu).toBeNull();
 });
 
+it('names the former values of dropped protections, until the next start with settings', async () => {
+  const { certificateFile, keyFile } = makeCertificate(temp.path);
+  const tls = { httpTlsCert: certificateFile, httpTlsKey: keyFile };
+  await start({ ...tls, isolation: ['sandbox', 'image'], exec: false, memory: '1GiB', labels: { a: '1', b: '2' } });
+  const { dropped } = (await start({ cpu: '1' })).history;
+  expect(dropped.map((detail) => detail.slice(detail.indexOf(' --') + 1))).toEqual([
+    `--http-tls-cert ${certificateFile} --http-tls-key ${keyFile}`,
+    '--isolation sandbox,image',
+    '--no-exec',
+    '--memory 1GiB',
+    '--label a=1 --label b=2',
+  ]);
+  expect((await start({ data })).history.dropped).toEqual(dropped);
+  expect((await start({ data })).history.dropped).toEqual(dropped);
+  expect((await start({ cpu: '1' })).history.dropped).toEqual([]);
+  expect((await start({ data })).history.dropped).toEqual([]);
+});
+
 it('refuses a restart whose settings no longer work or cannot be read, and names their file', async () => {
   await writeFile(join(data, 'settings.json'), '{"httpTlsCert":"/gone.pem","httpTlsKey":"/gone.key"}');
   await expect(start()).rejects.toThrow(/gone\.pem.*settings\.json/);
@@ -80,5 +99,7 @@ it.each<[Settings, Settings, string[]]>([
   [{ runner: false, blobSpace: 1, blobCopies: 3 }, {}, ['--no-runner', '--blob-space', '--blob-copies']],
   [{ allowHosts: ['a'], blobCopies: 1 }, {}, []],
 ])('after %j, a start with %j drops %j', (before, now, flags) => {
-  expect(droppedProtections(before, now).map((detail) => /--[\w-]+/.exec(detail)?.[0])).toEqual(flags);
+  expect(
+    droppedProtections({ raw: before, settings: before }, now).map((detail) => /--[\w-]+/.exec(detail)?.[0]),
+  ).toEqual(flags);
 });

@@ -87,7 +87,7 @@ describe('the configuration of a node', () => {
       firstTokens: 'values',
       logLevel: 'info',
       timing: DEFAULT_TIMING,
-      history: { last: 'none', dropped: [], next: {} },
+      history: { last: 'none', dropped: [], next: {}, previous: {} },
     });
   });
 
