@@ -33,7 +33,14 @@ export const audit: Action<typeof AUDIT> = {
         (entry) => ({ value: entry, text: () => lineOf(entry) }),
       );
     }
-    const times = { since: timeOf('--since', since), until: timeOf('--until', until) };
+    const now = Date.now();
+    const times = { since: timeOf('--since', since, now), until: timeOf('--until', until, now) };
+    if (times.since !== undefined && times.until !== undefined && times.since >= times.until) {
+      throw new UsageError(
+        '--since must be earlier than --until',
+        'durations count back from now: --since 2h --until 1h',
+      );
+    }
     const found: AuditEntryView[] = [];
     // Pages may have fewer entries than requested, or none, if few match.
     for await (const { items } of pages(client, { ...filter, ...times, limit: Math.min(limit + 1, LIMITS.listMax) })) {
@@ -102,9 +109,9 @@ function objectOf({
 }
 
 /** A time, or a duration before now. @throws UsageError */
-function timeOf(flag: string, text: string | undefined): string | undefined {
+function timeOf(flag: string, text: string | undefined, now: number): string | undefined {
   if (text === undefined) return undefined;
-  const at = /^\d{4}-/.test(text) ? Date.parse(text) : Date.now() - durationOf(flag, text);
+  const at = /^\d{4}-/.test(text) ? Date.parse(text) : now - durationOf(flag, text);
   if (!Number.isFinite(at)) throw new UsageError(`${flag} must be a time such as 2030-01-31T08:00:00Z, or a duration`);
   return new Date(at).toISOString();
 }

@@ -11,7 +11,10 @@ export const PROJECT = defineCommand({
       description: 'list the projects that have settings or jobs',
       flags: { '--limit <N>': { help: 'maximum number of projects to list', parse: atLeastOne, default: 100 } },
     },
-    show: { description: 'show the limits and usage of a project', operands },
+    show: {
+      description: 'show the limits and usage of a project',
+      operands: { '[NAME]': 'name of the project (default: that of your token)' },
+    },
     set: {
       description: 'change the weight or limits of a project, including its subprojects; other settings are kept',
       operands,

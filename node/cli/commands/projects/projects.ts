@@ -1,5 +1,7 @@
 import type { ProjectView } from '../../../../src/api/views/views.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { ProjectRequest } from '../../../../src/client/resources/projects-client.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
@@ -12,15 +14,16 @@ import type { Result } from '../../terminal/result.ts';
 import { fields } from '../../terminal/table.ts';
 import type { PROJECT } from './project-commands.ts';
 
-const HEADING = ['PROJECT', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'LIMITS'];
+const HEADING = ['PROJECT', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STORED', 'LIMITS'];
 
 export const project: Action<typeof PROJECT> = {
   async list(context, _, { limit, ...options }) {
     const page = await connect(context, options).projects.list({ limit });
-    return pageResult(page, { heading: HEADING, rowOf, optional: ['WEIGHT'] });
+    return pageResult(page, { heading: HEADING, rowOf, optional: ['WEIGHT', 'STORED'] });
   },
   async show(context, { name }, options) {
-    return projectResult(await connect(context, options).projects.get(name));
+    const client = connect(context, options);
+    return projectResult(await client.projects.get(name ?? (await defaultProjectOf(client))));
   },
   async set(context, { name }, options) {
     const request = requestOf(options);
@@ -30,6 +33,11 @@ export const project: Action<typeof PROJECT> = {
     return projectResult(await connect(context, options).projects.delete(name));
   },
 };
+
+async function defaultProjectOf(client: QuorateClient): Promise<string> {
+  const { defaultProject } = await client.call('GET /v1/tokens/can-i', { query: { scope: 'jobs:read' } });
+  return defaultProject ?? DEFAULT_NAME;
+}
 
 function requestOf(options: OptionsOf<typeof PROJECT.subcommands.set>): ProjectRequest {
   const { weight, maxQueued, maxRunning, maxCpu, maxMemory, maxStorage, maxLogs, maxRequests } = options;
@@ -63,8 +71,16 @@ function describeProject(view: ProjectView): string {
 }
 
 function rowOf(view: ProjectView): readonly string[] {
-  const { name, weight, queued, running, share } = view;
-  return [name, String(weight), String(queued), String(running), formatShare(share), formatProjectLimits(view)];
+  const { name, weight, queued, running, share, stored } = view;
+  return [
+    name,
+    String(weight),
+    String(queued),
+    String(running),
+    formatShare(share),
+    formatSize(stored.files),
+    formatProjectLimits(view),
+  ];
 }
 
 function formatProjectLimits({ limits }: ProjectView): string {

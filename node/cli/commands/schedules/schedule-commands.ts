@@ -1,7 +1,7 @@
 import type { Overlap } from '../../../../src/schedules/schedule.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { defineFlags } from '../../flags/define-flags.ts';
-import { atLeastOne, UNNAMED_SPEC_FLAGS } from '../../flags/options.ts';
+import { atLeastOne, FILE_FLAGS, UNNAMED_SPEC_FLAGS } from '../../flags/options.ts';
 
 const OVERLAP_POLICIES: readonly Overlap[] = ['skip', 'bufferOne', 'cancelOther', 'allowAll'];
 
@@ -30,6 +30,7 @@ export const SCHEDULE = defineCommand({
         ...TIME_FLAGS,
         '--job-name <NAME>': 'display name of the jobs',
         ...UNNAMED_SPEC_FLAGS,
+        ...FILE_FLAGS,
         '--file <FILE>': 'job spec in JSON, which flags override; read from standard input if FILE is -',
         '--paused': 'do not fire until `quorate schedule resume`',
       },

@@ -5,6 +5,7 @@ import { formatCommand, formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
+import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { readSpec } from '../../flags/read-spec.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
@@ -24,7 +25,10 @@ export const schedule: Action<typeof SCHEDULE> = {
     if (file === '-' && options.stdin === '-')
       throw new UsageError('--file and --stdin cannot both read standard input');
     const client = connect(context, options);
-    const flags = await specFromFlags(context, client, command, { ...options, ...omitUndefined({ name: jobName }) });
+    const flags = withFiles(
+      await specFromFlags(context, client, command, { ...options, ...omitUndefined({ name: jobName }) }),
+      await filesFromFlags(context, client, options),
+    );
     const spec = { ...(file === undefined ? { command: [] } : await readSpec(context, file)), ...flags } as JobSpec;
     const request = { name, cron, ...omitUndefined({ timeZone, overlap, catchUp }), spec, ...(paused && { paused }) };
     return scheduleResult(await client.schedules.create(request));

@@ -55,3 +55,12 @@ it('quorate audit verify names the first entry that was altered', async () => {
   const altered = await cli.quorate(['audit', 'verify']);
   expect(altered).toMatchObject({ code: 1, stdout: expect.stringContaining('entry 2 is altered') });
 });
+
+it.each([
+  ['1h', '2h', 2],
+  ['1h', '1h', 2],
+  ['2h', '1h', 0],
+])('quorate audit --since %s --until %s exits with %i', async (since, until, code) => {
+  serve(chainOf(1));
+  expect((await cli.quorate(['audit', '--since', since, '--until', until])).code).toBe(code);
+});

@@ -21,7 +21,7 @@ describe('quorate project', () => {
     cli.api.handler = (_request, response) => answerJson(response, { items: [PROJECT], nextCursor: null });
     const { stdout } = await cli.quorate(['project', 'list']);
     expect(stdout).toMatch(
-      /team-a +2 +5 +50 +25\.0% +50 jobs, 64 CPUs at once; 10000 queued; 1TiB of files; 20 requests\/s/,
+      /team-a +2 +5 +50 +25\.0% +1GiB +50 jobs, 64 CPUs at once; 10000 queued; 1TiB of files; 20 requests\/s/,
     );
   });
 
@@ -48,6 +48,16 @@ describe('quorate project', () => {
       path: '/v1/projects/team-a',
       body: body === undefined ? '' : JSON.stringify(body),
     });
+  });
+
+  it.each([
+    [{ defaultProject: 'team-a' }, 'team-a'],
+    [{}, 'default'],
+  ])('shows the project of the token without a name: %j', async (own, name) => {
+    cli.api.handler = ({ path }, response) =>
+      answerJson(response, path === '/v1/tokens/can-i' ? { allowed: true, ...own } : PROJECT);
+    expect((await cli.quorate(['project', 'show'])).code).toBe(0);
+    expect(cli.api.requests.at(-1)?.path).toBe(`/v1/projects/${name}`);
   });
 
   it('rejects set without a setting', async () => {

@@ -69,6 +69,12 @@ describe('quorate schedule', () => {
     expect(cli.api.requests[0]?.query.get('limit')).toBe('2');
   });
 
+  it('creates one with the options for files', async () => {
+    answer(scheduleView());
+    await cli.quorate(['schedule', 'create', 'x', '--cron', '@daily', '--output', 'out/*', '--', 'true']);
+    expect(JSON.parse(cli.api.requests[0]?.body ?? '')).toMatchObject({ spec: { outputs: ['out/*'] } });
+  });
+
   it('shows one with its times, its firings and its last error', async () => {
     answer(scheduleView({ buffered: { due: null, job: JOB_ID } }));
     const { stdout } = await cli.quorate(['schedule', 'show', 'nightly']);
