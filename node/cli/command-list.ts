@@ -9,6 +9,7 @@ import { IDENTITY_PROVIDER, IDENTITY_TOKEN, LOGIN, LOGOUT } from './commands/ide
 import {
   BATCH,
   CANCEL,
+  DELETE,
   EVENTS,
   EXEC,
   EXPLAIN,
@@ -59,6 +60,7 @@ export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
     withAction(GET, () => import('./commands/jobs/get.ts')),
     withAction(CANCEL, () => import('./commands/jobs/cancel.ts')),
     withAction(RETRY, () => import('./commands/jobs/retry.ts')),
+    withAction(DELETE, async () => ({ delete: (await import('./commands/jobs/delete.ts')).deleteJob })),
     withAction(GROUP, () => import('./commands/groups/group.ts')),
     withAction(QUEUES, () => import('./commands/queues/queues.ts')),
     withAction(PROJECT, () => import('./commands/projects/projects.ts')),

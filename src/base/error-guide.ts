@@ -58,7 +58,8 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   storageFull: {
     meaning: 'The project has reached its limit for files or logs, or its share of the blob space.',
-    remedy: 'cancel waiting jobs, remove caches or images, or ask for a higher limit: quorate project show',
+    remedy:
+      'free outputs and logs with `quorate delete ID`, cancel waiting jobs, remove caches or images, or ask for a higher limit: quorate project show',
   },
   tooManyRequests: {
     meaning: 'The node or the cluster has reached the limit that the message names.',

@@ -1,3 +1,4 @@
+import type { Rights } from '../access/grants.ts';
 import type { Timestamp, Moment } from '../base/time.ts';
 import type { GroupId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
@@ -26,6 +27,8 @@ export interface GroupCancellation {
 interface GroupBase extends GroupSpec {
   readonly id: GroupId;
   readonly createdBy: string;
+  /** Those of its creator, if they limit its jobs. Absent below level 3. */
+  readonly rights?: Rights;
   readonly createdAt: Timestamp;
   readonly counts: GroupCounts;
   /** The request that cancelled all its jobs; null: there was none. */

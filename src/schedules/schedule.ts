@@ -1,5 +1,6 @@
 import type { Timestamp, Moment } from '../base/time.ts';
 import type { Principal } from '../access/auth.ts';
+import type { JobLimits } from '../access/grants.ts';
 import type { RejectionCode } from '../base/errors.ts';
 import type { JobId } from '../base/ids.ts';
 import { DEFAULT_NAME } from '../jobs/plan.ts';
@@ -73,8 +74,10 @@ export interface Schedule extends ScheduleSettings {
   readonly timing: Timing;
   /** Changes each time a client changes the schedule, and also when it is deleted and created again. */
   readonly revision: number;
-  /** The principal that changed it last. Its jobs are submitted in the name of this principal. */
+  /** The principal that set its spec or took it over. Its jobs are submitted in the name of this principal. */
   readonly owner: Principal;
+  /** Those of the token that set its spec. They apply whoever owns or triggers it. Absent: none, or below level 3. */
+  readonly limits?: JobLimits;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
   readonly counts: FiringCounts;

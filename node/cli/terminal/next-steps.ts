@@ -44,6 +44,7 @@ const JOB_COMMANDS: readonly string[] = [
   'get',
   'cancel',
   'retry',
+  'delete',
   'exec',
   'shell',
   'run',

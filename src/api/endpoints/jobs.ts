@@ -138,6 +138,16 @@ export const retryJob = endpoint({
   responses: job,
 });
 
+export const deleteJob = endpoint({
+  method: 'DELETE',
+  path: '/v1/jobs/:id',
+  scope: 'jobs:write',
+  own: 'job',
+  summary: 'Delete a final job with its outputs and logs',
+  params: jobParams,
+  responses: { 204: { description: 'The job was deleted.' } },
+});
+
 export const submitBatch = endpoint({
   method: 'POST',
   path: '/v1/jobs/batch',

@@ -130,6 +130,11 @@ export class JobsClient {
     return this.#calls.call('POST /v1/jobs/:id/retry', { params: { id }, signal });
   }
 
+  /** Deletes a final job, so that its outputs and logs no longer count for its project. */
+  async delete(id: string, { signal }: CallOptions = {}): Promise<void> {
+    await this.#calls.call('DELETE /v1/jobs/:id', { params: { id }, signal });
+  }
+
   /** Explains why a job is in its current state. */
   explain(id: string, { signal }: CallOptions = {}): Promise<ExplanationView> {
     return this.#calls.call('GET /v1/jobs/:id/explain', { params: { id }, signal });

@@ -4,6 +4,8 @@ import {
   isAmong,
   type JobLimits,
   limitsOf,
+  type Rights,
+  ROLES,
   SEPARATED,
   submissionGrants,
 } from '../../access/grants.ts';
@@ -45,6 +47,55 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   if (hidden !== null) return hidden;
   const limits = others.reduce((widest, next) => (areWithin(next, widest) ? next : widest), first);
   return { spec: complete(spec, limits), limits };
+}
+
+/** The level from which on a job keeps the limits of the token that wrote it, whoever submits it again. */
+export const KEEPS_LIMITS = 3;
+
+/**
+ * As `limitJob`, for a spec that another token may have written: the narrower limits apply. A stronger caller would
+ * otherwise lend its rights to a command that it has not chosen.
+ * @param written the limits of that token; undefined: it had none
+ */
+export function limitStoredJob(caller: Caller, spec: JobSpec, written: JobLimits | undefined): LimitedJob | Refusal {
+  const limited = limitJob(caller, spec);
+  if ('code' in limited || written === undefined) return limited;
+  const limits = limited.limits === undefined ? written : narrowerOf(written, limited.limits);
+  if (limits !== null) return { spec: complete(spec, limits), limits };
+  const remedy = 'submit the job yourself, or replace that of a schedule with: quorate schedule set NAME --file FILE';
+  return refuse('forbidden', `the job was written with a token whose limits conflict with yours: ${remedy}`);
+}
+
+/** The rights of a caller whose jobs in a project are limited; undefined if they are not. */
+export function limitedRightsOf(caller: Caller, project: string): Rights | undefined {
+  if (caller.kind === 'job') {
+    const { limits } = caller.job;
+    return limits && { scopes: [], grants: [{ projects: [project], scopes: ROLES.submitter, ...limits }] };
+  }
+  if (caller.kind !== 'token' || submissionGrants(caller, project) === null) return undefined;
+  return { scopes: caller.scopes, grants: caller.grants ?? [] };
+}
+
+/**
+ * As `limitStoredJob`, for a spec that the cluster has not seen yet, such as the next job of a stored pipeline.
+ * @param author the rights with which it was written; undefined: they were not limited
+ */
+export function limitJobOf(author: Rights | undefined, caller: Caller, spec: JobSpec): LimitedJob | Refusal {
+  if (author === undefined) return limitJob(caller, spec);
+  const written = limitJob({ kind: 'token', id: caller.id, token: null, until: null, ...author }, spec);
+  return 'code' in written ? written : limitStoredJob(caller, spec, written.limits);
+}
+
+/** Null: each allows something that the other does not. */
+function narrowerOf(
+  { priority: first, ...one }: JobLimits,
+  { priority: second, ...other }: JobLimits,
+): JobLimits | null {
+  const limits = areWithin(other, one) ? one : areWithin(one, other) ? other : null;
+  const priority = Math.min(first ?? Infinity, second ?? Infinity);
+  // Without a highest priority, those above the default count only within the project.
+  const isConfined = (first === undefined || second === undefined) && priority > DEFAULT_PRIORITY;
+  return limits === null || isConfined ? limits : { ...limits, priority };
 }
 
 /** A child could otherwise do what its parent may not. */

@@ -2,6 +2,8 @@ import type { GroupId } from '../../base/ids.ts';
 import { createGroup as newGroup, type GroupSpec } from '../../jobs/group.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
+import { KEEPS_LIMITS, limitedRightsOf } from '../admission/limited-jobs.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ChecksOf, isName, isNewGroupId, oneOf, optional, orNull, positiveUpTo, shape } from '../checks/checks.ts';
@@ -61,6 +63,8 @@ function create(changes: ChangeSet, command: CreateGroupCommand, by: Caller): Co
     noteRequest(changes, idempotency, by, { group: id }, spec.project);
   if (refusal !== null) return refusal;
   const { name, project, labels, maxRunning, onFailure } = spec;
-  changes.putGroup(newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now));
+  const group = newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now);
+  const rights = levelOf(changes.state) < KEEPS_LIMITS ? undefined : limitedRightsOf(by, project);
+  changes.putGroup({ ...group, ...(rights && { rights }) });
   return { ok: true, group: id };
 }

@@ -8,7 +8,7 @@ import { createSchedule as newSchedule, type ScheduleSettings } from '../../sche
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isId, shape } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { ownerOf, scheduleSettings, refuseMalformedProject } from '../jobs/schedules.ts';
+import { ownerOf, scheduleSettings, refuseMalformedProject, withLimits } from '../jobs/schedules.ts';
 import { nameAtLevel } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -45,7 +45,8 @@ export const createSchedule: CommandDefinition<CreateScheduleCommand> = {
     const refusal =
       refuseLogin(state, caller) ?? refuseOverShare(state, 'schedules', [projectOfSpec(settings.spec), 1]);
     if (refusal !== null) return refusal;
-    changes.putSchedule(newSchedule(name, settingsOf(settings), ownerOf(caller), now));
+    const schedule = newSchedule(name, settingsOf(settings), ownerOf(caller), now);
+    changes.putSchedule(withLimits(state, schedule, limited.limits));
     return DONE;
   },
 };

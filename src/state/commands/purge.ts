@@ -1,9 +1,10 @@
 import type { JobId } from '../../base/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { storedBy, type StoredBytes } from '../../projects/stored-bytes.ts';
-import { refuse } from '../../base/refusal.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
 import { type ChecksOf, isCount, isName, isNewJobId, listOf, optional, shape } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader: removes final jobs that were kept long enough, or of which there are too many. */
@@ -34,7 +35,7 @@ export function purgedJob({ id, index }: Pick<Job, 'id' | 'index'>, record: Job 
   return { job: id, index, project: record.plan.project, ...(files + logs > 0 && { stored: { files, logs } }) };
 }
 
-const isPurgedJob = shape({
+export const isPurgedJob = shape({
   job: isNewJobId,
   index: isCount,
   project: optional(isName),
@@ -52,7 +53,8 @@ export const purge: CommandDefinition<PurgeCommand> = {
     const { jobs: live, revived, cluster } = changes.state;
     const counted = jobs.some(({ stored }) => stored !== undefined);
     // Another leader may have purged some of them already, and what they had stored would be subtracted twice.
-    if (counted && (cluster?.purgedAt ?? 0) > readAt) return refuse('conflict', 'other jobs were purged meanwhile');
+    const outdated = counted ? refuseIfPurgedSince(changes.state, readAt) : null;
+    if (outdated !== null) return outdated;
     // Replicas of level 1 report a job as often as it is named.
     const purged = counted ? new Map(jobs.map((one) => [one.job, one])).values() : jobs;
     for (const { job, index, project, stored } of purged) {
@@ -64,3 +66,8 @@ export const purge: CommandDefinition<PurgeCommand> = {
     return DONE;
   },
 };
+
+/** Refuses a command with a final job that was read at this index, if that job may have been purged since. */
+export function refuseIfPurgedSince({ cluster }: ClusterState, readAt: number): Refusal | null {
+  return (cluster?.purgedAt ?? 0) > readAt ? refuse('conflict', 'other jobs were purged meanwhile') : null;
+}

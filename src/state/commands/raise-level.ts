@@ -1,5 +1,7 @@
 import { unfinishedOf } from '../../jobs/group.ts';
 import { refuse } from '../../base/refusal.ts';
+import { KEEPS_LIMITS } from '../admission/limited-jobs.ts';
+import { noteLimitsOfSchedules } from '../jobs/schedules.ts';
 import { isPositive } from '../checks/checks.ts';
 import { expectKnownLevel, levelOf, levelOfVersion } from '../tables/cluster-level.ts';
 import { memoryAfterRaise } from '../placement/memory-rule.ts';
@@ -22,7 +24,8 @@ export const raiseLevel: CommandDefinition<RaiseLevelCommand> = {
     const { state } = changes;
     if (state.cluster === null) return refuse('wrongState', 'there is no cluster yet');
     expectKnownLevel(level);
-    if (level <= levelOf(state)) return DONE;
+    const before = levelOf(state);
+    if (level <= before) return DONE;
     // An older node may have joined after the leader asked all members.
     const old = [...state.nodes.values()].filter(({ version }) => levelOfVersion(version) < level);
     if (old.length > 0)
@@ -34,6 +37,7 @@ export const raiseLevel: CommandDefinition<RaiseLevelCommand> = {
       (group) => group.state === 'open' && group.idleSince === undefined && unfinishedOf(group) === 0,
     );
     for (const group of idle.toSorted((a, b) => (a.id < b.id ? -1 : 1))) changes.putGroup(group);
+    if (before < KEEPS_LIMITS && level >= KEEPS_LIMITS) noteLimitsOfSchedules(changes);
     return DONE;
   },
 };

@@ -1,4 +1,4 @@
-import { limitJob, withoutPools } from '../admission/limited-jobs.ts';
+import { KEEPS_LIMITS, limitStoredJob, withoutPools } from '../admission/limited-jobs.ts';
 import type { Caller } from '../access/permissions.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobId } from '../../base/ids.ts';
@@ -37,6 +37,8 @@ import { refuseMoreJobs } from '../admission/storage-limits.ts';
 import { planOrRefuse } from '../admission/plan-or-refuse.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
+import { DELETES_JOBS } from './delete-job.ts';
+import { refuseIfPurgedSince } from './purge.ts';
 import { PROJECT_OF_SUBMITTER } from './submit.ts';
 
 /** Gives a final job another attempt. */
@@ -47,6 +49,8 @@ export interface RetryCommand {
   readonly record: FinalJob;
   /** How those jobs ended that it depends on and that are final, read in the same way. Expected from level 2 on. */
   readonly outcomes?: readonly DependencyOutcome[];
+  /** The record was read when at least this entry was applied. Expected from level 3 on. */
+  readonly readAt?: number;
 }
 
 export interface DependencyOutcome {
@@ -78,14 +82,16 @@ const isFinalJob = shape({
 
 export const retry: CommandDefinition<RetryCommand> = {
   kind: 'retry',
-  levelOfFields: ({ outcomes, record }) =>
+  levelOfFields: ({ outcomes, record, readAt }) =>
     Math.max(
+      readAt === undefined ? 1 : DELETES_JOBS,
       outcomes === undefined ? 1 : RETRY_WITH_DEPENDENCIES,
       record.fromOtherProject === undefined ? 1 : PROJECT_OF_SUBMITTER,
     ),
   isValid: fieldsOf<RetryCommand>({
     job: isId,
     record: isFinalJob,
+    readAt: optional(isCount),
     outcomes: optional(listOf(LIMITS.dependencies, shape({ job: isNewJobId, state: orNull(oneOf(...FINAL_STATES)) }))),
   }),
   scope: 'jobs:write',
@@ -93,7 +99,9 @@ export const retry: CommandDefinition<RetryCommand> = {
   projectsOf: (_, { record }) => [record.spec.project ?? DEFAULT_NAME],
   permitJob: (_, caller, { record }) => (record.spec.parent === caller.job.id ? null : NOT_OWN),
   audit: ({ job }) => ({ action: 'retryJob', kind: 'job', objects: [job] }),
-  apply: revive,
+  // A job that was deleted meanwhile would return with outputs that its project is no longer charged for.
+  apply: (changes, command, caller) =>
+    refuseIfPurgedSince(changes.state, command.readAt ?? Infinity) ?? revive(changes, command, caller),
 };
 
 function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCommand, caller: Caller): CommandResult {
@@ -111,7 +119,8 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
   if (record.index < lastFinal) return refuse('wrongState', 'the job has been retried since it was read');
   const tooMany = refuseMoreJobs(state, record.spec);
   if (tooMany !== null) return tooMany;
-  const limited = limitJob(caller, withoutPools(record));
+  const written = levelOf(state) < KEEPS_LIMITS ? undefined : record.limits;
+  const limited = limitStoredJob(caller, withoutPools(record), written);
   if ('code' in limited) return limited;
   // A caller without limits leaves those of the job unchanged.
   const spec = isolateForQueue(state, limited.limits === undefined ? record.spec : limited.spec);

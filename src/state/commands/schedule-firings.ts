@@ -7,7 +7,7 @@ import { storedText } from '../jobs/stored-text.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { submit, submitAs } from './submit.ts';
-import { limitJob } from '../admission/limited-jobs.ts';
+import { limitStoredJob } from '../admission/limited-jobs.ts';
 import { type Caller, identify, permit } from '../access/permissions.ts';
 
 /**
@@ -79,14 +79,14 @@ function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: Buf
 
 function submitFor(
   changes: ChangeSet,
-  { name, spec }: Schedule,
+  { name, spec, limits }: Schedule,
   caller: Caller,
   { due, job }: { readonly due: number | null; readonly job: JobId },
 ): CommandResult {
   const command = { kind: 'submit', id: job, spec, placement: null, idempotency: null } as const;
   const forbidden = permit(changes.state, caller, submit, command, 'founded');
   if (forbidden !== null) return forbidden;
-  const limited = limitJob(caller, spec);
+  const limited = limitStoredJob(caller, spec, limits);
   if ('code' in limited) return limited;
   if (changes.state.jobs.has(job)) return refuse('conflict', 'the id is already in use');
   const { spec: own, ...origin } = limited;

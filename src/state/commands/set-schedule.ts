@@ -1,6 +1,7 @@
 import { refuse } from '../../base/refusal.ts';
 import type { ScopedName } from '../../projects/scoped-name.ts';
-import { limitJob } from '../admission/limited-jobs.ts';
+import { KEEPS_LIMITS, limitStoredJob } from '../admission/limited-jobs.ts';
+import { identify } from '../access/permissions.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
@@ -8,8 +9,16 @@ import { changeSchedule, nameOfSchedule, type Schedule, type ScheduleSettings } 
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { partialShape } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
-import { findSchedule, ownerOf, scheduleSettings, scheduleName, refuseMalformedProject } from '../jobs/schedules.ts';
+import {
+  findSchedule,
+  ownerOf,
+  scheduleSettings,
+  scheduleName,
+  refuseMalformedProject,
+  withLimits,
+} from '../jobs/schedules.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import { levelOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -34,7 +43,9 @@ export const setSchedule: CommandDefinition<SetScheduleCommand> = {
   apply(changes, { change, ...name }, caller) {
     const schedule = findSchedule(changes.state, name);
     if ('code' in schedule) return schedule;
-    const limited = limitJob(caller, change.spec ?? schedule.spec);
+    const isTakeover = takesOver(changes, schedule, change);
+    const kept = change.spec === undefined ? schedule.limits : undefined;
+    const limited = limitStoredJob(caller, change.spec ?? schedule.spec, isTakeover ? kept : undefined);
     if ('code' in limited) return limited;
     const refusal = refuseLogin(changes.state, caller);
     // Everyone may pause a schedule or change its times. It continues as that of its owner.
@@ -42,10 +53,18 @@ export const setSchedule: CommandDefinition<SetScheduleCommand> = {
     const [from, to] = [projectOfSpec(schedule.spec), projectOfSpec(change.spec ?? schedule.spec)];
     const full = refuseOverShare(changes.state, 'schedules', [from, -1], [to, 1]);
     if (full !== null) return full;
-    const owner = refusal === null ? ownerOf(caller) : schedule.owner;
-    return replace(changes, schedule, changeSchedule(schedule, change, owner, changes.now));
+    const owner = isTakeover && refusal === null ? ownerOf(caller) : schedule.owner;
+    const changed = changeSchedule(schedule, change, owner, changes.now);
+    const limits = change.spec === undefined ? kept : limited.limits;
+    return replace(changes, schedule, withLimits(changes.state, changed, limits));
   },
 };
+
+/** An owner whose token is valid stays, unless the caller replaces the job or asks for a takeover by changing nothing. */
+function takesOver({ state, now }: ChangeSet, { owner }: Schedule, change: Partial<ScheduleSettings>): boolean {
+  if (levelOf(state) < KEEPS_LIMITS || change.spec !== undefined || Object.keys(change).length === 0) return true;
+  return 'code' in identify(state, owner, now.at);
+}
 
 /** A spec with another project moves the schedule there. */
 function replace(changes: ChangeSet, before: Schedule, after: Schedule): CommandResult {

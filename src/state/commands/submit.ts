@@ -1,3 +1,4 @@
+import type { Rights } from '../../access/grants.ts';
 import type { Moment } from '../../base/time.ts';
 import type { JobId } from '../../base/ids.ts';
 import { FINAL_STATES, type FinalState, type Job, type LiveJob, type Placement } from '../../jobs/job.ts';
@@ -34,7 +35,7 @@ import { checkSecrets, secretsOf } from '../tables/secrets.ts';
 import { joinShared, repeatedShare } from '../jobs/shared-jobs.ts';
 import { refuseMoreJobs } from '../admission/storage-limits.ts';
 import { planOrRefuse } from '../admission/plan-or-refuse.ts';
-import { limitJob } from '../admission/limited-jobs.ts';
+import { limitJobOf } from '../admission/limited-jobs.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { findTies, type KnownOutcome } from '../admission/ties.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -81,7 +82,9 @@ export const submit: CommandDefinition<SubmitCommand> = {
   permitJob: permitChild,
   audit: ({ id }) => ({ action: 'submitJob', kind: 'job', objects: [id], effect: 'createOnly' }),
   apply(changes, command, caller) {
-    const limited = permitGroupKey(changes.state, command, caller) ?? limitJob(caller, command.spec);
+    const limited =
+      permitGroupKey(changes.state, command, caller) ??
+      limitJobOf(authorOf(changes.state, command), caller, command.spec);
     if ('code' in limited) return limited;
     const { spec: wanted, ...origin } = limited;
     if (caller.kind !== 'job') return submitAs(changes, { ...command, spec: wanted }, caller, origin);
@@ -97,6 +100,11 @@ export const submit: CommandDefinition<SubmitCommand> = {
     return repeatedRequest(state, idempotency, keyOwnerOf(command, by), { job: id });
   },
 };
+
+/** A job under a key of its group continues the work of the group's creator, as the jobs of a pipeline do. */
+function authorOf({ groups }: ClusterState, { keyScope, spec: { group } }: SubmitCommand): Rights | undefined {
+  return keyScope === undefined || group === undefined ? undefined : groups.get(group)?.rights;
+}
 
 export function submitAs(
   changes: ChangeSet,

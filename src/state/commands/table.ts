@@ -29,6 +29,7 @@ export { fireSchedule } from './fire-schedule.ts';
 export { setSecret } from './set-secret.ts';
 export { deleteSecret } from './delete-secret.ts';
 export { changeNames } from './change-names.ts';
+export { deleteJob } from './delete-job.ts';
 export { deleteManifest } from './delete-manifest.ts';
 export { useName } from './use-name.ts';
 export { setQueue } from './set-queue.ts';

@@ -1,12 +1,15 @@
 import type { Principal } from '../../access/auth.ts';
+import type { JobLimits } from '../../access/grants.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { keyOfScoped, type ScopedName } from '../../projects/scoped-name.ts';
 import { nameOfSchedule, OVERLAPS, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
+import { KEEPS_LIMITS, limitJob } from '../admission/limited-jobs.ts';
 import { type ChecksOf, isId, isName, oneOf, optional, positiveUpTo, textOf } from '../checks/checks.ts';
 import { isSpec } from '../checks/field-checks.ts';
-import type { Caller } from '../access/permissions.ts';
+import { type Caller, identify } from '../access/permissions.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { nameAtLevel, NAMES_PER_PROJECT } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -55,8 +58,30 @@ export function findUnchanged(
   return refuse('wrongState', 'the schedule was changed meanwhile');
 }
 
-/** The caller that creates or changes a schedule owns it, and its jobs are submitted as that principal. */
+/** The caller that creates a schedule or takes it over owns it, and its jobs are submitted as that principal. */
 export function ownerOf(caller: Caller): Principal {
   const token = 'token' in caller ? caller.token : null;
   return { id: caller.id, token, kind: caller.kind };
+}
+
+/** The schedule with the limits of the token that has set its spec. */
+export function withLimits(state: ClusterState, schedule: Schedule, limits: JobLimits | undefined): Schedule {
+  const { limits: _, ...rest } = schedule;
+  return limits === undefined || levelOf(state) < KEEPS_LIMITS ? rest : { ...rest, limits };
+}
+
+/**
+ * Gives the schedules of lower levels the limits of their owners, also of expired ones. Those of a revoked token are
+ * unknown, so its schedules get the limits that every limited token has by default.
+ */
+export function noteLimitsOfSchedules(changes: ChangeSet): void {
+  const { state } = changes;
+  // The order of the table may differ between replicas, and that of the events must not.
+  const keyOf = (schedule: Schedule): string => keyOfScoped(nameOfSchedule(schedule));
+  for (const schedule of [...state.schedules.values()].toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))) {
+    const owner = identify(state, schedule.owner, 0);
+    const limited = 'code' in owner ? owner : limitJob(owner, schedule.spec);
+    const limits = 'code' in limited ? {} : limited.limits;
+    if (limits !== undefined) changes.putSchedule(withLimits(state, schedule, limits));
+  }
 }

@@ -120,6 +120,11 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   cancel: job(),
   retry: job(),
+  delete: {
+    args: [JOB_ID],
+    answer: (_request, response) => response.writeHead(204).end(),
+    printed: [{ id: JOB_ID, deleted: true }],
+  },
   'group create': changed({ id: 'g' }),
   'group list': listed({ id: 'g' }, { id: 'h' }),
   'group status': changed({ id: 'g' }, JOB_ID),

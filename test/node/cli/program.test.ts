@@ -48,6 +48,7 @@ describe('the commands', () => {
           'get',
           'cancel',
           'retry',
+          'delete',
           'exec',
           'shell',
         ],

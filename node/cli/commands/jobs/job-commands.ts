@@ -160,6 +160,12 @@ export const CANCEL = defineCommand({
   flags: { '--queued': 'cancel only jobs that have not started' },
 });
 
+export const DELETE = defineCommand({
+  name: 'delete',
+  description: 'delete a job that has ended, with its outputs and logs',
+  operands: { '<ID>': JOB },
+});
+
 export const RETRY = defineCommand({
   name: 'retry',
   description: 'start another attempt of a job that has ended',

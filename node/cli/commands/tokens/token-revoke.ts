@@ -32,7 +32,7 @@ function describeUses({ schedules = [], gitlabConnections = [], runners = [] }: 
   return [
     ...schedules.map(({ project, name }) => ({
       what: `the schedule ${name} of project ${project}`,
-      next: `take it over with another token: quorate schedule resume ${name}`,
+      next: `take it over with another token, within the limits of this one: quorate schedule resume ${name} --project ${project}`,
     })),
     ...gitlabConnections.map((name) => ({
       what: `the connection ${name} to GitLab`,

@@ -1,5 +1,6 @@
 import {
   cancelJob,
+  deleteJob,
   explainJob,
   getJob,
   type JobFilter,
@@ -42,6 +43,10 @@ export function jobRoutes(core: Core): readonly Route[] {
       json(await core.jobs.cancel(identity, params.id, query.mode)),
     ),
     handle(retryJob, async ({ params, identity }) => json(await core.jobs.retry(identity, params.id))),
+    handle(deleteJob, async ({ params, identity }) => {
+      await core.jobs.delete(identity, params.id);
+      return { kind: 'empty', status: 204 };
+    }),
   ];
 }
 

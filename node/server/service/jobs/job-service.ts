@@ -24,7 +24,7 @@ import type { HeapRoom } from '../cluster/heap-room.ts';
 import type { JobStore, ListQuery } from './job-store.ts';
 import type { JobWatch } from './job-watch.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
-import { retryJob } from './retry-job.ts';
+import { deleteJob, retryJob } from './final-jobs.ts';
 import { throwIfRefused } from '../../replica/throw-if-refused.ts';
 
 /** A job as returned to callers that wait for its changes. */
@@ -292,6 +292,10 @@ export class JobService {
   async retry(identity: Identity, id: JobId): Promise<JobView> {
     await retryJob({ replica: this.#replica, jobs: this.#jobs }, identity.principal, id);
     return toJobView(await this.#jobs.get(id));
+  }
+
+  async delete(identity: Identity, id: JobId): Promise<void> {
+    await deleteJob({ replica: this.#replica, jobs: this.#jobs }, identity.principal, id);
   }
 
   async #settle(consistency: Consistency): Promise<void> {

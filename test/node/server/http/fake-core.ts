@@ -181,6 +181,10 @@ export class FakeCore implements Core {
       if (job.finalAt !== null) throw new Rejection('alreadyFinal', 'the job is final');
       return { ...job, state: 'cancelled', finalAt: NOW };
     },
+    delete: async (who: Identity, id: JobId): Promise<void> => {
+      this.calls.push({ method: 'jobs.delete', arguments: [who, id] });
+      await this.jobs.get(id, 'stale');
+    },
     retry: async (who: Identity, id: JobId): Promise<JobView> => {
       this.calls.push({ method: 'jobs.retry', arguments: [who, id] });
       return await this.jobs.get(id, 'stale');

@@ -45,6 +45,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   retry: { kind: 'retry', job: submit(1).kind as never, record: null as never },
   createGroup: createGroup(1),
   closeGroup: { kind: 'closeGroup', id: groupId(1) },
+  deleteJob: { kind: 'deleteJob', purged: { job: jobId(9), index: 1, project: 'p' }, readAt: 1 },
   cancelGroup: { kind: 'cancelGroup', id: groupId(1) },
   createSchedule: createSchedule('nightly'),
   setSchedule: { kind: 'setSchedule', name: 'nightly', change: {} },

@@ -94,3 +94,21 @@ it('what a purged job had stored is subtracted once, also when two leaders purge
   expect(replica.system(second)).toEqual([expect.objectContaining({ code: 'conflict' })]);
   expect(storageOf(replica.state, 'team')).toEqual({ files: 10, logs: 0 });
 });
+
+it('a project gets below its limit by deleting a job, which is subtracted once and cannot return by a retry', () => {
+  const replica = withStored();
+  replica.local(inTeam(2));
+  replica.system(assign(2, 1), ended(2, 1, { ...FAILED, logBytes: 0, outputs: outputs(100) }));
+  replica.local(setProject('team', { limits: { storageBytes: 50 } }));
+  const [record, readAt] = [replica.job(2), replica.index];
+  const remove = { kind: 'deleteJob', purged: purgedJob(record, record), readAt } as const;
+  expect(replica.local(remove, inTeam(3))).toMatchObject([{ code: 'needsUpgrade' }, { ok: false }]);
+  replica.system({ kind: 'raiseLevel', level: 3 });
+  expect(replica.local(remove)).toEqual([{ ok: true }]);
+  const retry = { kind: 'retry', job: jobId(2), record, readAt } as never;
+  expect(replica.local(remove, retry)).toMatchObject([{ code: 'conflict' }, { code: 'conflict' }]);
+  expect(storageOf(replica.state, 'team')).toEqual({ files: 10, logs: 3 });
+  expect(replica.local(inTeam(3))).toMatchObject([{ ok: true }]);
+  const live = { ...remove, purged: purgedJob(replica.job(3), replica.job(3)) };
+  expect(replica.local(live)).toMatchObject([{ code: 'wrongState' }]);
+});

@@ -74,6 +74,7 @@ describe('the description of the API', () => {
       'DELETE /v1/cluster/members/{id}',
       'DELETE /v1/gitlab-connections/{name}',
       'DELETE /v1/identity-providers/{name}',
+      'DELETE /v1/jobs/{id}',
       'DELETE /v1/names',
       'DELETE /v1/projects/{name}',
       'DELETE /v1/queues/{name}',
