@@ -1,8 +1,8 @@
 import { parseEnv } from 'node:util';
-import { LineCounter, parseDocument } from 'yaml';
 import { z } from 'zod';
 import { MASKED_BYTES_MIN, maskedLines } from '../../../src/access/secrets/secret.ts';
 import { UsageError } from '../../client/usage-error.ts';
+import { yamlDocument } from '../../client/yaml-document.ts';
 import type { Variable } from './variables.ts';
 
 /** Files with the variables of a project. Messages never quote them, because they contain secrets. */
@@ -71,16 +71,8 @@ function parseDotenv(text: string, file: string): readonly Variable[] {
   return Object.entries(parseEnv(text)).map(([name, value = '']) => ({ key: name, value }));
 }
 
-/** Numbers stay as they are written, so that `1.10` is not `1.1`. */
 function parseData(text: string, file: string): unknown {
-  const lineCounter = new LineCounter();
-  const document = parseDocument(text, {
-    lineCounter,
-    prettyErrors: false,
-    schema: 'failsafe',
-    customTags: /^\s*\[/.test(text) ? ['null'] : [],
-    merge: true,
-  });
+  const { document, lineCounter } = yamlDocument(text, file, /^\s*\[/.test(text) ? ['null'] : []);
   const [error] = document.errors;
   if (error !== undefined) {
     const { line, col } = lineCounter.linePos(error.pos[0]);

@@ -1,6 +1,7 @@
-import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument, visit } from 'yaml';
+import { type Document, isMap, isNode, isScalar, visit } from 'yaml';
 import type { z } from 'zod';
 import { UsageError } from '../../client/usage-error.ts';
+import { yamlDocument } from '../../client/yaml-document.ts';
 import { readLines } from '../settings/read-lines.ts';
 import { UNSUPPORTED_FILTERS, UNSUPPORTED_OPTIONS } from './unsupported.ts';
 
@@ -22,8 +23,7 @@ export async function parseMarathonfile<Value>(
   schema: z.ZodType<Value>,
 ): Promise<Value> {
   const { source, unset } = substitute((await readLines(file)).join('\n'), env);
-  const lineCounter = new LineCounter();
-  const document = parseDocument(source, { schema: 'failsafe', merge: true, prettyErrors: false, lineCounter });
+  const { document, lineCounter } = yamlDocument(source, file);
   const errorOf = (problems: readonly Problem[]): UsageError => {
     const lines = problems
       .toSorted((a, b) => a.offset - b.offset)

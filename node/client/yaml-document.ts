@@ -1,0 +1,24 @@
+import { type Document, LineCounter, parseDocument, type Tags } from 'yaml';
+import { UsageError } from './usage-error.ts';
+
+export interface YamlDocument {
+  readonly document: Document;
+  readonly lineCounter: LineCounter;
+}
+
+/**
+ * Parses a file in which all scalars are text, so that `1.10` is not `1.1`. Syntax errors are in `document.errors`,
+ * without excerpts: the package needs quadratic time for them, and the file may contain secrets.
+ * @param customTags kinds of scalars that are not text
+ * @throws UsageError
+ */
+export function yamlDocument(text: string, file: string, customTags: Tags = []): YamlDocument {
+  const lineCounter = new LineCounter();
+  try {
+    const options = { schema: 'failsafe', customTags, merge: true, prettyErrors: false, lineCounter };
+    return { document: parseDocument(text, options), lineCounter };
+  } catch (error) {
+    // The package is recursive.
+    throw error instanceof RangeError ? new UsageError(`${file} is nested too deeply`) : error;
+  }
+}
