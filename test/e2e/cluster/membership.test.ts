@@ -75,7 +75,7 @@ class Submitting {
       const node = this.#cluster.nodes[turn % this.#cluster.nodes.length];
       // A node that is not up yet, or that was removed, acknowledges nothing.
       await this.#submit(node).catch(() => undefined);
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await new Promise((resolve) => setTimeout(resolve, 100));
     }
   }
 

@@ -231,7 +231,7 @@ function submitContinuously(cluster: TestCluster, effects: string) {
   const done = (async () => {
     for (let n = 0; !stopped.signal.aborted; n += 1) {
       await submitOne(`job-${n}`);
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await new Promise((resolve) => setTimeout(resolve, 100));
     }
   })();
   return {

@@ -39,7 +39,7 @@ const PARSER = [
   /^node\/main\.ts$/,
   /^node\/cli\/(run-program|command-list)\.ts$/,
   /^node\/cli\/commands\/[\w-]+\/[\w-]+-commands?\.ts$/,
-  /^node\/cli\/flags\/(add-command|define-command|define-flags|options|raw-arguments)\.ts$/,
+  /^node\/cli\/flags\/(add-command|define-command|define-flags|hide-tokens|options|raw-arguments)\.ts$/,
   /^node\/cli\/terminal\/(command-context|exit-codes|output|pipe-reader|result)\.ts$/,
   /^node\/(client\/usage-error|server\/config\/config)\.ts$/,
   /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|state\/cluster\/voter-policy)\.ts$/,

@@ -230,7 +230,8 @@ describe('a folder is kept', () => {
   test('when a process of the job is still running, whose output must not appear in other logs', async () => {
     const connected = await connectNode(tempDataDir(), { openOutputMs: 50 });
     const { node, run, forget, spares, read } = await setUp(connected);
-    const script = `setsid sh -c 'echo $$ > "$0"; until test -e "$0.go"; do sleep 0.01; done; echo late' "$0" & until test -s "$0"; do :; done`;
+    // While its control group is being killed, the shell reports that it cannot fork.
+    const script = `setsid sh -c 'exec 2>&-; echo $$ > "$0"; until test -e "$0.go"; do sleep 0.01; done; echo late' "$0" & until test -s "$0"; do :; done`;
     const file = join(tempDataDir(), 'away');
     const key = node.start({ command: ['sh', '-c', script, file] });
     await node.ended(key);
