@@ -36,19 +36,25 @@ interface Entry {
 export async function loadConfig(request: ConfigRequest): Promise<Config> {
   const root = resolveReferences(resolveExtends(await resolveIncludes(request)));
   const visible = [...entriesOf(root)].filter(([name, tree]) =>
-    GLOBALS.has(name) ? !isNull(tree) : !name.startsWith('.'),
+    isGlobal(name, tree) ? !isNull(tree) : !name.startsWith('.'),
   );
-  const entries = mapAll(visible, ([name, tree]) => (GLOBALS.has(name) ? readGlobal(name, tree) : readJob(name, tree)));
+  const entries = mapAll(visible, ([name, tree]) => (isGlobal(name, tree) ? readGlobal : readJob)(name, tree));
   failOn(withoutInherited(entries));
   const pairs = entries.map(({ name, tree }) => [name, tree] as const);
-  const globals = pairs.filter(([name]) => GLOBALS.has(name));
-  const jobs = pairs.filter(([name]) => !GLOBALS.has(name));
+  const globals = pairs.filter((pair) => isGlobal(...pair));
+  const jobs = pairs.filter((pair) => !isGlobal(...pair));
   const whole = mapTree(pairs, root.at);
   return {
     globals: toJsonMap(mapTree(globals, root.at)),
     jobs: new Map(jobs.map(([name, tree]) => [name, toJsonMap(tree)])),
     positionOf: (path) => positionIn(whole, path),
   };
+}
+
+/** `default` and `workflow` are newer than some jobs with these names, so GitLab does not reserve them. */
+function isGlobal(name: string, tree: Tree): boolean {
+  if (name !== 'default' && name !== 'workflow') return GLOBALS.has(name);
+  return ['script', 'run', 'trigger'].every((key) => childOf(tree, key) === undefined);
 }
 
 function readGlobal(name: string, written: Tree): Entry {

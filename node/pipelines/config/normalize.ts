@@ -11,7 +11,11 @@ export function normalize(keyword: string, tree: Tree): Tree {
   if (keyword === 'inputs') return tree;
   if (tree.kind === 'scalar') return keyword === 'exists' ? listTree([tree], tree.at) : tree;
   if (tree.kind !== 'map') {
-    const items = FLATTENED.has(keyword) ? flatten(keyword, tree, 0) : tree.items;
+    const written = FLATTENED.has(keyword) ? flatten(keyword, tree, 0) : tree.items;
+    const items = keyword === 'needs' ? written.filter((item) => !isNull(item)) : written;
+    // A rule whose keys are all null is valid, so this cannot wait until they are left out.
+    const blank = keyword === 'rules' && items.find((item) => item.kind === 'map' && item.entries.size === 0);
+    if (blank) fail(blank.at, "rules:rule config can't be blank");
     return listTree(items.map(keyword === 'matrix' ? normalizeMatrix : normalizeKeywords), tree.at);
   }
   if (keyword === 'variables') return mapValues(tree, normalizeVariable);

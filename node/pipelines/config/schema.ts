@@ -9,6 +9,21 @@ const REPORTS = 'definitions/artifacts/properties/reports/properties';
 const INPUT_RULES = 'definitions/configInputs/patternProperties/.*/oneOf/0/allOf/1/properties/rules';
 const RULE = published.definitions.rules.items.anyOf[0];
 const WORKFLOW_RULE = published.properties.workflow.properties.rules.items;
+const DOCUMENTED_FAILURES = published.definitions.retry_errors.oneOf.map((one) => one.const);
+/** `retry:when` accepts every reason for which the server can fail a job. */
+const OTHER_FAILURES = `
+  bridge_pipeline_is_child_pipeline builds_disabled ci_quota_exceeded deployment_rejected
+  downstream_bridge_project_not_found downstream_pipeline_creation_failed downstream_project_trigger_resolved_to_empty
+  duo_workflow_connection_failure duo_workflow_not_allowed environment_creation_failure failed_outdated_deployment_job
+  forward_deployment_failure id_token_burned_project_path insufficient_bridge_permissions
+  insufficient_upstream_permissions invalid_bridge_trigger ip_restriction_failure job_execution_server_timeout
+  job_router_failure job_token_expired missing_dependency_failure no_matching_runner pipeline_loop_detected
+  pipeline_variables_file_missing project_deleted protected_environment_failure
+  reached_downstream_pipeline_trigger_rate_limit reached_max_descendant_pipelines_depth
+  reached_max_pipeline_hierarchy_size secrets_manager_access_denied secrets_provider_not_found trace_size_exceeded
+  upstream_bridge_project_not_found user_blocked`
+  .trim()
+  .split(/\s+/);
 
 /** The published schema is meant for editors. These values make it agree with the server. */
 const CORRECTIONS: Readonly<Record<string, unknown>> = {
@@ -35,12 +50,18 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
   'definitions/parallel/oneOf/1/properties/matrix/items/additionalProperties': STRING_OR_STRINGS,
   'definitions/parallel_matrix': { $ref: '#/definitions/parallel/oneOf/1' },
 
-  // The server accepts more.
+  // The server accepts more. Messages list only the `usual` values of an `enum`.
   'properties/workflow/properties/rules/items': {
     ...RULE,
     properties: { ...RULE?.properties, ...WORKFLOW_RULE.properties },
   },
+  'definitions/cache_item/properties/key/oneOf/0/pattern': '^(?!\\.\\.?$)[^/]*$',
   'definitions/inputs': { type: 'object' },
+  'definitions/retry_errors': {
+    ...STRING,
+    enum: [...DOCUMENTED_FAILURES, ...OTHER_FAILURES],
+    usual: DOCUMENTED_FAILURES,
+  },
   'definitions/rulesNeeds': { $ref: `#/${JOB}/needs` },
   [`${JOB}/needs/items/oneOf/2/required`]: ['pipeline'],
   [`${JOB}/coverage/pattern`]: '^/[^]+/\\s*$',
@@ -50,6 +71,8 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
   [`${JOB}/inherit/properties/default/oneOf/1/items/enum`]: Object.keys(published.properties.default.properties).filter(
     (key) => key !== '!reference',
   ),
+  [`${JOB}/trigger/oneOf/0/properties/project`]: { ...STRING, minLength: 1 },
+  [`${JOB}/trigger/oneOf/2`]: { ...STRING, minLength: 1 },
   [`${JOB}/trigger/oneOf/1/properties/include`]: { type: ['string', 'object', 'array'], maxItems: 3 },
   [`${JOB}/trigger/oneOf/1/required`]: ['include'],
   [`${REPORTS}/accessibility`]: STRING_OR_STRINGS,
@@ -63,7 +86,6 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
   'definitions/cache_item/properties/key/oneOf/0/reason': 'cannot contain the "/" character and cannot be "." or ".."',
   'definitions/cache_item/properties/policy/reason': 'should be a variable or one of: pull-push, push, pull',
   [`${JOB}/coverage/reason`]: 'must be a regular expression between slashes',
-  'definitions/retry_errors': { ...STRING, enum: published.definitions.retry_errors.oneOf.map((one) => one.const) },
 };
 
 const SCHEMA = correct(structuredClone(published));

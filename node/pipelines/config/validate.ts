@@ -121,10 +121,10 @@ function describe(error: DefinedError): Omit<Violation, 'path'> {
     }
     case 'type':
       return { reason: describeTypes([error.params.type].flat(), error.data) };
-    case 'enum':
-      return {
-        reason: `unknown value: ${String(error.data)}; it should be one of: ${error.params.allowedValues.join(', ')}`,
-      };
+    case 'enum': {
+      const values = (error.parentSchema?.['usual'] ?? error.params.allowedValues) as readonly string[];
+      return { reason: `unknown value: ${String(error.data)}; it should be one of: ${values.join(', ')}` };
+    }
     case 'minimum':
       return { reason: `config must be greater than or equal to ${error.params.limit}` };
     case 'maximum':

@@ -20,6 +20,7 @@ const TRIGGER_WHEN = ['on_success', 'on_failure', 'always', 'manual'];
 const ALLOWED_WHEN = { trigger: TRIGGER_WHEN, script: [...TRIGGER_WHEN, 'delayed'] };
 const TRIGGER_KEYWORDS = new Set([
   'allow_failure',
+  'description',
   'environment',
   'except',
   'extends',
@@ -95,7 +96,6 @@ function checkConditions(findings: Findings, { name, keywords }: Definition): vo
 }
 
 function checkRule(findings: Findings, rule: Rule, path: KeyPath): void {
-  if (Object.keys(rule).length === 0) findings.invalid(path, "rule can't be blank");
   const condition = rule.if;
   if (condition !== undefined) findings.attempt([...path, 'if'], () => parseExpression(condition));
   for (const key of ['changes', 'exists'] as const) {

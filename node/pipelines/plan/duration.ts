@@ -12,7 +12,10 @@ const UNITS: readonly (readonly [name: RegExp, seconds: number])[] = [
   [/^(mos?|months?)$/, 30 * DAY],
   [/^(y|yrs?|years?)$/, 365.25 * DAY],
 ];
-const NUMBERS = 'zero one two three four five six seven eight nine ten eleven twelve'.split(' ');
+const NUMBERS = `zero one two three four five six seven eight nine ten eleven twelve thirteen fourteen fifteen sixteen
+  seventeen eighteen nineteen`.split(/\s+/);
+const TENS = 'twenty thirty forty fifty sixty seventy eighty ninety'.split(' ');
+const TENS_AND_ONES = new RegExp(`\\b(${TENS.join('|')})(?:[ -](${NUMBERS.slice(1, 10).join('|')}))?\\b`, 'g');
 const FILLERS = new Set(['and', 'with', 'plus']);
 
 /**
@@ -30,12 +33,22 @@ function secondsOfClock(text: string): number {
   return text.split(':').reduce((sum, part) => sum * 60 + Number(part), 0);
 }
 
+function withDigits(text: string): string {
+  return text
+    .replaceAll(
+      TENS_AND_ONES,
+      (_, tens: string, ones: string | undefined) => `${TENS.indexOf(tens) + 2}${NUMBERS.indexOf(ones ?? 'zero')}`,
+    )
+    .replaceAll(/[a-z]+/g, (word) => {
+      if (FILLERS.has(word)) return '';
+      return NUMBERS.includes(word) ? String(NUMBERS.indexOf(word)) : word;
+    });
+}
+
 /** NaN if the text is not a duration. */
 function secondsOfWords(text: string): number {
-  const plain = text.replaceAll(/[a-z]+/g, (word) => {
-    if (FILLERS.has(word)) return '';
-    return NUMBERS.includes(word) ? String(NUMBERS.indexOf(word)) : word;
-  });
+  // A unit at the beginning needs no number.
+  const plain = withDigits(text).replace(/^(?=[a-z])/, '1');
   let seconds = 0;
   let end = 0;
   for (const [term, count, unit = ''] of plain.matchAll(/([\d.]+)\s*([a-z]*)[\s,]*/gy)) {

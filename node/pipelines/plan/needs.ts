@@ -81,7 +81,7 @@ function checkDependencies(context: GraphContext, definition: Definition, needs:
   for (const [index, dependency] of listOf(keywords.dependencies).entries()) {
     const path = [name, 'dependencies', index];
     checkTarget(context, definition, 'dependency', dependency, path);
-    if (keywords.needs && !needed.has(dependency)) {
+    if (keywords.needs?.length && !needed.has(dependency)) {
       context.findings.invalid(path, `the ${dependency} should be part of needs`);
     }
   }

@@ -10,6 +10,9 @@ test.each([
   [{ rules: [{ when: 'delayed' }] }, 'should be a duration'],
   [{ when: 'delayed', start_in: '8 days' }, 'limit of 1 week'],
   [{ rules: ['main'] }, 'hash'],
+  [{ rules: [{}] }, "can't be blank"],
+  [{ retry: { when: 'bad_luck' } }, 'one of: always, unknown_failure'],
+  [{ cache: { key: '..' } }, 'cannot be'],
   [{ only: { variables: ['A'] } }, 'invalid expression syntax'],
   [{ except: ['/(?!a)/'] }, 'RE2 syntax'],
   [{ coverage: '/(?=a)/' }, 'regular expression'],
@@ -37,6 +40,16 @@ test.each([
   [{ b: { trigger: { include: [{ artifact: 'a.yml', job: 'c' }] } } }, 'undefined dependency: c'],
 ])('rejects %j', async (rest, message) => {
   expect(await problemsOf({ a: job(), ...rest })).toEqual([expect.stringContaining(message)]);
+});
+
+test.each([
+  { a: job({ rules: [{ if: null }] }) },
+  { a: job({ retry: { max: 1, when: ['missing_dependency_failure', 'no_matching_runner'] } }) },
+  { a: job({ cache: [{ key: '' }, { key: '...' }] }) },
+  { a: { trigger: 'name' }, b: { trigger: { project: 'name' } } },
+  { default: job(), workflow: job({ needs: ['default'] }) },
+])('accepts %j', async (config) => {
+  expect(await problemsOf(config)).toEqual([]);
 });
 
 test('reports all problems, each once and where it is written', async () => {

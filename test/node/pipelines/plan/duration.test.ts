@@ -8,6 +8,9 @@ test.each([
   ['3 weeks and 2 days', 1_987_200],
   ['1 mo, 1 sec', 2_592_001],
   ['one day', 86_400],
+  ['week', 604_800],
+  ['twenty-four hours', 86_400],
+  ['thirty minutes fifteen seconds', 1815],
   ['1:30:05', 5405],
 ])('%s has %d seconds', (text, seconds) => {
   expect(durationMs(text)).toBe(seconds * 1000);
