@@ -8,14 +8,26 @@ const LOCATIONS = ['GIT_DIR', 'GIT_WORK_TREE', 'GIT_INDEX_FILE', 'GIT_OBJECT_DIR
 export interface GitOptions {
   readonly signal?: AbortSignal;
   readonly input?: string;
+  /** In addition to the variables of this process. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Runs git in a folder and returns its output. @throws Rejection `invalidRequest` with the message of git */
-export function git(folder: string, args: readonly string[], { signal, input = '' }: GitOptions = {}): Promise<Buffer> {
+export function git(
+  folder: string,
+  args: readonly string[],
+  { signal, input = '', env: own }: GitOptions = {},
+): Promise<Buffer> {
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
   const env: NodeJS.ProcessEnv = { ...process.env, GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', LC_ALL: 'C' };
   for (const name of LOCATIONS) delete env[name];
-  const options = { cwd: folder, env, signal, encoding: 'buffer', maxBuffer: OUTPUT_BYTES } as const;
+  const options = {
+    cwd: folder,
+    env: { ...env, ...own },
+    signal,
+    encoding: 'buffer',
+    maxBuffer: OUTPUT_BYTES,
+  } as const;
   const child = execFile('git', args, options, (error, stdout, stderr) => {
     if (error === null) resolve(stdout);
     else reject(new Rejection('invalidRequest', `git: ${stderr.toString().trim() || error.message}`));

@@ -19,8 +19,11 @@ export interface CheckResult extends Findings {
 export async function checkProject({ request }: Project): Promise<CheckResult> {
   const findings: Findings = { errors: [], warnings: [] };
   const jobs = await checkWithChildren(request, findings, 0);
-  if (findings.errors.length === 0)
-    await planPipeline(request).catch((error: unknown) => findings.errors.push(...problemsOf(error)));
+  try {
+    if (findings.errors.length === 0) findings.warnings.push(...(await planPipeline(request)).warnings);
+  } catch (error) {
+    findings.errors.push(...problemsOf(error));
+  }
   return { jobs, errors: distinctProblems(findings.errors), warnings: distinctProblems(findings.warnings) };
 }
 

@@ -3,7 +3,7 @@ import { LIMITS } from '../../src/base/limits.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { UsageError } from '../client/usage-error.ts';
 import { Checkout, findProject } from './project/checkout.ts';
-import { otherSourcesOf, remoteOf, type SourceSettings } from './project/open-project.ts';
+import { otherSourcesOf, type SourceSettings } from './project/open-project.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import { allJobs, fullName, isNamed, isPlayable, type LocatedJob, locateJobs } from './run/pipeline-state.ts';
 import { LABELS } from './run/record.ts';
@@ -31,7 +31,7 @@ export async function resumePipeline(
 ): Promise<ActivePipeline & AsyncDisposable> {
   await using cleanup = new AsyncDisposableStack();
   const checkout = cleanup.use(await Checkout.open(await findProject(settings.directory), null));
-  const others = cleanup.use(otherSourcesOf(await remoteOf(checkout), settings, env));
+  const others = cleanup.use(otherSourcesOf(await checkout.remote(), settings, env));
   const changesSince = async (ref: string): Promise<readonly string[]> => {
     const commit = run.record.variables.predefined.find(({ key }) => key === 'CI_COMMIT_SHA')?.value;
     if (checkout.commit === commit) return checkout.changesSince(ref);

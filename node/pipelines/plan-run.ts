@@ -5,6 +5,12 @@ import type { Project } from './project/open-project.ts';
 
 /** What `parallel` adds to the name of a job. */
 const INSTANCE_SUFFIX = / \d+\/\d+|: \[.*\]/;
+const SKIPPED: Planned = {
+  plan: null,
+  reason: 'the commit message has [skip ci]; to run it anyway, add --variable CI_COMMIT_MESSAGE=TEXT',
+  excluded: [],
+  warnings: [],
+};
 
 export interface JobSelection {
   /** Run only these jobs and those that they wait for. Empty: all jobs. */
@@ -22,8 +28,11 @@ export interface PlannedRun extends Planned {
  * Determines the jobs of a new pipeline. It needs no cluster.
  * @throws InvalidConfig; UsageError for a job that the pipeline does not have
  */
-export async function planRun({ request }: Project, { jobs = [], play = [] }: JobSelection = {}): Promise<PlannedRun> {
-  const planned = selectJobs(await planPipeline(request), jobs);
+export async function planRun(
+  { request, isSkipped }: Project,
+  { jobs = [], play = [] }: JobSelection = {},
+): Promise<PlannedRun> {
+  const planned = selectJobs(isSkipped ? SKIPPED : await planPipeline(request), jobs);
   // The jobs of child pipelines are not known yet.
   for (const name of play) if (!name.includes(' > ')) findJobs(planned, name);
   return { ...planned, played: [...jobs, ...play] };

@@ -1,26 +1,17 @@
 import { hash } from 'node:crypto';
-import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { Readable } from 'node:stream';
-import { relative } from 'node:path';
+import { assert } from '../../src/base/errors.ts';
 import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { formatName } from '../../src/content/cas/digest.ts';
-import { treeOf } from '../blobs/trees/tree-of-folder.ts';
-import { sendMissing } from '../client/upload-folder.ts';
 import type { Plan } from './plan/plan.ts';
 import type { Project } from './project/open-project.ts';
-import { FOLDERS } from './run/job-script.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import { keep, LABELS, type RunRecord, storeRecord } from './run/record.ts';
 import { StoredRun } from './run/stored-run.ts';
 import { cancelSuperseded } from './run/supersede.ts';
+import { uploadSources } from './upload-sources.ts';
 import { deleteSecrets, packPrivate, storeSecrets } from './variables/private-variables.ts';
-import { Variables } from './variables/variables.ts';
-
-/** GitLab's default for new projects. */
-const DEFAULT_GIT_DEPTH = 20;
 
 export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings'>;
 
@@ -35,7 +26,7 @@ export async function startPipeline(
   request: RunRequest,
   { signal, onEvent }: PipelineOptions,
 ): Promise<ActivePipeline> {
-  const run = await createRun(client, source, request, signal);
+  const run = await createRun(client, source, request, { signal, onEvent });
   await cancelSuperseded(run, onEvent);
   if (signal.aborted) await run.end('cancel');
   signal.throwIfAborted();
@@ -48,8 +39,11 @@ async function createRun(
   client: QuorateClient,
   source: Project,
   { plan, played, settings }: RunRequest,
-  signal: AbortSignal,
+  options: PipelineOptions,
 ): Promise<StoredRun> {
+  const { submodules, variants, content } = await uploadSources(client, source, plan, options);
+  const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
+  assert(sources !== undefined, 'a plan has a job');
   const packed = packPrivate(source.variables.files);
   const record: RunRecord = {
     plan,
@@ -58,14 +52,17 @@ async function createRun(
     variables: { ...source.request.variables, project: [...packed.variables, ...source.variables.secrets] },
     secrets: [...packed.secrets.keys()],
     changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,
-    ...(await uploadSources(client, source, plan, signal)),
+    sources,
+    checkouts: { submodules, variants },
+    revision: shortHash([source.checkout.commit, content]),
   };
   // The cluster chooses the project if the settings name none.
   const [digest, { project }] = await Promise.all([
     storeRecord(client, settings.template.project, record),
     keep(client, settings.template.project, record.sources, 'tree'),
   ]);
-  signal.throwIfAborted();
+  for (const root of otherRoots) await keep(client, project, root, 'tree');
+  options.signal.throwIfAborted();
   try {
     await storeSecrets(client, project, packed);
     return new StoredRun(
@@ -104,34 +101,6 @@ function describeGroup(
 /** Identifies a working copy. The label `LABELS.origin` begins with it. */
 export function originOf(folder: string): string {
   return shortHash([hostname(), folder]);
-}
-
-async function uploadSources(
-  client: QuorateClient,
-  source: Project,
-  plan: Plan,
-  signal: AbortSignal,
-): Promise<Pick<RunRecord, 'sources' | 'revision'>> {
-  const { checkout, remote } = source;
-  const origin = remote === null ? null : `${remote.web}/${remote.path}.git`;
-  const [files, history] = await Promise.all([
-    checkout.files.entries(),
-    checkout.history(depthOf(plan, source), origin),
-  ]);
-  const hidden = source.privateFiles.filter(existsSync).map((file) => relative(checkout.folder, realpathSync(file)));
-  const entries = [...files.filter(({ path }) => !hidden.includes(path)), ...history];
-  const inProject = entries.map((entry) => ({ ...entry, path: `${FOLDERS.project}/${entry.path}` }));
-  const tree = await treeOf(Readable.from([{ kind: 'directory', path: FOLDERS.project }, ...inProject]));
-  await sendMissing(client, tree, { signal });
-  const content = tree.entries.filter(({ path }) => !path.startsWith(`${FOLDERS.project}/.git/`));
-  return { sources: formatName(tree.root), revision: shortHash([checkout.commit, content]) };
-}
-
-/** All jobs get the longest history that one of them requests. */
-function depthOf({ jobs }: Plan, { request }: Project): number {
-  const written = new Set(jobs.map((job) => Variables.ofJob(request.variables, job).expand('$GIT_DEPTH')));
-  const depths = [...written].map((text) => (/^\d{1,9}$/.test(text) ? Number(text) : DEFAULT_GIT_DEPTH));
-  return depths.includes(0) ? 0 : Math.max(...depths);
 }
 
 function shortHash(value: unknown): string {

@@ -7,6 +7,7 @@ import { checkKeywords } from './check-keywords.ts';
 import { Conditions } from './conditions.ts';
 import { isEdgeStage, readDefinitions } from './definitions.ts';
 import { Findings } from './findings.ts';
+import { jobVariables } from './job-variables.ts';
 import { type Rule, variablesOf } from './keywords.ts';
 import { linkJobs, type UnlinkedJob } from './link-jobs.ts';
 import { checkReferences, type GraphContext } from './needs.ts';
@@ -15,6 +16,7 @@ import type { Plan, Planned, PlannedJob, PlanRequest, TriggerJob } from './plan.
 import { eventOf } from './policy.ts';
 import { allowsInclude, type Decision, decideByRules, includedWithoutRule, type RuleContext } from './rules.ts';
 import { warningsOf } from './support.ts';
+import { imageUsersOf, imageWarnings } from './unset-in-images.ts';
 
 interface Checked {
   readonly warnings: Problem[];
@@ -37,7 +39,8 @@ export async function planPipeline(request: PlanRequest): Promise<Planned> {
     return { plan: null, reason, excluded, warnings: [] };
   }
   const used = new Set(jobs.flatMap(({ definition }) => context.jobs.get(definition) ?? []));
-  const warnings = warningsOf(context, used);
+  const users = request.images === 'ignore' ? [] : imageUsersOf(jobs, request.variables).values();
+  const warnings = [...warningsOf(context, used), ...imageWarnings(context, users)];
   return { plan: planOf(context, workflow.rule, jobs), reason: workflow.reason, excluded, warnings };
 }
 
@@ -45,8 +48,14 @@ export async function planPipeline(request: PlanRequest): Promise<Planned> {
 export async function checkPipeline(request: PlanRequest): Promise<Checked> {
   const defined = await loadDefinitions(request);
   const triggers = [...defined.jobs.values()].filter(({ kind }) => kind === 'trigger');
+  const context = { given: request.variables, inherited: variablesOf(defined.globals.variables), pipelineName: null };
+  const users = defined.instances.values().map((instance) => ({
+    definition: instance.definition.name,
+    variables: Variables.ofJob(request.variables, jobVariables(context, instance, {})),
+    known: 'some' as const,
+  }));
   return {
-    warnings: warningsOf(defined, defined.jobs.values()),
+    warnings: [...warningsOf(defined, defined.jobs.values()), ...imageWarnings(defined, users)],
     jobs: defined.instances.size,
     children: triggers.map((definition) => triggerFieldsOf(defined.config, definition).target),
   };

@@ -9,6 +9,8 @@ export interface PlanRequest {
   readonly repository: Repository;
   readonly others: OtherSources;
   readonly variables: GivenVariables;
+  /** `ignore`: jobs run without their images, so these need not be valid. */
+  readonly images?: 'use' | 'ignore' | undefined;
   /**
    * The paths that differ from a ref, or with null from the base of the event.
    * @returns null if the event has no base, such as a tag: then every `changes` matches
@@ -23,7 +25,7 @@ export interface Planned {
   /** Why there is a pipeline, or none. */
   readonly reason: string;
   readonly excluded: readonly { readonly name: string; readonly stage: string; readonly reason: string }[];
-  /** About keywords that have no effect here. */
+  /** About keywords that have no effect here, and images whose variables are not set. */
   readonly warnings: readonly Problem[];
 }
 

@@ -32,6 +32,7 @@ export async function eventVariables(checkout: Checkout, remote: Remote | null, 
     GITLAB_CI: 'true',
     CI_SERVER: 'yes',
     CI_SERVER_NAME: 'Quorate',
+    CI_TEMPLATE_REGISTRY_HOST: 'registry.gitlab.com',
     CI_PIPELINE_ID: String(now),
     CI_PIPELINE_IID: String(Math.floor((now - FIRST_PIPELINE_AT) / 1000)),
     CI_PIPELINE_CREATED_AT: new Date(now).toISOString().replace(/\.\d+/, ''),
@@ -185,6 +186,11 @@ function mergeRequestDetails({ CI_PROJECT_PATH: path = '', CI_COMMIT_TITLE: titl
     CI_MERGE_REQUEST_PROJECT_PATH: path,
     CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: path,
   };
+}
+
+/** Schedules, triggers and pipelines that a user starts ignore the message. */
+export function asksToSkip({ CI_PIPELINE_SOURCE: source, CI_COMMIT_MESSAGE: message = '' }: Values): boolean {
+  return (source === 'push' || source === 'merge_request_event') && /\[(?:ci[ _-]skip|skip[ _-]ci)\]/i.test(message);
 }
 
 /**

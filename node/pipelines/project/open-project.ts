@@ -1,13 +1,14 @@
 import { posix, relative, resolve } from 'node:path';
-import { parseRemote, type Remote } from '../../client/git-remote.ts';
+import type { Remote } from '../../client/git-remote.ts';
+import { folderRepository } from '../../client/folder-repository.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import type { OtherSources } from '../config/repository.ts';
+import type { OtherSources, Repository } from '../config/repository.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
 import type { VariablesFile } from '../variables/variables-file.ts';
 import type { Variable } from '../variables/variables.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
-import { changesOf, eventVariables, EVENT_VARIABLE, type Values } from './event-variables.ts';
+import { asksToSkip, changesOf, eventVariables, EVENT_VARIABLE, type Values } from './event-variables.ts';
 import { openOtherSources } from './other-sources.ts';
 
 /** The settings that are not stored with a pipeline, so they are needed again to resume it. */
@@ -36,13 +37,15 @@ export interface ProjectSettings extends SourceSettings {
   readonly secrets?: readonly string[] | undefined;
   /** The values for `spec:inputs`. */
   readonly inputs?: Values;
+  readonly images?: PlanRequest['images'];
 }
 
 /** A project and the event that triggers its pipeline. Disposing it removes its temporary files. */
 export interface Project extends AsyncDisposable {
   readonly checkout: Checkout;
-  readonly remote: Remote | null;
   readonly event: Values;
+  /** The message of the commit asks for no pipeline. */
+  readonly isSkipped: boolean;
   readonly request: PlanRequest;
   /** The variables of the project: from files, and those that stand for secrets of the cluster. */
   readonly variables: { readonly files: readonly Variable[]; readonly secrets: readonly Variable[] };
@@ -56,13 +59,13 @@ export interface Project extends AsyncDisposable {
 export async function openProject(settings: ProjectSettings, env: NodeJS.ProcessEnv): Promise<Project> {
   const { variablesFiles = [], variables: given = [], inputs = {} } = settings;
   await using cleanup = new AsyncDisposableStack();
-  const { checkout, path } = await openCheckout(cleanup, settings);
-  const remote = await remoteOf(checkout);
+  const { checkout, path, repository } = await openCheckout(cleanup, settings);
+  const remote = await checkout.remote();
   const read = variablesFiles.flatMap(({ variables }) => variables);
-  const event = await eventVariables(checkout, remote, {
-    CI_CONFIG_PATH: path,
-    ...givenEvent([...read, ...given], settings),
-  });
+  const described = { CI_CONFIG_PATH: path, ...givenEvent([...read, ...given], settings) };
+  const event = await eventVariables(checkout, remote, described);
+  // Uncommitted changes would get another message.
+  const isSkipped = asksToSkip(event) && ('CI_COMMIT_MESSAGE' in described || !(await checkout.hasChanges()));
   const withheld = read.filter((one) => one.protected && event['CI_COMMIT_REF_PROTECTED'] !== 'true');
   const files = read.filter((one) => !withheld.includes(one) && !describesEvent(one));
   const secrets = (settings.secrets ?? []).map(variableOfSecret);
@@ -71,7 +74,8 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
   const request: PlanRequest = {
     root: { kind: 'file', path },
     inputs,
-    repository: checkout.files,
+    images: settings.images,
+    repository,
     others: cleanup.use(otherSourcesOf(remote, settings, env)),
     variables: {
       predefined: Object.entries(event).map(([key, value]) => ({ key, value, raw: true })),
@@ -85,18 +89,14 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
   const owned = cleanup.move();
   return {
     checkout,
-    remote,
     event,
+    isSkipped,
     request,
     variables: { files, secrets },
     withheld: withheld.map(({ key }) => key),
     privateFiles: hasPrivate ? variablesFiles.map((file) => file.path) : [],
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
-}
-
-export async function remoteOf(checkout: Checkout): Promise<Remote | null> {
-  return parseRemote((await checkout.query('config', 'remote.origin.url')) ?? '');
 }
 
 export function otherSourcesOf(
@@ -107,15 +107,22 @@ export function otherSourcesOf(
   return openOtherSources({ allowed, server: remote?.server ?? null, folders }, env);
 }
 
-/** @returns also the path of the configuration in the checkout */
+/** @returns also the path of the configuration in the checkout, and the files that it can include */
 async function openCheckout(
   cleanup: AsyncDisposableStack,
   { directory, file = CONFIG_FILE, ref }: ProjectSettings,
-): Promise<{ readonly checkout: Checkout; readonly path: string }> {
+): Promise<{ readonly checkout: Checkout; readonly path: string; readonly repository: Repository }> {
   const folder = await findProject(directory, file);
   const path = relative(folder, resolve(folder, file));
   const checkout = cleanup.use(await Checkout.open(folder, ref ?? null));
-  if ((await checkout.files.read(path)) !== null) return { checkout, path };
+  const files = await checkout.files();
+  // A configuration for local runs may be ignored by git.
+  const config = (await files.read(path)) ?? (ref === undefined ? await folderRepository(folder).read(path) : null);
+  const repository: Repository = {
+    paths: () => files.paths(),
+    read: async (other) => (other === path ? config : files.read(other)),
+  };
+  if (config !== null) return { checkout, path, repository };
   throw new UsageError(
     `there is no ${path} in ${ref ?? folder}`,
     'specify the project with -C DIR, and a file in it with --file',

@@ -1,6 +1,7 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { InvalidConfig } from '../config/problem.ts';
-import type { Planned, PlannedJob, PlanRequest } from '../plan/plan.ts';
+import type { Planned, PlannedJob, PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
+import { type ImageUser, imageUsersOf, whyNoImage } from '../plan/unset-in-images.ts';
 import { isGenerated, planChild } from '../run/child-pipeline.ts';
 import { isNamed, outcomeOfTrigger } from '../run/pipeline-state.ts';
 import type { PipelineRecord, RunRecord } from '../run/record.ts';
@@ -30,7 +31,13 @@ async function forecast(
 ): Promise<PipelineView> {
   const { plan, excluded } = pipeline;
   const children = new Map<PlannedJob, Child>();
-  for (const job of plan.jobs) children.set(job, await childOf(job, pipeline, context));
+  const users = context.request.images === 'ignore' ? null : imageUsersOf(plan.jobs, pipeline.variables);
+  for (const job of plan.jobs) {
+    children.set(
+      job,
+      job.kind === 'script' ? failureOf(job, users?.get(job.name)) : await childOf(job, pipeline, context),
+    );
+  }
   const ends = new Map<PlannedJob, Outcome>();
   const starts = startOrder(plan, (job, status) => {
     const isPlayed = context.played.some((name) => isNamed({ planned: job, path: [...context.above, job.name] }, name));
@@ -50,8 +57,15 @@ function endOf(job: PlannedJob, { child, error }: Child): Outcome {
   return { status: error === undefined ? 'success' : 'failed', optional: job.allowFailure === true };
 }
 
-async function childOf(job: PlannedJob, { variables: given }: PipelineRecord, context: Forecast): Promise<Child> {
-  if (job.kind === 'script') return job.unsupported === null ? {} : { error: job.unsupported };
+/** A job whose image is empty runs without one. */
+function failureOf({ unsupported, image, services }: ScriptJob, user: ImageUser | undefined): Child {
+  const names = [image ?? [], services].flat().map(({ name }) => name);
+  const invalid = names.map((name) => (user?.variables.expand(name) ? whyNoImage(name, user) : null));
+  const error = unsupported ?? invalid.find((reason) => reason !== null);
+  return error === undefined ? {} : { error };
+}
+
+async function childOf(job: TriggerJob, { variables: given }: PipelineRecord, context: Forecast): Promise<Child> {
   if (isGenerated(job.target)) return {};
   const path = [...context.above, job.name];
   try {

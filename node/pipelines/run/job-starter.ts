@@ -5,6 +5,7 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
 import { InvalidConfig } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
+import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { Variables, type Variable } from '../variables/variables.ts';
 import { planChild } from './child-pipeline.ts';
@@ -61,7 +62,11 @@ export class JobStarter {
     }
   }
 
-  async #startScript(start: Start<ScriptJob>): Promise<void> {
+  async #startScript(request: Start<ScriptJob>): Promise<void> {
+    const { record } = this.#run;
+    const variables = Variables.ofJob(request.given, request.job, request.dotenv);
+    const sources = record.checkouts && rootFor(record.checkouts, lookupIn(variables));
+    const start = { ...request, run: { ...record, sources: sources ?? record.sources } };
     try {
       await this.#run.submit(start.path, scriptSpec(start, 'require'));
     } catch (error) {

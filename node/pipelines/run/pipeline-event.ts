@@ -2,6 +2,8 @@ import type { PipelineState } from './pipeline-state.ts';
 
 /** What a pipeline reports while it is started and followed. The logs of its jobs are read through the client. */
 export type PipelineEvent =
+  /** The repository that jobs get differs from the one that GitLab would give them. */
+  | { readonly kind: 'warning'; readonly message: string }
   /** An earlier pipeline of the same working copy and ref was cancelled, completely or in part. */
   | { readonly kind: 'superseded'; readonly pipeline: string }
   /** `pipeline` is null if the earlier pipelines could not be listed. The new pipeline runs regardless. */

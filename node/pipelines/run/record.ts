@@ -6,6 +6,7 @@ import { formatDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
+import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { GivenVariables } from '../variables/variables.ts';
 
@@ -35,8 +36,10 @@ export interface PipelineRecord {
 
 /** The first pipeline of a run, and what its children share with it. */
 export interface RunRecord extends PipelineRecord {
-  /** The root digest of the inputs of its jobs. */
+  /** The root digest of a tree with the project, without submodules. */
   readonly sources: string;
+  /** The trees for its jobs. Absent in records of earlier versions, whose jobs all get `sources`. */
+  readonly checkouts?: Checkouts;
   /** Equal for equal commits and files. */
   readonly revision: string;
   /** Null: every `changes` matches. */

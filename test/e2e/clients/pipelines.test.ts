@@ -95,7 +95,25 @@ describe('a pipeline', () => {
     git('update-index', '--add', '--cacheinfo', `160000,${commit()},library`);
     mkdirSync(join(path, 'library'));
     commit();
-    expect((await run().ended).stdout).toContain('a | library\n');
+    const { stdout, stderr } = await run().ended;
+    expect(stdout).toContain('a | library\n');
+    expect(stderr).toContain('warning: the submodule library is not in .gitmodules');
+  });
+
+  it('gives each job the commits and submodules that it requests, also in a child pipeline', async () => {
+    const script = 'script: echo $(git rev-list --count HEAD) $(ls library)';
+    const { run, commit, git } = await project(
+      `a: {${script}, variables: {GIT_DEPTH: 1}}\nt: {trigger: {include: child.yml, strategy: depend}}`,
+      { 'child.yml': `b: {${script}, variables: {GIT_DEPTH: 0, GIT_SUBMODULE_STRATEGY: normal}}` },
+    );
+    const library = await projectFolder({ file: '' });
+    library.commit();
+    commit();
+    git('-c', 'protocol.file.allow=always', 'submodule', 'add', library.path, 'library');
+    commit();
+    const { stdout } = await run().ended;
+    expect(stdout).toMatch(/a +\| 1\n/);
+    expect(stdout).toMatch(/b +\| 2 file\n/);
   });
 
   it('starts a job whose optional need is missing in the parent pipeline', async () => {

@@ -64,6 +64,8 @@ async function showOutput(
 
 function describeEvent(event: Exclude<PipelineEvent, { readonly kind: 'state' }>): string {
   switch (event.kind) {
+    case 'warning':
+      return `warning: ${event.message}`;
     case 'superseded':
       return `interrupted the earlier pipeline ${event.pipeline}`;
     case 'supersedeFailed':

@@ -38,7 +38,8 @@ import { forecastResult, formatProblems, runResult } from './results.ts';
 
 export const pipeline: Action<typeof PIPELINE> = {
   async run(context, _, options) {
-    await using project = await openProject(await readProjectSettings(context, options), context.env);
+    const images = options.images === false ? 'ignore' : 'use';
+    await using project = await openProject({ ...(await readProjectSettings(context, options)), images }, context.env);
     let planned: PlannedRun;
     try {
       planned = await planRun(project, { jobs: options.job, play: options.play });

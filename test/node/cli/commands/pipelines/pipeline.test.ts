@@ -106,6 +106,28 @@ describe('a dry run', () => {
     expect(await seen('--merge-request', 'main')).toBe(`${none}/${base}`);
   });
 
+  it('has no pipeline for a push or a merge request whose commit says so', async () => {
+    const { path, commit, write } = await projectFolder({ '.gitlab-ci.yml': 'a: {script: x, rules: [if: $CI]}' });
+    commit('Release\n\n[CI_Skip]');
+    expect((await dryRun('-C', path)).stdout).toMatch(/^no pipeline: .*\[skip ci\]/);
+    expect(await planOf('-C', path, '--merge-request', 'main')).toBeNull();
+    expect(namesOf(await planOf('-C', path, '--variable', 'CI_PIPELINE_SOURCE=schedule'))).toEqual(['a']);
+    write({ uncommitted: '' });
+    expect(namesOf(await planOf('-C', path))).toEqual(['a']);
+    expect(await planOf('-C', path, '--variable', 'CI_COMMIT_MESSAGE=[skip ci]')).toBeNull();
+  });
+
+  it('includes no ignored file, but accepts one as the configuration', async () => {
+    const { path, commit } = await projectFolder({
+      '.gitlab-ci.yml': 'include: local.yml',
+      'local.yml': 'a: {script: x}',
+      '.gitignore': 'local.yml',
+    });
+    commit();
+    expect((await dryRun('-C', path)).stderr).toContain('`local.yml` does not exist');
+    expect(namesOf(await planOf('-C', path, '--file', 'local.yml'))).toEqual(['a']);
+  });
+
   it('gives protected variables to the default branch only, and never shows them', async () => {
     const { path } = await projectFolder({
       '.gitlab-ci.yml': 'a: {script: x, variables: {B: $KEY}, rules: [if: $KEY]}',
@@ -130,6 +152,35 @@ describe('a rule with a secret of the cluster', () => {
     const result = await dryRun('-C', path, '--secret', 'KEY');
     expect(result.code).toBe(code);
     expect(result.stdout + result.stderr).toContain(code === 0 ? ' matches (if' : 'needs the value of KEY');
+  });
+});
+
+describe('a variable that is not set', () => {
+  it.each([
+    ['image: $CI_REGISTRY_IMAGE/builder:1', 'CI_REGISTRY_IMAGE', 'failed'],
+    ['image: {name: $OWN}, variables: {OWN: "${CI_REGISTRY}/a"}', 'CI_REGISTRY', 'failed'],
+    ['image: a, services: ["db:$VERSION"]', 'VERSION', 'failed'],
+    ['image: $IMAGE', 'IMAGE', 'success'],
+    ['image: "a:$CI_PROJECT_ID$CI_JOB_NAME"', 'CI_PROJECT_ID', 'success'],
+    ['image: "${MIRROR}alpine"', null, 'success'],
+    ['image: "a:$CI_JOB_ID"', null, 'success'],
+    ['image: "a:$TAG", rules: [variables: {TAG: b}]', null, 'success'],
+    ['image: "a:$TAG", needs: [dotenv]', null, 'success'],
+  ])('in {%s} is named as %s, and a dry run predicts %s', async (keywords, name, ends) => {
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': `a: {script: x, ${keywords}}\ndotenv: {script: x, artifacts: {reports: {dotenv: e}}}`,
+    });
+    const warning = name === null ? /^$/ : new RegExp(`^.gitlab-ci.yml:1:\\d+: warning: .* ${name} is not set.*\\n$`);
+    expect((await startHere(['pipeline', 'check', '-C', path]).ended).stderr).toMatch(warning);
+    const { stdout, stderr } = await dryRun('-C', path);
+    expect(stderr).toMatch(warning);
+    expect(stdout.includes('would fail: the image') ? 'failed' : 'success').toBe(ends);
+  });
+
+  it('is named by a check also in an excluded job, and does not matter without images', async () => {
+    const { path } = await projectFolder({ '.gitlab-ci.yml': 'a: {script: x, image: $CI_REGISTRY/a, only: [tags]}' });
+    expect((await startHere(['pipeline', 'check', '-C', path]).ended).stderr).toContain('CI_REGISTRY is not set');
+    expect((await planOf('-C', path, '--no-images', '--variable', 'CI_COMMIT_TAG=v1')).ends).toBe('success');
   });
 });
 

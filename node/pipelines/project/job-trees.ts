@@ -1,0 +1,160 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join, posix, relative } from 'node:path';
+import { Readable } from 'node:stream';
+import { formatName } from '../../../src/content/cas/digest.ts';
+import { buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
+import { digester } from '../../blobs/bytes/blob-hash.ts';
+import { describeAt } from '../../blobs/trees/scan-folder.ts';
+import { type FolderFile, type FolderTree, treeOf } from '../../blobs/trees/tree-of-folder.ts';
+import {
+  type Checkouts,
+  type CheckoutVariant,
+  type Depths,
+  depthsOf,
+  type Lookup,
+  selectSubmodules,
+  SUBMODULE_STRATEGIES,
+  type SubmoduleInfo,
+} from '../plan/job-checkout.ts';
+import type { Checkout } from './checkout.ts';
+import type { Values } from './event-variables.ts';
+import { historyOf, type HistoryRequest } from './history.ts';
+import type { Project } from './open-project.ts';
+import { type Contents, temporaryFolder } from './scratch.ts';
+import { findSubmodules, type Submodule } from './submodules.ts';
+
+export interface JobTrees extends Checkouts, Pick<FolderTree, 'files' | 'directories'> {
+  /** The files of the project and of all submodules, without the history. */
+  readonly content: readonly TreeEntry[];
+  readonly warnings: readonly string[];
+}
+
+type Source = Pick<Project, 'checkout' | 'event' | 'privateFiles'>;
+type Available = Extract<Submodule, { readonly gitFolder: string }>;
+
+/**
+ * Builds the project's folder in each form that the jobs request. The trees share their files.
+ * @param cleanup removes the files, which must exist until they are uploaded
+ * @param at the path of the project in each tree
+ */
+export async function buildJobTrees(
+  cleanup: AsyncDisposableStack,
+  source: Source,
+  { jobs, at }: { readonly jobs: readonly Lookup[]; readonly at: string },
+): Promise<JobTrees> {
+  const found = await findSubmodules(cleanup, source.checkout);
+  const available = found.filter((one) => one.checkout !== null);
+  const submodules = found.filter(({ isSkipped }) => !isSkipped).map(infoOf);
+  const parts = new Parts(cleanup, source, at);
+  const own = await parts.filesOfProject();
+  const inner = new Map<string, readonly TreeEntry[]>();
+  for (const one of available) if (!one.isSkipped) inner.set(one.path, await parts.filesOfSubmodule(one));
+  const digestOf = await digester('sha256');
+  const variants: CheckoutVariant[] = [];
+  const directories: FolderTree['directories'][] = [];
+  for (const { paths, ...depths } of requestsOf(jobs, submodules)) {
+    const history = await parts.history(depths, available);
+    const tree = buildTree([...own, ...paths.flatMap((path) => inner.get(path) ?? []), ...history], digestOf);
+    variants.push({ ...depths, submodules: paths, root: formatName(tree.root) });
+    directories.push(tree.directories);
+  }
+  return {
+    submodules,
+    variants,
+    files: parts.files,
+    directories: new Map(directories.flatMap((some) => [...some])),
+    content: [own, ...inner.values()].flat(),
+    warnings: [...submodules.flatMap(({ problem }) => problem ?? []), ...parts.warnings],
+  };
+}
+
+function infoOf(submodule: Submodule): SubmoduleInfo {
+  const { path, outermost } = submodule;
+  return { path, outermost, problem: submodule.checkout === null ? submodule.problem : null };
+}
+
+/** Each strategy is included, because dotenv reports and generated pipelines may set it later. */
+function requestsOf(jobs: readonly Lookup[], all: readonly SubmoduleInfo[]): readonly (Depths & { paths: string[] })[] {
+  const strategies = SUBMODULE_STRATEGIES.map(
+    (strategy): Lookup =>
+      (key) =>
+        key === 'GIT_SUBMODULE_STRATEGY' ? strategy : undefined,
+  );
+  const pathsOf = (job: Lookup): string[] =>
+    selectSubmodules(all, job).flatMap(({ path, problem }) => (problem === null ? path : []));
+  const common = strategies.map(pathsOf);
+  const requests = jobs.flatMap((job) => [...common, pathsOf(job)].map((paths) => ({ ...depthsOf(job), paths })));
+  return [...new Map(requests.map((request) => [JSON.stringify(request), request])).values()];
+}
+
+/** The refs that GitLab lets a runner fetch for an event. */
+function refsOf(
+  { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: Values,
+  depth: number,
+): readonly string[] {
+  // With all branches, a merge request also gets its source branch.
+  const pushed = branch || (depth === 0 && event['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME']);
+  return [
+    `refs/pipelines/${id}`,
+    ...(tag ? [`refs/tags/${tag}`] : []),
+    ...(pushed ? [`refs/remotes/origin/${pushed}`] : []),
+  ];
+}
+
+/** Writes and hashes the parts of which the trees consist, each once. */
+class Parts {
+  readonly files = new Map<string, FolderFile>();
+  readonly warnings = new Set<string>();
+  readonly #cleanup: AsyncDisposableStack;
+  readonly #source: Source;
+  readonly #at: string;
+  readonly #private: readonly string[];
+  readonly #histories = new Map<string, Promise<readonly TreeEntry[]>>();
+
+  constructor(cleanup: AsyncDisposableStack, source: Source, at: string) {
+    this.#cleanup = cleanup;
+    this.#source = source;
+    this.#at = at;
+    const { folder } = source.checkout;
+    this.#private = source.privateFiles
+      .filter(existsSync)
+      .map((file) => posix.join(at, relative(folder, realpathSync(file))));
+  }
+
+  async filesOfProject(): Promise<readonly TreeEntry[]> {
+    return [{ kind: 'directory', path: this.#at }, ...(await this.#hash('', await this.#source.checkout.contents()))];
+  }
+
+  async filesOfSubmodule({ checkout, path, gitFolder }: Available): Promise<readonly TreeEntry[]> {
+    const link = join(await temporaryFolder(this.#cleanup), 'link');
+    await writeFile(link, `gitdir: ${posix.relative(`/${path}`, `/${gitFolder}`)}\n`);
+    const { entries, warnings } = await checkout.contents();
+    return this.#hash(path, { entries: [...entries, describeAt(link, '.git')], warnings });
+  }
+
+  /** It has all submodules, so that `git submodule update` in a script needs no server. */
+  async history({ depth, submoduleDepth }: Depths, submodules: readonly Available[]): Promise<readonly TreeEntry[]> {
+    const { checkout, event } = this.#source;
+    const all = [await this.#gitFolder('.git', checkout, { depth, refs: refsOf(event, depth) })];
+    for (const one of submodules) {
+      const workTree = posix.relative(`/${one.gitFolder}`, `/${one.path}`);
+      all.push(await this.#gitFolder(one.gitFolder, one.checkout, { depth: submoduleDepth, refs: [], workTree }));
+    }
+    return all.flat();
+  }
+
+  #gitFolder(path: string, checkout: Checkout, request: HistoryRequest): Promise<readonly TreeEntry[]> {
+    return this.#histories.getOrInsertComputed(`${request.depth} ${path}`, async () =>
+      this.#hash(path, await historyOf(this.#cleanup, checkout, request)),
+    );
+  }
+
+  async #hash(folder: string, { entries, warnings }: Contents): Promise<readonly TreeEntry[]> {
+    const placed = entries.map((entry) => ({ ...entry, path: posix.join(this.#at, folder, entry.path) }));
+    const tree = await treeOf(Readable.from(placed.filter(({ path }) => !this.#private.includes(path))));
+    for (const [hash, file] of tree.files) this.files.set(hash, file);
+    for (const warning of warnings) this.warnings.add(warning);
+    return tree.entries;
+  }
+}

@@ -1,0 +1,50 @@
+import { Rejection } from '../../src/base/errors.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { sendMissing } from '../client/upload-folder.ts';
+import { InvalidConfig } from './config/problem.ts';
+import { type Lookup, lookupIn } from './plan/job-checkout.ts';
+import type { PlanRequest } from './plan/plan.ts';
+import { buildJobTrees, type JobTrees } from './project/job-trees.ts';
+import type { Project } from './project/open-project.ts';
+import { isGenerated, planChild } from './run/child-pipeline.ts';
+import { FOLDERS } from './run/job-script.ts';
+import type { PipelineOptions } from './run/pipeline-event.ts';
+import type { PipelineRecord } from './run/record.ts';
+import { Variables } from './variables/variables.ts';
+
+/** Uploads the project's folder in each form that a job of the pipeline or of its children requests. */
+export async function uploadSources(
+  client: QuorateClient,
+  source: Project,
+  plan: PipelineRecord['plan'],
+  { signal, onEvent }: PipelineOptions,
+): Promise<Pick<JobTrees, 'submodules' | 'variants' | 'content'>> {
+  await using cleanup = new AsyncDisposableStack();
+  const { request } = source;
+  const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, []));
+  const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.project });
+  for (const message of trees.warnings) onEvent({ kind: 'warning', message });
+  await sendMissing(client, trees, { signal });
+  return trees;
+}
+
+/** A trigger job stands for the jobs of a child that cannot be planned yet. */
+async function* variablesOfJobs(
+  request: PlanRequest,
+  { plan, variables: given }: PipelineRecord,
+  above: readonly string[],
+): AsyncGenerator<Lookup, void> {
+  for (const job of plan.jobs) {
+    yield lookupIn(Variables.ofJob(given, job));
+    if (job.kind !== 'trigger') continue;
+    if (!job.forward.yamlVariables) yield () => undefined;
+    if (isGenerated(job.target)) continue;
+    const path = [...above, job.name];
+    try {
+      const sources = { ...request, known: [], readArtifact: async () => null };
+      yield* variablesOfJobs(request, await planChild({ job, path, given, dotenv: [] }, sources), path);
+    } catch (error) {
+      if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;
+    }
+  }
+}
