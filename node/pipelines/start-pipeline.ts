@@ -5,6 +5,7 @@ import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { Plan } from './plan/plan.ts';
 import type { Project } from './project/open-project.ts';
+import { FOLDERS } from './run/job-script.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import { keep, LABELS, type RunRecord, storeRecord } from './run/record.ts';
@@ -41,7 +42,7 @@ async function createRun(
   { plan, played, settings }: RunRequest,
   options: PipelineOptions,
 ): Promise<StoredRun> {
-  const { submodules, variants, content } = await uploadSources(client, source, plan, options);
+  const { submodules, variants, content } = await uploadSources(client, source, { plan, at: FOLDERS.project }, options);
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
   assert(sources !== undefined, 'a plan has a job');
   const packed = packPrivate(source.variables.files);

@@ -7,22 +7,24 @@ import type { PlanRequest } from './plan/plan.ts';
 import { buildJobTrees, type JobTrees } from './project/job-trees.ts';
 import type { Project } from './project/open-project.ts';
 import { isGenerated, planChild } from './run/child-pipeline.ts';
-import { FOLDERS } from './run/job-script.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import type { PipelineRecord } from './run/record.ts';
 import { Variables } from './variables/variables.ts';
 
-/** Uploads the project's folder in each form that a job of the pipeline or of its children requests. */
+/**
+ * Uploads the project's folder in each form that a job of the pipeline or of its children requests.
+ * @param at the path of the project in the inputs of a job
+ */
 export async function uploadSources(
   client: QuorateClient,
   source: Project,
-  plan: PipelineRecord['plan'],
+  { plan, at }: Pick<PipelineRecord, 'plan'> & { readonly at: string },
   { signal, onEvent }: PipelineOptions,
 ): Promise<Pick<JobTrees, 'submodules' | 'variants' | 'content'>> {
   await using cleanup = new AsyncDisposableStack();
   const { request } = source;
   const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, []));
-  const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.project });
+  const trees = await buildJobTrees(cleanup, source, { jobs, at });
   for (const message of trees.warnings) onEvent({ kind: 'warning', message });
   await sendMissing(client, trees, { signal });
   return trees;

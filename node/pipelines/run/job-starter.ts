@@ -13,7 +13,7 @@ import { outputFolder, readDotenv } from './job-outputs.ts';
 import { FOLDERS } from './job-script.ts';
 import { failureSpec, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
-import { storeRecord } from './record.ts';
+import { type RunRecord, storeRecord } from './record.ts';
 import type { StoredRun } from './stored-run.ts';
 
 /** What child pipelines need from the machine that follows the pipeline. */
@@ -56,17 +56,18 @@ export class JobStarter {
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const inputs = await this.#inputsFrom([...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign]);
       const start = { ...common, ...inputs, now: Date.now() };
-      await (job.kind === 'script' ? this.#startScript({ ...start, job }) : this.#startChild({ ...start, job }, named));
+      if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
+      await this.#startScript({
+        ...start,
+        job,
+        run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)),
+      });
     } catch (error) {
       await this.#run.submit(path, failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error)}`));
     }
   }
 
-  async #startScript(request: Start<ScriptJob>): Promise<void> {
-    const { record } = this.#run;
-    const variables = Variables.ofJob(request.given, request.job, request.dotenv);
-    const sources = record.checkouts && rootFor(record.checkouts, lookupIn(variables));
-    const start = { ...request, run: { ...record, sources: sources ?? record.sources } };
+  async #startScript(start: Start<ScriptJob>): Promise<void> {
     try {
       await this.#run.submit(start.path, scriptSpec(start, 'require'));
     } catch (error) {
@@ -129,6 +130,12 @@ export class JobStarter {
     }
     return { artifactsFrom: [...artifactsFrom], dotenv };
   }
+}
+
+/** With the sources that a job with these variables gets. @throws Rejection */
+function recordFor(record: RunRecord, variables: Variables): RunRecord {
+  const root = record.checkouts && rootFor(record.checkouts, lookupIn(variables));
+  return { ...record, sources: root ?? record.sources };
 }
 
 function isInfeasible(error: unknown): error is ApiError {
