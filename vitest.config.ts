@@ -1,11 +1,14 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
+/** The example pipelines are plain folders: git would otherwise read the index of this repository for each of them. */
+const env = { GIT_CEILING_DIRECTORIES: join(import.meta.dirname, 'test/pipelines') };
+
 /**
  * Loading the modules again for each file would take a third of the time of the unit tests. So no test may leave
  * anything behind, and support modules register clean-ups with `onTestFinished`, not with hooks at their top.
  */
-const shared = { isolate: false, setupFiles: ['test/support/setup.ts'] };
+const shared = { isolate: false, setupFiles: ['test/support/setup.ts'], env };
 
 const unit = {
   ...shared,
@@ -14,7 +17,7 @@ const unit = {
   testTimeout: 30_000,
   hookTimeout: 30_000,
   // The threads and processes that tests start load the sources in half the time.
-  env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/quorate') },
+  env: { ...env, NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/quorate') },
 };
 
 /** They start many processes, connect real networks or search for rare cases, which takes most of the time. */

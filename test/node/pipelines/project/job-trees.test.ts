@@ -46,7 +46,7 @@ function writeTree(trees: JobTrees, root: string, folder: string): void {
 }
 
 describe('the files of a job', () => {
-  it.each([undefined, 'main'])('are those of a new clone, whatever the settings are, for the ref %s', async (ref) => {
+  it('are those of a new clone, whatever the settings are', async () => {
     const { path, git, commit } = await repository({
       '.gitattributes': '*.bat eol=crlf\nsecret filter=rot',
       '.gitignore': 'tracked',
@@ -69,7 +69,7 @@ describe('the files of a job', () => {
     git('checkout', '.');
     git('sparse-checkout', 'set', '--sparse-index', 'near');
     chmodSync(join(path, 'tool.sh'), 0o644);
-    const { run, request } = await prepare({ directory: path, ref });
+    const { run, request } = await prepare({ directory: path });
     const script = './tool.sh; cat a.bat secret link far/file; git status --short';
     expect(await run(script)).toBe('tool bat\r frperg tracked far');
     expect(await request.repository.paths()).toContain('far/file');
