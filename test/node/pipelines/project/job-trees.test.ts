@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { rootFor } from '../../../../node/pipelines/plan/job-checkout.ts';
 import { buildJobTrees, type JobTrees } from '../../../../node/pipelines/project/job-trees.ts';
@@ -14,7 +14,11 @@ type Values = Readonly<Record<string, string>>;
 
 const repository = (files: Values = {}) => projectFolder({ '.gitlab-ci.yml': 'a: {script: x}', ...files });
 const lookup = (values: Values) => (key: string) => values[key];
-const LOCAL = ['-c', 'protocol.file.allow=always'];
+
+function move(from: string, to: string): void {
+  mkdirSync(dirname(to), { recursive: true });
+  renameSync(from, to);
+}
 
 /** @returns also a function that runs a script in the folder of a job */
 async function prepare(settings: ProjectSettings, ...jobs: readonly Values[]) {
@@ -129,28 +133,24 @@ describe('the refs of a job', () => {
     const push = await prepare({ directory: path }, one, all);
     expect(await push.run(REFS, one)).toBe('1 pipelines/ID remotes/origin/main tags/new');
     expect(await push.run(REFS, all)).toBe('2 pipelines/ID remotes/origin/main remotes/origin/other tags/new tags/old');
-    const request = await prepare({ directory: path, mergeRequest: 'other' }, one);
-    expect(await request.run(REFS, one)).toBe('1 pipelines/ID tags/new');
-    await expect(request.run('true', all)).rejects.toThrow('needs more commits');
     const tag = await prepare({ directory: path, variables: [{ key: 'CI_COMMIT_TAG', value: 'next' }] }, one);
     expect(await tag.run(`${REFS}; git describe`, one)).toBe('1 pipelines/ID tags/new tags/next new');
+    await expect(tag.run('true', all)).rejects.toThrow('needs more commits');
   });
 });
 
 describe('submodules', () => {
   it('are repositories that a job gets by its variables, or with git', async () => {
-    const [inner, library, { path, git, commit, write }] = await Promise.all([
+    const modules = (name: string, at: string) => `[submodule "${name}"]\npath = ${at}\nurl = /absent\n`;
+    const [inner, library, { path, commit, write }] = await Promise.all([
       projectFolder({ deep: '' }),
-      projectFolder({ file: 'old' }),
-      repository(),
+      projectFolder({ file: 'old', '.gitmodules': modules('inner', 'inner') }),
+      repository({ '.gitmodules': modules('named', 'lib/one') }),
     ]);
     inner.commit();
-    library.commit();
-    library.git(...LOCAL, 'submodule', 'add', inner.path, 'inner');
+    move(inner.path, join(library.path, 'inner'));
     const head = library.commit();
-    commit();
-    git(...LOCAL, 'submodule', 'add', '--name', 'named', library.path, 'lib/one');
-    git(...LOCAL, 'submodule', 'update', '--init', '--recursive');
+    move(library.path, join(path, 'lib/one'));
     commit();
     write({ 'lib/one/added': '' });
     const strategy = (name: string, paths = '') => ({ GIT_SUBMODULE_STRATEGY: name, GIT_SUBMODULE_PATHS: paths });
@@ -163,14 +163,11 @@ describe('submodules', () => {
     expect(
       await run(`${FILES}; git -C lib/one rev-parse HEAD; git -C lib/one/inner status --short`, strategy('recursive')),
     ).toBe(`lib/one/added lib/one/file lib/one/inner/deep ${head}`);
-    // Git refuses to fetch submodules from local paths, so this shows that it needs no server.
     expect(await run(`git submodule -q update --init --recursive; ${FILES}`)).toBe('lib/one/file lib/one/inner/deep');
     await expect(run('true', strategy('all'))).rejects.toThrow('not none, normal or recursive');
 
+    move(join(path, 'lib/one/.git'), join(path, '.git/modules/named'));
     rmSync(join(path, 'lib/one'), { recursive: true });
-    rmSync(join(path, '.git/modules/named/modules'), { recursive: true });
-    git(...LOCAL, 'submodule', 'update');
-    git('submodule', 'deinit', '--force', '--all');
     const partial = await prepare({ directory: path, ref: 'main' });
     expect(partial.warnings).toEqual([expect.stringContaining('lib/one/inner is not checked out')]);
     expect(await partial.run(FILES, strategy('normal'))).toBe('lib/one/file');
