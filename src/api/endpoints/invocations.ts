@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { shortText } from '../../base/fields.ts';
 import { hash32 } from '../../base/hash.ts';
-import { LIMITS } from '../../base/limits.ts';
 import { harmlessPattern } from '../../invocations/harmless-text.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
 import { nameAtLevel } from '../../state/tables/project-table.ts';
@@ -14,12 +13,7 @@ import { type InvocationView, invocationView, startOf, toInvocationView } from '
 /** Builds, as reported by the tools that run them. */
 
 const params = z.strictObject({ id: z.string().regex(INVOCATION_ID, 'must be the invocation id of a build') });
-const cursor = z
-  .string()
-  .max(LIMITS.nameLength)
-  .regex(/^\d+\.[!-~]+$/, 'must be the `nextCursor` of the previous page')
-  .optional()
-  .describe('The `nextCursor` of the previous page.');
+const cursor = shortText.optional().describe('The `nextCursor` of the previous page.');
 
 /** Build tools may report any text as their project. */
 const buildQuery = readQuery.extend({ project: shortText.optional().describe(projectOfName.description ?? '') });

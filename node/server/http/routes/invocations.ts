@@ -46,7 +46,8 @@ export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): 
         if (begun !== null) yield* begun.stream;
         for (const name of others) yield* (await open(name)).stream;
       }
-      const served = filtered === true ? pieces() : harmlessEvents(pieces());
+      // Administrators get what an earlier version has stored as it is: they can read its blobs anyway.
+      const served = filtered === true || allows(identity.scopes, 'admin') ? pieces() : harmlessEvents(pieces());
       return { kind: 'stream', status: 200, headers: EVENT_HEADERS, pieces: served };
     }),
   ];
