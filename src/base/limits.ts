@@ -272,6 +272,12 @@ export const LIMITS = {
   identityKeysKeptMs: 24 * 60 * 60 * 1000,
   /** An identity token. */
   identityTokenLength: 16 * 1024,
+  /** How long `quorate login` waits for the user, unless the code of the provider expires earlier. */
+  loginWaitMs: 30 * 60 * 1000,
+  /** One request of `quorate login` to an identity provider. */
+  loginRequestMs: 30 * 1000,
+  /** One response of an identity provider to `quorate login`. */
+  loginResponseBytes: 1024 * 1024,
   /** The allowed clock skew between an identity provider and the cluster. */
   clockDifferenceMs: 60 * 1000,
   /** How long an identity token of a job is valid. It also ends with the timeout of the job. */

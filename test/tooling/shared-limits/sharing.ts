@@ -66,6 +66,7 @@ const SEPARATE = [
   'preemptions', 'runnersLost', 'startPausesMs', 'attempts', 'timeoutMaxMs', 'waitMaxMs', 'listMax', 'listScanMax',
   'listCharacters', 'tokenCheckMs', 'tokenGraceMaxMs', 'grants', 'grantNames', 'identityRules', 'identityClaims',
   'identityKeysLength', 'identityKeysKeptMs', 'identityTokenLength', 'clockDifferenceMs', 'identityTtlMs',
+  'loginWaitMs', 'loginRequestMs', 'loginResponseBytes',
   'exchangedTokensEach', 'exchangedTokenTtlMaxMs', 'joinTokenUses', 'joinTokenTtlMaxMs', 'tokenRunners',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
   'drainWaitMs', 'execSilentMs', 'keptAttemptsMs',
