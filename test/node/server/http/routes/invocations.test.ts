@@ -36,8 +36,9 @@ async function serveBuild(level: 2 | 3) {
 }
 
 describe('a build that began before level 3', () => {
-  it('is filtered when its events are read', async () => {
+  it('is filtered when its events are read, except for administrators', async () => {
     const { ask } = await serveBuild(2);
+    expect((await ask('GET', '/v1/invocations/b/events')).text).toBe(events('hunter2').toString());
     expect((await ask('GET', '/v1/invocations/b/events', READER)).text).toBe(events('***').toString());
   });
 
