@@ -40,16 +40,29 @@ export function summarizeManifest(bytes: Uint8Array, contentType: string | null)
   }
   if (!MEDIA_TYPE.test(mediaType)) throw new RegistryError('MANIFEST_INVALID', 'the Content-Type is malformed');
   const config = manifest.kind === 'image' ? manifest.config : null;
-  const files = manifest.kind === 'image' ? [...(config === null ? [] : [config]), ...manifest.layers] : [];
+  const { files, manifests } = partsOf(manifest);
   const digestsOf = (list: readonly Descriptor[]) => list.map(({ digest }) => parseOwnDigest(digest));
   return {
     mediaType,
     blobs: digestsOf(files.filter((file) => !isForeign(file))),
     foreign: digestsOf(files.filter(isForeign)),
-    manifests: digestsOf(manifest.kind === 'index' ? manifest.manifests : []),
+    manifests: digestsOf(manifests),
     subject: manifest.subject === null ? null : parseDigest(manifest.subject.digest),
     artifactType: manifest.artifactType ?? (config?.mediaType || null),
   };
+}
+
+/** Without `image-manifest=true`, BuildKit exports its cache as an index that lists this config and layers. */
+const BUILDKIT_CACHE = 'application/vnd.buildkit.cacheconfig.v0';
+
+function partsOf(manifest: Manifest): Readonly<Record<'files' | 'manifests', readonly Descriptor[]>> {
+  if (manifest.kind === 'image') {
+    const { config, layers } = manifest;
+    return { files: config === null ? layers : [config, ...layers], manifests: [] };
+  }
+  const listed = manifest.manifests;
+  const isCache = listed.some(({ mediaType }) => mediaType === BUILDKIT_CACHE);
+  return isCache ? { files: listed, manifests: [] } : { files: [], manifests: listed };
 }
 
 /** Stricter than `parseManifest`, which also reads manifests that earlier versions stored and those of other registries. */

@@ -57,6 +57,26 @@ describe('manifests in the registry', () => {
     expect(core.replica.state.names.bytes.of('team')).toBe(`{}layer${JSON.stringify(image)}`.length);
   });
 
+  it('may be a cache of BuildKit, which is an index of blobs', async () => {
+    const { pushBlob, putManifest, ask } = await serveRegistry();
+    const config = {
+      mediaType: 'application/vnd.buildkit.cacheconfig.v0',
+      digest: await pushBlob('cache', '{}'),
+      size: 2,
+    };
+    const layer = { mediaType: LAYER, digest: digestOf('layer'), size: 5 };
+    const push = () =>
+      putManifest('cache', '1', { schemaVersion: 2, mediaType: INDEX, manifests: [layer, config] }, {});
+    expect(codesOf(await push())).toEqual(['MANIFEST_BLOB_UNKNOWN']);
+    await pushBlob('cache', 'layer');
+    expect((await push()).status).toBe(201);
+    expect((await ask('GET', `/v2/cache/blobs/${layer.digest}`)).text).toBe('layer');
+    expect((await ask('DELETE', `/v2/cache/blobs/${layer.digest}`)).status).toBe(405);
+    const found = await ask('GET', '/v2/cache/manifests/1');
+    expect(found.headers['content-type']).toBe(INDEX);
+    expect((await ask('DELETE', `/v2/cache/manifests/${digestOf(found.bytes)}`)).status).toBe(202);
+  });
+
   it('are refused while the repository lacks the blobs that they reference', async () => {
     const { pushBlob, putManifest, blobs, core } = await serveRegistry();
     await pushBlob('team/app', '{}');
