@@ -14,14 +14,18 @@ const isInside = (path: string): boolean => !path.startsWith('/') && !path.split
  * A path below the job's work folder. It is checked again where it is used, because the log may contain specs that were
  * not validated here.
  */
-export const relativePath = text
-  .min(1)
-  .refine(isInside, 'must be a relative path without ..')
-  .refine(
-    (path) => path.split('/').every((part) => utf8.encode(part).length <= LIMITS.workdirPartBytes),
-    `must have at most ${LIMITS.workdirPartBytes} bytes between slashes`,
-  )
-  .refine((path) => utf8.encode(path).length <= LIMITS.workdirBytes, `must have at most ${LIMITS.workdirBytes} bytes`);
+export const relativePath = relativePathUpTo(LIMITS.workdirBytes);
+
+export function relativePathUpTo(maxBytes: number) {
+  return text
+    .min(1)
+    .refine(isInside, 'must be a relative path without ..')
+    .refine(
+      (path) => path.split('/').every((part) => utf8.encode(part).length <= LIMITS.workdirPartBytes),
+      `must have at most ${LIMITS.workdirPartBytes} bytes between slashes`,
+    )
+    .refine((path) => utf8.encode(path).length <= maxBytes, `must have at most ${maxBytes} bytes`);
+}
 
 /** @throws Rejection `invalidRequest` for a path that leaves its folder */
 export function expectInside(path: string): void {

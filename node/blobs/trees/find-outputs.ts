@@ -1,5 +1,6 @@
 import { lstatSync, realpathSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { type PathPattern, pathPattern } from '../../../src/jobs/path-pattern.ts';
 import type { OutputPlaces } from '../api/job-trees.ts';
@@ -9,6 +10,9 @@ const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP']);
 
 /** No path in the work folder is this one. */
 const OUTSIDE = '..';
+
+/** Yield to the event loop after this many paths: an action may declare tens of thousands. */
+const PATHS_PER_TURN = 256;
 
 /** How folders and single entries are looked at. */
 export interface Inspector {
@@ -88,7 +92,7 @@ async function* matching(
   inspector: Inspector,
   known: Known,
 ): AsyncGenerator<ScannedEntry, void> {
-  const { named, globs, roots, linked } = classifyPatterns(work, patterns, inspector);
+  const { named, globs, roots, linked } = await classifyPatterns(work, patterns, inspector);
   const isWanted = (path: string): boolean => named.has(path) || globs.some((matches) => matches(path));
   for (const root of outermost(roots)) {
     let within = named.has('') ? '' : null;
@@ -148,12 +152,13 @@ function foldersAbove(path: string): readonly string[] {
 }
 
 /** Separates paths that exist literally from glob patterns, and finds the folders to search. The work folder is ''. */
-function classifyPatterns(work: string, patterns: readonly string[], inspector: Inspector) {
+async function classifyPatterns(work: string, patterns: readonly string[], inspector: Inspector) {
   const named = new Set<string>();
   const globs: PathPattern[] = [];
   const roots = new Set<string>();
   const linked: Linked[] = [];
-  for (const written of patterns) {
+  for (const [at, written] of patterns.entries()) {
+    if ((at + 1) % PATHS_PER_TURN === 0) await nextTurn();
     const pattern = posix.normalize(written).replace(/\/$/, '');
     const path = pattern === '.' ? '' : pattern;
     if (path === '' || entryAt(work, path, inspector) !== null) {
@@ -170,7 +175,7 @@ function classifyPatterns(work: string, patterns: readonly string[], inspector: 
       if (base !== pattern) continue;
       throw invalid(`${pattern} leads out of the work folder through a symbolic link`);
     }
-    const matches = base === pattern ? (at: string) => at === pattern : pathPattern(pattern);
+    const matches = base === pattern ? (found: string) => found === pattern : pathPattern(pattern);
     if (matches === null) throw invalid(`${pattern} expands to too many patterns`);
     if (isPlain) {
       globs.push(matches);

@@ -59,6 +59,7 @@ export async function materialise(
       signal.throwIfAborted();
       if (hasFailed) return;
       if (at !== '') makeFolder(folder, at);
+      if ((made += 1) % ENTRIES_PER_TURN === 0) await nextTurn();
       for await (const entry of walkTree(root, folders)) {
         const path = join(at, entry.path);
         if ((made += 1) % ENTRIES_PER_TURN === 0) await nextTurn();

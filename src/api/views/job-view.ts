@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Timestamp } from '../../base/time.ts';
 import { unreachable } from '../../base/errors.ts';
 import { type EndedAttempt, type Job, JOB_STATES, type LiveAttempt, type Wait } from '../../jobs/job.ts';
-import { jobSpecSchema } from '../../jobs/spec.ts';
+import { largeSpecSchema } from '../../jobs/large-spec.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 
@@ -51,7 +51,7 @@ export const jobView = z
   .object({
     id: z.string(),
     state: z.enum(JOB_STATES),
-    spec: jobSpecSchema,
+    spec: largeSpecSchema,
     project: z.string(),
     queue: z.string(),
     submittedBy: z.string(),

@@ -8,6 +8,8 @@ import {
   Execution,
   TreeSchema,
 } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
+import { Operations } from '../../../node/layers/bazel/protocol/gen/google/longrunning/operations_pb.js';
+import { jobView } from '../../../src/api/views/job-view.ts';
 import { PreconditionFailureSchema } from '../../../node/layers/bazel/protocol/gen/google/rpc/error_details_pb.js';
 import { fromBinary } from '@bufbuild/protobuf';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
@@ -81,6 +83,34 @@ describe('an action', () => {
     const actionDigest = await uploadAction(client, { command: sh('sleep 60'), action });
     const { status: end } = await responseIn(execution().execute({ actionDigest }));
     expect(end?.code).toBe(status.DEADLINE_EXCEEDED);
+  });
+
+  it('may exceed the limits of job specs, and its job still has the documented form', async () => {
+    const outputPaths = Array.from({ length: 300 }, (_, n) => `out/${n}/[id].js`);
+    const words = Array.from({ length: 5000 }, (_, n) => `${n}`.padEnd(60, 'x'));
+    const command = {
+      arguments: ['/bin/sh', '-c', 'echo $# $V1999; for d in out/*; do : >"$d/[id].js"; done', 'sh', ...words],
+      environmentVariables: Array.from({ length: 2000 }, (_, n) => ({ name: `V${n}`, value: `${n}` })),
+      outputPaths,
+    };
+    const actionDigest = await uploadAction(client, { command, action: { timeout: { seconds: 0n, nanos: 0 } } });
+    const { result } = await responseIn(execution().execute({ actionDigest }));
+    expect(text(result?.stdoutRaw)).toBe('5000 1999\n');
+    expect(result?.outputFiles.map(({ path }) => path)).toEqual(outputPaths);
+    const label = `action=sha256:${actionDigest.hash}/${actionDigest.sizeBytes}`;
+    const { items } = await cluster()
+      .node(0)
+      .api.jobs(`label=${encodeURIComponent(label)}`);
+    expect(jobView.parse(items[0]).spec.outputs).toEqual(outputPaths);
+  });
+
+  it('that is cancelled ends with CANCELLED', async () => {
+    const actionDigest = await uploadAction(client, { command: sh('sleep 600') });
+    const operations = execution().execute({ actionDigest })[Symbol.asyncIterator]();
+    const name = (await operations.next()).value?.name ?? '';
+    await client.service(Operations).cancelOperation({ name });
+    const { status: end } = await responseIn({ [Symbol.asyncIterator]: () => operations });
+    expect(end?.code).toBe(status.CANCELLED);
   });
 
   it.each(['file', 'command', 'action'] as const)('without its %s reports which blob is missing', async (without) => {

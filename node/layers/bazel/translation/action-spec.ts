@@ -1,6 +1,9 @@
+import { checkInput } from '../../../../src/base/check-input.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
 import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
-import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
+import { expectIsolationFits } from '../../../../src/jobs/isolation.ts';
+import { largeSpecSchema } from '../../../../src/jobs/large-spec.ts';
 import { DEFAULT_PRIORITY } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -9,6 +12,7 @@ import type {
   Command,
   RequestMetadata,
 } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
+import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import { specOfPlatform } from './platform.ts';
 
 export interface ActionRequest {
@@ -37,14 +41,14 @@ export interface ActionOptions {
 
 /**
  * Translates an action to a job.
- * @throws Rejection `invalidRequest` for an action that cannot be expressed as a job
+ * @throws Rejection `invalidRequest` for an action that cannot be expressed as a job, `tooLarge`
  */
 export function specOfAction(request: ActionRequest, { cacheProperties }: ActionOptions): JobSpec {
   const { action, command, args, inputRoot, instance } = request;
   const workdir = join('', command.workingDirectory);
   const platform = action.platform ?? command.platform;
-  const timeoutMs = action.timeout === undefined ? null : millisecondsOf(action.timeout);
-  return checkJobSpec({
+  const timeoutMs = timeoutOf(action);
+  return checkSpec({
     command: args,
     name: nameOf(request),
     ...(instance === '' ? {} : { project: instance }),
@@ -64,6 +68,18 @@ export function specOfAction(request: ActionRequest, { cacheProperties }: Action
     retention: '1d',
     ...specOfPlatform((platform?.properties ?? []).filter(({ name }) => !cacheProperties.includes(name))),
   });
+}
+
+/** The API limits neither the arguments of an action nor its variables or outputs, so only their total size counts. */
+function checkSpec(input: object): JobSpec {
+  const { actionBytes } = GRPC_LIMITS;
+  if (Buffer.byteLength(JSON.stringify(input)) > actionBytes) {
+    const message = `the arguments, variables and output paths of an action may have at most ${actionBytes} bytes`;
+    throw new Rejection('tooLarge', message, { limit: { name: 'actionBytes', value: actionBytes } });
+  }
+  const spec = checkInput(largeSpecSchema, input);
+  expectIsolationFits(spec);
+  return spec;
 }
 
 /** Paths relative to the working directory, as the client sent them. */
@@ -122,6 +138,10 @@ function labelsOf({ actionDigest, metadata }: ActionRequest): Readonly<Record<st
   return Object.fromEntries(labels.map(([name, value]) => [name, shorten(value ?? '')]));
 }
 
-function millisecondsOf({ seconds, nanos }: { readonly seconds: bigint; readonly nanos: number }): number {
-  return Number(seconds) * 1000 + Math.ceil(nanos / 1_000_000);
+/** In milliseconds. Null: none, which clients express with zero, or with a duration that no action reaches. */
+function timeoutOf({ timeout }: Action): number | null {
+  if (timeout === undefined) return null;
+  const ms = Number(timeout.seconds) * 1000 + timeout.nanos / 1_000_000;
+  if (ms < 0) throw new Rejection('invalidRequest', 'the timeout of the action is negative', { field: 'timeout' });
+  return ms === 0 || ms > LIMITS.timeoutMaxMs ? null : Math.ceil(ms);
 }

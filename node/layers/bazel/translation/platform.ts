@@ -1,5 +1,7 @@
+import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { formatConstraint } from '../../../../src/resources/constraint.ts';
+import { formatConstraint, parseConstraint } from '../../../../src/resources/constraint.ts';
 
 interface Property {
   readonly name: string;
@@ -24,25 +26,30 @@ const KNOWN_VALUES: Readonly<Record<string, Readonly<Record<string, string>>>> =
   },
 };
 
-/** Translates platform properties to resources, the queue, an isolation, or labels that the runner must have. */
+/**
+ * Translates platform properties to resources, the queue, an isolation, or labels that the runner must have.
+ * @throws Rejection `invalidRequest` for labels that no runner can have
+ */
 export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec> {
   const valueOf = (wanted: string): string => properties.find(({ name }) => name === wanted)?.value ?? '';
   const image = imageOf(valueOf(IMAGE));
   const isolation = isolationOf(valueOf(ISOLATION));
   const enclosed = image !== null ? 'image' : isolation === 'sandbox' ? 'sandbox' : null;
   const resources: Record<string, number | string> = {};
-  const constraints: string[] = [];
+  const constraints = new Set<string>();
   let queue: string | null = null;
   let details: Details = {};
   for (const { name, value } of properties) {
+    if (value === '' && (RESOURCES.has(name) || name === 'queue')) continue;
     const detail = detailOf(name, value, enclosed);
     if (detail !== null) details = { ...details, ...detail };
     else if (RESOURCES.has(name)) resources[name] = name === 'cpu' || name === 'gpu' ? Number(value) : value;
     else if (name === 'queue') queue = value;
     else if (name !== IMAGE && !(name === ISOLATION && (value === '' || isolation !== null))) {
-      constraints.push(labelConstraint(name, value));
+      constraints.add(checkedConstraint(name, value));
     }
   }
+  if (constraints.size > LIMITS.labels) throw noLabels(`more than ${LIMITS.labels} platform properties`);
   const { network, ...ofImage } = details;
   return {
     // The command of an action is complete without the entrypoint.
@@ -52,7 +59,7 @@ export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec
     ...(network === undefined ? {} : { network }),
     ...(Object.keys(resources).length === 0 ? {} : { resources }),
     ...(queue === null ? {} : { queue }),
-    ...(constraints.length === 0 ? {} : { constraints }),
+    ...(constraints.size === 0 ? {} : { constraints: [...constraints] }),
   };
 }
 
@@ -96,6 +103,21 @@ function detailOf(name: string, value: string, enclosed: 'image' | 'sandbox' | n
     return value === 'true' ? { user: '0' } : {};
   if (name === 'container-credentials') return value === '' ? {} : { credentials: value };
   return null;
+}
+
+function checkedConstraint(name: string, value: string): string {
+  const constraint = labelConstraint(name, value);
+  try {
+    parseConstraint(constraint);
+    return constraint;
+  } catch {
+    throw noLabels(`the platform property ${JSON.stringify(name.slice(0, 100))} with this value`);
+  }
+}
+
+function noLabels(what: string): Rejection {
+  const advice = 'start the nodes with --cache-property for properties that do not describe machines';
+  return new Rejection('invalidRequest', `runners cannot be selected by ${what}: ${advice}`, { field: 'platform' });
 }
 
 function labelConstraint(name: string, value: string): string {

@@ -48,7 +48,7 @@ function isIncomplete({ state, exitCode }: JobView): boolean {
   return state === 'failed' && exitCode === 0;
 }
 
-/** Clients retry UNAVAILABLE, but not FAILED_PRECONDITION without details. */
+/** Clients retry UNAVAILABLE and CANCELLED, but not FAILED_PRECONDITION without details. */
 function statusOfEnd(job: JobView, ran: boolean): status {
   switch (job.state) {
     case 'succeeded':
@@ -58,7 +58,7 @@ function statusOfEnd(job: JobView, ran: boolean): status {
     case 'timedOut':
       return status.DEADLINE_EXCEEDED;
     case 'cancelled':
-      return status.FAILED_PRECONDITION;
+      return status.CANCELLED;
     default:
       return status.UNAVAILABLE;
   }

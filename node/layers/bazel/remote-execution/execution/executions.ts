@@ -160,7 +160,10 @@ export class Executions {
       // Anyone can submit a job with the labels of an action, and have it do something else.
       const isGenuine = job.isShared === true;
       if (result !== undefined && isComplete && isGenuine && !action.action.doNotCache) {
-        await cache.put(job.spec.project ?? '', action.digest, result);
+        // The client gets its result even if it is too large for the cache.
+        await cache.put(job.spec.project ?? '', action.digest, result).catch((err: unknown) => {
+          logger.warn({ err, job: job.id }, 'the result of an action could not be cached');
+        });
       }
       return response;
     } catch (error) {

@@ -1,24 +1,30 @@
+import { Readable } from 'node:stream';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type BlobName, type Digest, parseName } from '../../../../../src/content/cas/digest.ts';
-import { decodeDirectory, type Directory } from '../../../../../src/content/cas/directory.ts';
+import { decodeDirectory, type FileNode, type SymlinkNode } from '../../../../../src/content/cas/directory.ts';
 import type { Outputs } from '../../../../../src/jobs/job.ts';
 import { join } from '../../translation/action-spec.ts';
 import { messageOf } from '../../translation/digests.ts';
 import type {
   ActionResultSchema,
-  OutputDirectorySchema,
   OutputFileSchema,
   OutputSymlinkSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 import { digestOfBytes } from '../cas/digest-of-bytes.ts';
 import type { CasStore } from '../cas/store.ts';
 
-type Found =
-  | { readonly kind: 'file'; readonly message: MessageInitShape<typeof OutputFileSchema> }
-  | { readonly kind: 'directory'; readonly message: MessageInitShape<typeof OutputDirectorySchema> }
-  | { readonly kind: 'symlink'; readonly message: MessageInitShape<typeof OutputSymlinkSchema> };
+type Entry =
+  | ({ readonly kind: 'file' } & FileNode)
+  | { readonly kind: 'directory'; readonly digest: BlobName }
+  | ({ readonly kind: 'symlink' } & SymlinkNode);
+
+interface OutputFolder {
+  readonly path: string;
+  readonly digest: BlobName;
+}
 
 /** Field numbers of the message Tree. */
 const TREE = { root: 1, children: 2 } as const;
@@ -34,44 +40,48 @@ export async function outputFilesOf(
   { paths, workingDirectory }: { readonly paths: readonly string[]; readonly workingDirectory: string },
 ): Promise<MessageInitShape<typeof ActionResultSchema>> {
   if (outputs === null) return {};
-  const root = parseName(outputs.rootDigest);
-  const all = await Promise.all(paths.map((path) => find(store, root, join(workingDirectory, path), path)));
-  const found = all.filter((one) => one !== null);
-  const symlinks = found.flatMap((one) => (one.kind === 'symlink' ? [one.message] : []));
-  return {
-    outputFiles: found.flatMap((one) => (one.kind === 'file' ? [one.message] : [])),
-    outputDirectories: found.flatMap((one) => (one.kind === 'directory' ? [one.message] : [])),
-    outputSymlinks: symlinks,
-    outputFileSymlinks: symlinks,
+  const find = finderIn(store, parseName(outputs.rootDigest));
+  const outputFiles: MessageInitShape<typeof OutputFileSchema>[] = [];
+  const symlinks: MessageInitShape<typeof OutputSymlinkSchema>[] = [];
+  const folders: OutputFolder[] = [];
+  for (const path of paths) {
+    const entry = await find(join(workingDirectory, path));
+    if (entry?.kind === 'file')
+      outputFiles.push({ path, digest: messageOf(entry.digest), isExecutable: entry.executable });
+    else if (entry?.kind === 'directory') folders.push({ path, digest: entry.digest });
+    else if (entry?.kind === 'symlink') symlinks.push({ path, target: entry.target });
+  }
+  const outputDirectories = await Readable.from(folders)
+    .map(async ({ path, digest }: OutputFolder) => ({ path, ...(await treeBelow(store, digest)) }), {
+      concurrency: GRPC_LIMITS.batchConcurrency,
+    })
+    .toArray();
+  return { outputFiles, outputDirectories, outputSymlinks: symlinks, outputFileSymlinks: symlinks };
+}
+
+/** Finds entries by paths as `join` returns them. Each folder is read once: it may contain thousands of outputs. */
+function finderIn(store: CasStore, root: BlobName): (path: string) => Promise<Entry | undefined> {
+  const folders = new Map<string, ReadonlyMap<string, Entry>>();
+  return async (path) => {
+    let entry: Entry | undefined = { kind: 'directory', digest: root };
+    for (const name of path === '.' ? [] : path.split('/')) {
+      if (entry?.kind !== 'directory') return undefined;
+      const entries: ReadonlyMap<string, Entry> =
+        folders.get(entry.digest.hash) ?? (await entriesOf(store, entry.digest));
+      folders.set(entry.digest.hash, entries);
+      entry = entries.get(name);
+    }
+    return entry;
   };
 }
 
-async function find(store: CasStore, root: BlobName, at: string, path: string): Promise<Found | null> {
-  const names = at.split('/').filter((name) => name !== '' && name !== '.');
-  const last = names.pop();
-  let folder: BlobName = root;
-  for (const name of names) {
-    const next = (await read(store, folder)).directories.find((node) => node.name === name);
-    if (next === undefined) return null;
-    folder = next.digest;
-  }
-  // The requested path is the input root itself.
-  if (last === undefined) return { kind: 'directory', message: { path, ...(await treeBelow(store, folder)) } };
-  const { files, directories, symlinks } = await read(store, folder);
-  const file = files.find(({ name }) => name === last);
-  if (file !== undefined) {
-    return { kind: 'file', message: { path, digest: messageOf(file.digest), isExecutable: file.executable } };
-  }
-  const directory = directories.find(({ name }) => name === last);
-  if (directory !== undefined) {
-    return { kind: 'directory', message: { path, ...(await treeBelow(store, directory.digest)) } };
-  }
-  const symlink = symlinks.find(({ name }) => name === last);
-  return symlink === undefined ? null : { kind: 'symlink', message: { path, target: symlink.target } };
-}
-
-async function read(store: CasStore, folder: BlobName): Promise<Directory> {
-  return decodeDirectory(await store.readFolder(folder), folder.function);
+async function entriesOf(store: CasStore, folder: BlobName): Promise<ReadonlyMap<string, Entry>> {
+  const { files, directories, symlinks } = decodeDirectory(await store.readFolder(folder), folder.function);
+  const entries = new Map<string, Entry>();
+  for (const node of files) entries.set(node.name, { kind: 'file', ...node });
+  for (const node of directories) entries.set(node.name, { kind: 'directory', ...node });
+  for (const node of symlinks) entries.set(node.name, { kind: 'symlink', ...node });
+  return entries;
 }
 
 /** Builds the message Tree of a folder from the stored bytes of each directory, because clients hash them again. */

@@ -9,12 +9,16 @@ import { digestOf } from '../../../../support/digest-of.ts';
 
 const DIGEST = digestOf(Buffer.from('action'));
 
-function specOf(command: MessageInitShape<typeof CommandSchema>, cacheProperties: readonly string[] = []) {
+function specOf(
+  command: MessageInitShape<typeof CommandSchema>,
+  cacheProperties: readonly string[] = [],
+  action: MessageInitShape<typeof ActionSchema> = {},
+) {
   return specOfAction(
     {
-      action: create(ActionSchema),
+      action: create(ActionSchema, action),
       command: create(CommandSchema, { arguments: ['tool'], ...command }),
-      args: ['tool'],
+      args: command.arguments ?? ['tool'],
       actionDigest: DIGEST,
       inputRoot: DIGEST,
       instance: '',
@@ -58,7 +62,66 @@ describe('the outputs of an action', () => {
   });
 });
 
+describe('an action', () => {
+  const many = (count: number) => Array.from({ length: count }, (_, n) => `n${n}`);
+
+  it('may have more arguments, variables, outputs and properties than a job spec of the API', () => {
+    const spec = specOf({
+      arguments: many(5000),
+      environmentVariables: many(2000).map((name) => ({ name, value: '' })),
+      outputPaths: many(300).map((name) => `${name}/file`),
+      platform: { properties: many(40).map((name) => ({ name, value: 'a' })) },
+    });
+    const lists = [spec.command, Object.keys(spec.env ?? {}), spec.outputs, spec.inputs?.folders, spec.constraints];
+    expect(lists.map((list) => list?.length)).toEqual([5000, 2000, 300, 300, 40]);
+  });
+
+  it('may have the paths and the names of variables that a machine accepts', () => {
+    const folder = Array.from({ length: 10 }, () => 'd'.repeat(200)).join('/');
+    const file = '{a,b}'.repeat(7);
+    const environmentVariables = [{ name: 'größe', value: '1' }];
+    expect(specOf({ workingDirectory: folder, outputPaths: [file], environmentVariables })).toMatchObject({
+      workdir: folder,
+      outputs: [`${folder}/${file}`],
+      env: { größe: '1' },
+    });
+    expect(() => specOf({ outputPaths: [`${folder}/${folder}/${folder}`] })).toThrow('at most 4096 bytes');
+    expect(() => specOf({ environmentVariables: [{ name: 'a=b', value: '' }] })).toThrow('name of a variable');
+  });
+
+  it('is limited by its size', () => {
+    expect(specOf({ arguments: ['x'.repeat(2 ** 21)] }).command).toHaveLength(1);
+    expect(() => specOf({ arguments: ['x'.repeat(2 ** 22)] })).toThrow('at most 4194304 bytes');
+  });
+
+  it.each([
+    [0n, 0, undefined],
+    [0n, 1, '1ms'],
+    [2n, 500_000_000, '2500ms'],
+    [2n ** 31n, 0, undefined],
+  ])('with a timeout of %i s and %i ns has the timeout %s', (seconds, nanos, timeout) => {
+    expect(specOf({}, [], { timeout: { seconds, nanos } }).timeout).toBe(timeout);
+  });
+
+  it('with a negative timeout is refused', () => {
+    expect(() => specOf({}, [], { timeout: { seconds: 0n, nanos: -1 } })).toThrow('negative');
+  });
+});
+
 describe('a platform property', () => {
+  it('that cannot be a label is refused by its name, unless it only separates cache entries', () => {
+    const json = property('settings', '{"a": 1}');
+    expect(() => specOf(json)).toThrow(/"settings".*--cache-property/);
+    expect(specOf(json, ['settings']).constraints).toBeUndefined();
+    const properties = Array.from({ length: 65 }, (_, n) => ({ name: `n${n}`, value: 'a' }));
+    expect(() => specOf({ platform: { properties } })).toThrow('more than 64 platform properties');
+  });
+
+  it('for a resource or the queue is not set if it is empty', () => {
+    const { resources, queue } = specOf(platform({ cpu: '', memory: '', queue: '' }));
+    expect([resources, queue]).toEqual([undefined, undefined]);
+  });
+
   it.each([
     ['OSFamily', 'macos', 'os == darwin'],
     ['OSFamily', 'Linux', 'os == linux'],

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import type { FollowedJob } from '../../../../../../node/server/service/jobs/job-service.ts';
 import type { JobView } from '../../../../../../src/api/views/views.ts';
 import { formatName } from '../../../../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../../src/base/ids.ts';
 import {
   Executions,
@@ -23,50 +24,58 @@ import { digestOf } from '../../../../../support/digest-of.ts';
 const START = '2026-01-01T00:00:00.000Z';
 const ACTION = digestOf(Buffer.from('action'));
 
-it('caches no result of a job that only claims to be an action', async () => {
+/** The response for an action whose job has succeeded. */
+async function responseWith(more: Partial<FollowedJob>, put: (instance: string) => Promise<void>) {
   const store = new MemoryStore();
   const command = store.add(toBinary(CommandSchema, create(CommandSchema, { arguments: ['true'] })));
   const inputRoot = store.add(toBinary(DirectorySchema, create(DirectorySchema)));
   const messages = { commandDigest: messageOf(command), inputRootDigest: messageOf(inputRoot) };
   const digest = store.add(toBinary(ActionSchema, create(ActionSchema, messages)));
-  const cached = async (more: Partial<FollowedJob>) => {
-    const labels = { action: `${formatName(digest)}/${digest.size}` };
-    const attempts = [
-      {
-        attempt: 1,
-        state: 'succeeded',
-        assignedAt: START,
-        startedAt: START,
-        endedAt: START,
-        exitCode: 0,
-        outputs: null,
-      },
-    ];
-    const job = {
-      id: 'job',
-      index: 1,
+  const labels = { action: `${formatName(digest)}/${digest.size}` };
+  const attempts = [
+    {
+      attempt: 1,
       state: 'succeeded',
-      finalAt: START,
+      assignedAt: START,
+      startedAt: START,
+      endedAt: START,
       exitCode: 0,
-      spec: { labels },
-      attempts,
-      ...more,
-    };
+      outputs: null,
+    },
+  ];
+  const job = {
+    id: 'job',
+    index: 1,
+    state: 'succeeded',
+    finalAt: START,
+    exitCode: 0,
+    spec: { labels },
+    attempts,
+    ...more,
+  };
+  const core = {
+    job: async () => job,
+    changedJob: async () => job,
+    output: async () => ({ stdout: Buffer.alloc(0), stderr: Buffer.alloc(0) }),
+  };
+  const dependencies = { core, store, cache: { put }, logger: { warn: () => {} } } as unknown as ExecutionsDependencies;
+  return await responseIn(new Executions(dependencies).wait(job.id as JobId, {} as Call) as never);
+}
+
+it('caches no result of a job that only claims to be an action', async () => {
+  const cached = async (more: Partial<FollowedJob>) => {
     const stored: string[] = [];
-    const core = {
-      job: async () => job,
-      changedJob: async () => job,
-      output: async () => ({ stdout: Buffer.alloc(0), stderr: Buffer.alloc(0) }),
-    };
-    const cache = { put: async (instance: string) => void stored.push(instance) };
-    const warnings: unknown[] = [];
-    const logger = { warn: (fields: unknown) => void warnings.push(fields) };
-    await new Executions({ core, store, cache, logger } as unknown as ExecutionsDependencies).get(job.id as JobId);
-    expect(warnings).toEqual([]);
+    const { status: end } = await responseWith(more, async (instance) => void stored.push(instance));
+    expect(end?.code).toBe(status.OK);
     return stored;
   };
   expect(await cached({ isShared: true })).toEqual(['']);
   expect(await cached({})).toEqual([]);
+});
+
+it('returns a result that is too large for the cache', async () => {
+  const response = await responseWith({ isShared: true }, () => Promise.reject(new Rejection('tooLarge', 'too large')));
+  expect(response).toMatchObject({ status: { code: status.OK }, result: { exitCode: 0 } });
 });
 
 it('reports that the image of an action cannot be pulled, although the job tries again', async () => {
