@@ -47,7 +47,8 @@ export function toInvocationView(invocation: Invocation): InvocationView {
     durationMs: finishedAt === undefined ? null : Math.max(0, finishedAt - startedAt),
     exitCode: exitCode ?? null,
     actions: actions ?? null,
-    cacheHits: cacheHits ?? null,
+    // Versions before 0.3.0 also counted the actions that were up to date.
+    cacheHits: cacheHits === undefined ? null : Math.min(cacheHits, actions ?? cacheHits),
     events: {
       count: events.last,
       bytes: events.packs.reduce((sum, { bytes }) => sum + bytes, 0),

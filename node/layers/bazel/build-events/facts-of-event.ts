@@ -44,22 +44,38 @@ function startOf(
   };
 }
 
-const IS_HIT = /cache hit/;
+/** How many processes of a build ended in one way, such as `remote cache hit`. */
+interface RunnerCount {
+  readonly name: string;
+  readonly count: number;
+}
 
 function countsOf({ actionSummary }: BuildMetrics): InvocationFacts {
   if (actionSummary === undefined) return {};
   const actions = Number(actionSummary.actionsExecuted);
-  const hits = actionSummary.runnerCount.filter(({ name }) => IS_HIT.test(name));
   // Earlier versions of Bazel do not report runner counts here.
   if (actionSummary.runnerCount.length === 0) return { actions };
-  return { actions, cacheHits: hits.reduce((sum, { count }) => sum + count, 0) };
+  return { actions, cacheHits: hitsAmong(actions, actionSummary.runnerCount) };
 }
 
-/** Parses lines such as `6 processes: 4 remote cache hit, 1 internal, 1 remote.` */
+/** Parses lines such as `12,006 processes: 12,004 remote cache hit, 1 internal, 1 remote.` */
 function hitsIn({ log }: BuildToolLogs): InvocationFacts {
   const stats = log.find(({ name }) => name === 'process stats')?.file;
   if (stats?.case !== 'contents') return {};
-  const text = new TextDecoder().decode(stats.value);
-  const hits = [...text.matchAll(/(\d+) [a-z]+ cache hit/g)].map(([, count]) => Number(count));
-  return { cacheHits: hits.reduce((sum, count) => sum + count, 0) };
+  const parts = new TextDecoder().decode(stats.value).matchAll(/\b(\d[\d,]{0,14}) ([a-z][a-z -]*)/g);
+  const [total, ...counts] = parts.map(([, count = '', name = '']) => ({
+    name,
+    count: Number(count.replaceAll(',', '')),
+  }));
+  return { cacheHits: hitsAmong(total?.count ?? 0, counts) };
+}
+
+/**
+ * An `action cache hit` is an action whose outputs were up to date, and is not one of the executed `actions`. The other
+ * hits count processes, of which an action may have several, as a test has.
+ */
+function hitsAmong(actions: number, counts: readonly RunnerCount[]): number {
+  const sumOf = (names: RegExp): number =>
+    counts.reduce((sum, { name, count }) => sum + (names.test(name) ? count : 0), 0);
+  return Math.max(0, Math.min(sumOf(/^(?!action ).*cache hit/), actions - sumOf(/^internal$/)));
 }

@@ -37,3 +37,24 @@ it('earlier versions of Bazel report cache hits as text', () => {
   const actionSummary = { actionsExecuted: 9n };
   expect(factsOf({ payload: { case: 'buildMetrics', value: { actionSummary } } })).toEqual({ actions: 9 });
 });
+
+it.each([
+  ['14 processes: 9 action cache hit, 9 remote cache hit, 2 internal, 3 remote.', 9],
+  ['5 processes: 2 disk cache hit, 6 remote cache hit, 1 internal.', 4],
+  ['12,001 processes: 12,000 remote cache hit, 1 internal.', 12_000],
+  ['1 process: 18 action cache hit, 1 internal.', 0],
+  ['0 processes.', 0],
+])('"%s" has %i cached actions', (line, cacheHits) => {
+  const log = [{ name: 'process stats', file: { case: 'contents' as const, value: Buffer.from(line) } }];
+  expect(factsOf({ payload: { case: 'buildToolLogs', value: { log } } })).toEqual({ cacheHits });
+});
+
+it('actions that were up to date are not among the cached ones', () => {
+  const counts = { total: 14, 'action cache hit': 9, 'remote cache hit': 9, internal: 2, remote: 3 };
+  const runnerCount = Object.entries(counts).map(([name, count]) => ({ name, count }));
+  const actionSummary = { actionsExecuted: 14n, runnerCount };
+  expect(factsOf({ payload: { case: 'buildMetrics', value: { actionSummary } } })).toEqual({
+    actions: 14,
+    cacheHits: 9,
+  });
+});
