@@ -56,7 +56,10 @@ export async function writeFiles(parts: Parts, root: string): Promise<void> {
     join(root, UNIT),
     unit.replaceAll('/opt/quorate/docs/', `${MANUAL}/`).replaceAll('/opt/quorate', PROGRAM),
   );
-  await add(root, `${PROGRAM}/images.conf`, join(ROOT, 'deploy/systemd/images.conf'), 0o644);
+  for (const dropIn of ['images.conf', 'devices.conf']) {
+    await add(root, `${PROGRAM}/${dropIn}`, join(ROOT, 'deploy/systemd', dropIn), 0o644);
+  }
+  await add(root, `${PROGRAM}/apparmor-profile`, join(SOURCES, 'apparmor-profile'), 0o644);
   await add(root, SETTINGS, join(SOURCES, 'environment'), 0o640);
   await add(root, `${MANUAL}/copyright`, join(ROOT, 'LICENSE'), 0o644);
   const pages = globSync('**/*.md', { cwd: join(ROOT, 'docs'), exclude: ['adr/**'] });

@@ -119,12 +119,17 @@ systemctl try-restart quorate.service
 == job
 quorate
 == upgrade
+apparmor_parser --replace --skip-cache /etc/apparmor.d/quorate
 systemctl daemon-reload
 systemctl try-restart quorate.service
 1
+etc/apparmor.d/quorate
+usr/libexec/quorate/devices.conf
+usr/libexec/quorate/images.conf
 == removal
 systemctl kill --kill-whom=all quorate.service
 systemctl disable --now quorate.service
+apparmor_parser --remove /etc/apparmor.d/quorate
 var/lib/quorate/admin.token
 `;
 

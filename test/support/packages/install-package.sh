@@ -22,6 +22,12 @@ mount -t tmpfs tmpfs ".$checkout"
 rm -f usr/bin/systemctl
 printf '#!/bin/sh\necho "systemctl $*"\n' >usr/bin/systemctl
 chmod +x usr/bin/systemctl
+# Nor its kernel. For the upgrade, AppArmor is new enough to accept the profile.
+rm -f usr/sbin/apparmor_parser usr/bin/aa-enabled
+mkdir -p etc/apparmor.d
+printf '#!/bin/sh\n[ -e /apparmor-4 ] && echo "apparmor_parser $*"\n' >usr/sbin/apparmor_parser
+printf '#!/bin/sh\n' >usr/bin/aa-enabled
+chmod +x usr/sbin/apparmor_parser usr/bin/aa-enabled
 # Other packages matter neither to the time nor to the result.
 rm -rf var/lib/dpkg var/lib/rpm
 mkdir -p var/lib/dpkg/info var/lib/dpkg/updates var/lib/rpm
@@ -38,7 +44,7 @@ case $package in
     ;;
 esac
 # Only what the scripts of the package print.
-calls() { grep ^systemctl || true; }
+calls() { grep -e ^systemctl -e ^apparmor_parser || true; }
 
 echo '== install'
 install_package | calls
@@ -72,9 +78,11 @@ wait $node || true
 COMMANDS
 
 echo '== upgrade'
+touch apparmor-4
 install_package | calls
 grep --count ^QUORATE_BOOTSTRAP=true etc/quorate/environment
+ls etc/apparmor.d/quorate usr/libexec/quorate/*.conf
 echo '== removal'
 remove_package | calls
-find usr/bin/quorate usr/libexec/quorate usr/share/doc/quorate 2>/dev/null || true
+find etc/apparmor.d/quorate usr/bin/quorate usr/libexec/quorate usr/share/doc/quorate 2>/dev/null || true
 ls var/lib/quorate/admin.token
