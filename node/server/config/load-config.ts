@@ -121,6 +121,7 @@ function runnerOf(settings: Settings): RunnerConfig | null {
   if (twice !== undefined) refuse('--resource', `${twice.kind} is declared by both --resource and --device`);
   return {
     cpu: settings.cpu ?? null,
+    gpu: settings.gpu ?? 0,
     memoryBytes: settings.memory ?? null,
     resources,
     devices,

@@ -63,6 +63,7 @@ const duration = parsedBy((text) => parseDuration(text), 'a duration, such as 30
   z.number().positive(),
 );
 
+const GPUS = 'must be a whole number of GPUs, such as 2';
 const COPIES = `must be a number of copies, from 1 to ${LIMITS.blobCopies}`;
 
 const labels = z
@@ -114,6 +115,7 @@ export const settingsSchema = z
     /** Whether this node runs jobs. */
     runner: flag,
     cpu,
+    gpu: z.coerce.number<string | number>(GPUS).int(GPUS).min(0, GPUS).max(100_000),
     memory: size,
     resources,
     devices,
@@ -171,6 +173,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   bootstrap: '--bootstrap',
   runner: '--no-runner',
   cpu: '--cpu',
+  gpu: '--gpu',
   memory: '--memory',
   resources: '--resource',
   devices: '--device',

@@ -8,6 +8,7 @@ import { readProcessLimits } from './process-limits.ts';
 export interface RunnerConfig {
   /** Null for all CPUs of the machine. */
   readonly cpu: number | null;
+  readonly gpu: number;
   readonly memoryBytes: number | null;
   /** Amounts of custom resources that are no devices. */
   readonly resources: Readonly<Record<string, number>>;
@@ -32,7 +33,7 @@ export async function machineResources(config: RunnerConfig, dataDir: string): P
   return {
     cpuMilli: Math.round((config.cpu ?? Math.min(cpus().length, limits.cpus)) * 1000),
     memoryBytes: config.memoryBytes ?? Math.min(totalmem(), limits.memoryBytes),
-    gpu: 0,
+    gpu: config.gpu,
     diskBytes: disk.bavail * disk.bsize,
     custom: { ...mapAmounts(config.resources, toMilli), ...deviceAmounts(config.devices) },
   };

@@ -18,6 +18,7 @@ const NODE_FLAGS = defineFlags({
     'print the files with the tokens of a new cluster instead of the tokens, for output that is logged',
   '--no-runner': 'do not run jobs on this machine',
   '--cpu <N>': 'CPUs available to jobs (default: all)',
+  '--gpu <N>': 'GPUs available to jobs (default: none)',
   '--memory <SIZE>': 'memory available to jobs (default: all)',
   '--resource <NAME=N>': { help: 'custom resource available to jobs, e.g. license=4', repeatable: true },
   '--device <KIND,K=V>': {

@@ -1,11 +1,17 @@
 import { expect, it } from 'vitest';
 import type { NodeConfig } from '../../../../node/server/config/config.ts';
-import { hasRootJobs } from '../../../../node/worker/machine/machine.ts';
+import { hasRootJobs, machineResources } from '../../../../node/worker/machine/machine.ts';
 import type { RunnerConfig } from '../../../../node/worker/machine/machine.ts';
+
+it('offers the GPUs of its configuration', async () => {
+  const config = { gpu: 2, cpu: null, memoryBytes: null, resources: {}, devices: [] } as unknown as RunnerConfig;
+  expect((await machineResources(config, import.meta.dirname)).gpu).toBe(2);
+});
 
 it('jobs run as root only without another user, a sandbox or `quorate dev`', () => {
   const runner: RunnerConfig = {
     cpu: null,
+    gpu: 0,
     memoryBytes: null,
     labels: {},
     isolations: ['process', 'sandbox'],
