@@ -17,11 +17,6 @@ export const GRPC_LIMITS = {
   batchBytes: 4 * MIB - 256 * KIB,
   /** Concurrent calls on one connection. */
   streams: 4096,
-  /**
-   * Maximum bytes of an action as a job spec in JSON: its arguments, variables and paths. Linux starts no process with
-   * more than half of this, and a runner accepts messages of twice this.
-   */
-  actionBytes: 4 * MIB,
   /** Maximum bytes of an action's result, including inlined outputs. */
   resultBytes: 4 * MIB,
   /** Maximum number of folders in a GetTree response. */

@@ -12,7 +12,6 @@ import type {
   Command,
   RequestMetadata,
 } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import { specOfPlatform } from './platform.ts';
 
 export interface ActionRequest {
@@ -33,6 +32,12 @@ export interface ActionRequest {
  * The label of jobs that are actions. With the label `invocation`, `quorate jobs --label invocation=…` lists a build.
  */
 export const ACTION_LABEL = 'action';
+
+/**
+ * Maximum bytes of an action as a job spec in JSON. Linux usually starts no process with more than half of this in
+ * arguments and variables, and a runner accepts messages of twice this.
+ */
+const ACTION_BYTES = 4 * 1024 * 1024;
 
 export interface ActionOptions {
   /** Names of platform properties that only separate cache entries and do not describe machines. */
@@ -72,10 +77,9 @@ export function specOfAction(request: ActionRequest, { cacheProperties }: Action
 
 /** The API limits neither the arguments of an action nor its variables or outputs, so only their total size counts. */
 function checkSpec(input: object): JobSpec {
-  const { actionBytes } = GRPC_LIMITS;
-  if (Buffer.byteLength(JSON.stringify(input)) > actionBytes) {
-    const message = `the arguments, variables and output paths of an action may have at most ${actionBytes} bytes`;
-    throw new Rejection('tooLarge', message, { limit: { name: 'actionBytes', value: actionBytes } });
+  if (Buffer.byteLength(JSON.stringify(input)) > ACTION_BYTES) {
+    const message = `the arguments, variables and output paths of an action may have at most ${ACTION_BYTES} bytes`;
+    throw new Rejection('tooLarge', message, { limit: { name: 'actionBytes', value: ACTION_BYTES } });
   }
   const spec = checkInput(largeSpecSchema, input);
   expectIsolationFits(spec);
