@@ -41,7 +41,7 @@ export class PeerAnswers {
   readonly #pieces: Pick<PieceFetches, 'openRange'>;
   readonly #distributions: Pick<Distributions, 'assign'>;
   readonly #results: () => Promise<ResultTable>;
-  readonly #mirror: Pick<Mirror, 'fetch'>;
+  readonly #mirror: Pick<Mirror, 'fetch' | 'openHere'>;
   readonly #limits: BlobLimits;
   readonly #fetches = new Map<string, Promise<void>>();
   #accepted = 0;
@@ -57,7 +57,7 @@ export class PeerAnswers {
       readonly pieces: Pick<PieceFetches, 'openRange'>;
       readonly distributions: Pick<Distributions, 'assign'>;
       readonly results: () => Promise<ResultTable>;
-      readonly mirror: Pick<Mirror, 'fetch'>;
+      readonly mirror: Pick<Mirror, 'fetch' | 'openHere'>;
     },
     limits: BlobLimits,
   ) {
@@ -98,6 +98,13 @@ export class PeerAnswers {
         const { repository, content: kind, name } = request;
         yield* this.#progressOf(this.#mirror.fetch({ repository, kind, name }));
         yield encodeProgress('durable');
+        return;
+      }
+      case 'readArriving': {
+        const { repository, content: kind, name, start, end } = request;
+        const { size, stream } = await this.#mirror.openHere({ repository, kind, name }, { start, end });
+        yield encodeHead(size);
+        yield* stream;
         return;
       }
       default:

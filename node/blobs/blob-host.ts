@@ -27,6 +27,7 @@ import { Distributions } from './pieces/distributions.ts';
 import { OtherReaders } from './pieces/other-readers.ts';
 import { PieceFetches } from './pieces/piece-fetches.ts';
 import type { BlobFigures, HandOver, PutResult, BulkAddresses } from './api/blob-store.ts';
+import type { Arrival } from './api/registry-mirror.ts';
 import { Repair } from './cluster/repair.ts';
 import { ResultTable } from './results/result-table.ts';
 import { Results, type ResultsDependencies } from './results/results.ts';
@@ -37,7 +38,10 @@ const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 type OtherCall = Exclude<
   BlobCall,
-  { readonly method: 'put' | 'putAll' | 'open' | 'serveGrpc' | 'close' } | UploadCall | TreeCall | LogCall
+  | { readonly method: 'put' | 'putAll' | 'open' | 'openArrival' | 'serveGrpc' | 'close' }
+  | UploadCall
+  | TreeCall
+  | LogCall
 >;
 
 /** The composition root of the blob store, in the blob thread. */
@@ -110,7 +114,7 @@ export class BlobHost {
     this.#cluster = cluster;
     this.#pieces = pieces;
     this.#mirror = new Mirror(
-      { self, cluster, holders, peers, clock, logger },
+      { self, local, cluster, holders, peers, clock, logger },
       { registries: data.mirrors ?? [], limits },
     );
     this.#answers = new PeerAnswers(
@@ -164,6 +168,10 @@ export class BlobHost {
     return await this.#cluster.read(name, range);
   }
 
+  async openArrival(arrival: Arrival, range: ByteRange): Promise<OpenBlob['stream']> {
+    return await this.#mirror.openArrival(arrival, range);
+  }
+
   /** @throws as `checkDisk` */
   async checkDisk(removable: number): Promise<void> {
     await checkDisk(this.#local, this.#limits, removable);
@@ -196,6 +204,8 @@ export class BlobHost {
         return this.#figures();
       case 'resolveTag':
         return await this.#mirror.resolveTag(call.repository, call.tag);
+      case 'beginFetch':
+        return await this.#mirror.beginFetch(call.content, call.project);
       case 'provide':
         await this.#mirror.provide(call.content, call.project);
         return null;

@@ -102,6 +102,11 @@ async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGr
         setImmediate(() => void streams.send(id, stream));
         return { size };
       }
+      case 'openArrival': {
+        const stream = await host.openArrival(call.arrival, call.range);
+        setImmediate(() => void streams.send(id, stream));
+        return null;
+      }
       case 'beginUpload':
         return await host.uploads.begin(call.project);
       case 'appendUpload':

@@ -5,7 +5,7 @@ import type { BlobFigures, BulkAddresses, HandOver, PutResult } from './api/blob
 import type { JobTreesOptions, TreeCall, TreeResults } from './api/job-trees.ts';
 import type { ByteRange } from './bytes/blob-bytes.ts';
 import type { BlobMember } from './peers/holders.ts';
-import type { MirrorCall, MirroredRegistry } from './api/registry-mirror.ts';
+import type { Arrival, MirrorCall, MirroredRegistry } from './api/registry-mirror.ts';
 import type { NeededChange, NeededSize, Precision } from './local/needs.ts';
 import type { Acknowledge } from './local/local-store.ts';
 import type { BlobLimits } from './bytes/limits.ts';
@@ -105,6 +105,8 @@ export interface BlobResults extends TreeResults {
   readonly packLogs: LogPack;
   readonly resolveTag: BlobName;
   readonly provide: null;
+  readonly beginFetch: Arrival | null;
+  readonly openArrival: null;
   readonly figures: BlobFigures;
   readonly close: null;
 }

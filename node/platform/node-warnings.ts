@@ -15,6 +15,7 @@ export const NODE_WARNING_CODES = [
   'protectionDropped',
   'certificateProblem',
   'settingDiffers',
+  'staleImages',
 ] as const;
 export type NodeWarningCode = (typeof NODE_WARNING_CODES)[number];
 

@@ -144,7 +144,7 @@ export async function createServices(
     { ...foundation, ...founding, ...stores, blobThread: running.blobThread },
     shutdown,
   );
-  const mirror = new MirroredImages({ blobs, replica, logger }, config.mirrors);
+  const mirror = new MirroredImages({ blobs, replica, warnings, logger }, config.mirrors);
   const handOver = async (id: NodeId): Promise<number> =>
     id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
   const execHere = new ExecHere({ logger, supervisor: running.supervisor }, { mode: config.exec });

@@ -1,5 +1,7 @@
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
+import type { ByteRange } from '../bytes/blob-bytes.ts';
 
 /** A registry whose content this cluster may fetch and keep. */
 export interface MirroredRegistry {
@@ -15,6 +17,14 @@ export interface MirroredContent {
   readonly name: BlobName;
 }
 
+/** Content that a member is still fetching. */
+export interface Arrival {
+  readonly content: MirroredContent;
+  readonly at: NodeId;
+  /** Null if the registry did not name it. */
+  readonly size: number | null;
+}
+
 /**
  * Fetches content of other registries into the cluster. The methods throw Rejection `notFound` and `forbidden` as the
  * registry answers, `notSupported` for one that this node does not mirror; Fault `peerUnreachable`.
@@ -28,8 +38,18 @@ export interface RegistryMirror {
    * @throws Rejection `tooManyRequests`; Fault as `BlobStore.put`
    */
   provide(content: MirroredContent, project?: string): Promise<void>;
+  /**
+   * Like `provide`, but does not wait for the end of a long fetch.
+   * @returns null if a member has the content
+   */
+  beginFetch(content: MirroredContent, project?: string): Promise<Arrival | null>;
+  /** The bytes while they arrive. The last one of the content follows only if its hash is right. */
+  openArrival(arrival: Arrival, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
 }
 
 export type MirrorCall =
   | { readonly method: 'resolveTag'; readonly repository: MirroredRepository; readonly tag: string }
-  | { readonly method: 'provide'; readonly content: MirroredContent; readonly project: string | undefined };
+  | { readonly method: 'provide'; readonly content: MirroredContent; readonly project: string | undefined }
+  | { readonly method: 'beginFetch'; readonly content: MirroredContent; readonly project: string | undefined }
+  /** The bytes are returned in the stream with the id of the call. */
+  | { readonly method: 'openArrival'; readonly arrival: Arrival; readonly range: ByteRange };

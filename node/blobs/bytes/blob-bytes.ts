@@ -78,12 +78,20 @@ export function tooLarge({ blobBytes }: BlobLimits): Rejection {
   return new Rejection('tooLarge', `a blob may have at most ${limit.value} bytes`, { limit });
 }
 
+export interface NewFile {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly reservation: Reservation;
+  /** Called with the size of the file after each write. */
+  readonly onWritten?: (size: number) => void;
+}
+
 /**
  * Writes the source into a new file and syncs it. The directory entry is not durable yet.
  * @throws as `consume`; Fault `diskFull`, `diskFailed`
  */
 export async function receive(
-  { disk, path, reservation }: { readonly disk: Disk; readonly path: string; readonly reservation: Reservation },
+  { disk, path, reservation, onWritten }: NewFile,
   name: BlobName,
   source: AsyncIterable<Uint8Array>,
   limits: BlobLimits,
@@ -94,6 +102,7 @@ export async function receive(
       await reservation.growTo(until);
       await file.write(bytes);
       reservation.wrote(bytes.length);
+      onWritten?.(until);
     });
     await file.sync();
     return size;

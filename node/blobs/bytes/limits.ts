@@ -75,6 +75,8 @@ export const BLOB_LIMITS = {
   /** Another registry is not waited for any longer when it sends nothing, and when it is asked for a tag. */
   mirrorStallMs: 30_000,
   mirrorTagMs: 5000,
+  /** A layer that takes longer is passed on while it arrives. For shorter ones, clients get the reason of a failure. */
+  mirrorHoldMs: 1000,
   /** Data that was written this long ago counts as synced by the operating system: Linux does so within 35 s. */
   unsyncedMs: 120_000,
   /** Damaged files that are kept for an operator to inspect. */

@@ -1,11 +1,10 @@
 import { dirname, join } from 'node:path';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import { type ByteRange, readFile, receive } from '../bytes/blob-bytes.ts';
+import { type ByteRange, type NewFile, readFile, receive } from '../bytes/blob-bytes.ts';
 import type { BlobLayout } from './blob-layout.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { Reservation } from '../bytes/space.ts';
 
 export interface BlobFilesDependencies {
   readonly layout: BlobLayout;
@@ -50,12 +49,8 @@ export class BlobFiles {
   }
 
   /** Syncs the bytes, but not the directory entry. @returns the size in bytes @throws as `receive` */
-  async receive(
-    name: BlobName,
-    source: AsyncIterable<Uint8Array>,
-    { path, reservation }: { readonly path: string; readonly reservation: Reservation },
-  ): Promise<number> {
-    return await receive({ disk: this.#disk, path, reservation }, name, source, this.#limits);
+  async receive(name: BlobName, source: AsyncIterable<Uint8Array>, target: Omit<NewFile, 'disk'>): Promise<number> {
+    return await receive({ ...target, disk: this.#disk }, name, source, this.#limits);
   }
 
   /** Durable afterwards, provided that the bytes were already synced. */

@@ -156,7 +156,8 @@ export class BlobPuts {
   ): Promise<Stored> {
     return await this.#reserved([options.size ?? 0, options], (reservation) =>
       this.#files.withTemporary(async (path) => {
-        const size = await this.#files.receive(name, source, { path, reservation });
+        const onWritten = (bytes: number): void => options.onWritten?.({ path, size: bytes });
+        const size = await this.#files.receive(name, source, { path, reservation, onWritten });
         if (damaged !== null) await this.#stored.setAside(name);
         return await this.#placeFile(name, size, options, () => this.#files.moveIn(name, path));
       }),

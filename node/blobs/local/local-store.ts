@@ -22,6 +22,14 @@ export interface PutOptions {
   /** The project that keeps the blob until then, or whose token uploads it. Absent: it is not known. */
   readonly project?: string | undefined;
   readonly acknowledge?: Acknowledge;
+  /** Called while the bytes are written to a temporary file, if they are. They are not verified yet. */
+  readonly onWritten?: (file: WrittenFile) => void;
+}
+
+export interface WrittenFile {
+  readonly path: string;
+  /** Its bytes so far. */
+  readonly size: number;
 }
 
 /**

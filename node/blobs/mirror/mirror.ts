@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
+import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { NO_PROJECT } from '../../../src/base/shares.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
@@ -8,20 +9,23 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
-import { concat } from '../bytes/blob-bytes.ts';
+import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { LocalStore, OpenBlob } from '../local/local-store.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Peers } from '../peers/peers.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { MirroredContent, MirroredRegistry, RegistryMirror } from '../api/registry-mirror.ts';
+import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from '../api/registry-mirror.ts';
+import { FetchProgress } from './fetch-progress.ts';
 import { RegistryClient } from './registry-client.ts';
 
 export interface MirrorDependencies {
   readonly self: NodeId;
+  readonly local: Pick<LocalStore, 'disk' | 'open'>;
   readonly cluster: Pick<ClusterStore, 'missing' | 'put'>;
   readonly holders: Pick<Holders, 'all' | 'reachable'>;
-  readonly peers: Pick<Peers, 'mirror'>;
+  readonly peers: Pick<Peers, 'mirror' | 'readArriving'>;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
   readonly logger: Logger;
@@ -32,6 +36,13 @@ export interface MirrorOptions {
   readonly limits: BlobLimits;
 }
 
+interface Fetch {
+  readonly progress: FetchProgress;
+  readonly done: Promise<void>;
+}
+
+const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
+const NOTHING: ByteRange = { start: 0, end: 0 };
 /** What other members ask for has one share of the fetches. If it is used up, they fetch it themselves. */
 const OTHER_MEMBERS = '*members';
 
@@ -40,7 +51,7 @@ export class Mirror implements RegistryMirror {
   readonly #parts: MirrorDependencies;
   readonly #limits: BlobLimits;
   readonly #client: RegistryClient;
-  readonly #fetches = new Map<string, Promise<void>>();
+  readonly #fetches = new Map<string, Fetch>();
   readonly #count: SharedLimit;
   /** Members that could not fetch from a registry, and until when others are asked instead. */
   readonly #avoided = new Map<string, number>();
@@ -49,30 +60,85 @@ export class Mirror implements RegistryMirror {
     this.#parts = dependencies;
     this.#limits = limits;
     this.#count = new SharedLimit('mirrorFetches', limits.mirrorFetches);
-    this.#client = new RegistryClient({ registries, stallMs: limits.mirrorStallMs });
+    this.#client = new RegistryClient(dependencies, { registries, stallMs: limits.mirrorStallMs });
   }
 
   async resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName> {
     const signal = AbortSignal.timeout(this.#limits.mirrorTagMs);
-    const request = { path: `manifests/${tag}`, maxBytes: LIMITS.manifestBytes, signal };
+    const request = { path: `manifests/${tag}`, signal };
     // Docker Hub limits how often a manifest is read, but not how often its digest is.
-    const { headers } = await this.#client.read(repository, { ...request, method: 'HEAD' });
-    const digest = headers['docker-content-digest'];
-    if (typeof digest === 'string' && /^sha256:[0-9a-f]{64}$/.test(digest)) return parseName(digest);
-    const { body } = await this.#client.read(repository, { ...request, method: 'GET' });
-    const bytes = await concat(body);
+    const head = await this.#client.read(repository, { ...request, method: 'HEAD' });
+    head.discard();
+    const digest = head.headers['docker-content-digest'] ?? '';
+    if (/^sha256:[0-9a-f]{64}$/.test(digest)) return parseName(digest);
+    const answer = await this.#client.read(repository, { ...request, method: 'GET' });
+    const bytes = await answer.bytes(LIMITS.manifestBytes);
     const name: BlobName = { function: 'sha256', hash: createHash('sha256').update(bytes).digest('hex') };
     await this.#parts.cluster.put(name, singleChunk(bytes), { size: bytes.length, keepUntil: null });
     return name;
   }
 
   async provide(content: MirroredContent, project = NO_PROJECT): Promise<void> {
+    await this.#provide(content, project, () => {});
+  }
+
+  async beginFetch(content: MirroredContent, project = NO_PROJECT): Promise<Arrival | null> {
+    let fetcher = this.#parts.self;
+    const providing = this.#provide(content, project, (id) => (fetcher = id));
+    while ((await withTimeout(providing, this.#limits.mirrorHoldMs)) === TIMED_OUT) {
+      const at = fetcher;
+      // The registry may not have answered yet, or the member is of an earlier version.
+      const size = await this.#announcedSize(at, content).catch(() => null);
+      if (size !== null) return { content, at, size: size === 0 ? null : size };
+    }
+    return null;
+  }
+
+  async openArrival({ content, at }: Arrival, range = WHOLE): Promise<OpenBlob['stream']> {
+    const { self, peers } = this.#parts;
+    const opening =
+      at === self ? this.openHere(content, range) : peers.readArriving(at, content, range, this.#limits.mirrorFetchMs);
+    return (await opening).stream;
+  }
+
+  /**
+   * Content that this node is fetching or has fetched. The size is 0 if the registry did not name it.
+   * @throws as `LocalStore.open`, also until the registry has answered
+   */
+  async openHere(content: MirroredContent, range: ByteRange): Promise<OpenBlob> {
+    const fetch = this.#fetches.get(keyOf(content));
+    if (!fetch?.progress.announced) return await this.#parts.local.open(content.name, range);
+    return { size: fetch.progress.announced.size ?? 0, stream: this.#follow(fetch, content.name, range) };
+  }
+
+  async *#follow({ progress, done }: Fetch, name: BlobName, range: ByteRange): OpenBlob['stream'] {
+    const { local } = this.#parts;
+    let { start } = range;
+    for await (const bytes of progress.read(local.disk, range, this.#limits)) {
+      start += bytes.length;
+      yield bytes;
+    }
+    if (start === range.end) return;
+    await done;
+    yield* (await local.open(name, { start, end: range.end })).stream;
+  }
+
+  async #announcedSize(at: NodeId, content: MirroredContent): Promise<number> {
+    if (at === this.#parts.self) return (await this.openHere(content, NOTHING)).size;
+    const { size, close } = await this.#parts.peers.readArriving(at, content, NOTHING);
+    close();
+    return size;
+  }
+
+  /** @param onFetcher called with each member that is tried */
+  async #provide(content: MirroredContent, project: string, onFetcher: (id: NodeId) => void): Promise<void> {
     const { self, peers, clock, logger } = this.#parts;
     const { registry } = content.repository;
     this.#client.expectMirrored(registry);
     if (await this.#isStored(content)) return;
     let ownFailure: Fault | null = null;
     for (const id of this.#membersFor(content)) {
+      onFetcher(id);
       try {
         return await (id === self ? this.fetch(content, project) : peers.mirror(id, content));
       } catch (error) {
@@ -87,25 +153,27 @@ export class Mirror implements RegistryMirror {
       }
     }
     if (ownFailure !== null) throw ownFailure;
+    onFetcher(self);
     await this.fetch(content, project);
   }
 
   /** Fetches content to this node, once for all that wait for it. @throws as `provide` */
   async fetch(content: MirroredContent, project = OTHER_MEMBERS): Promise<void> {
-    // Another repository with the same content may have other answers.
-    const key = JSON.stringify(content);
+    const key = keyOf(content);
     const underWay = this.#fetches.get(key);
-    if (underWay !== undefined) return await underWay;
+    if (underWay !== undefined) return await underWay.done;
     this.#count.take(project);
-    const fetching = this.#fetch(content).finally(() => {
+    const progress = new FetchProgress();
+    const done = this.#fetch(content, progress).finally(() => {
+      progress.end();
       this.#fetches.delete(key);
       this.#count.release(project);
     });
-    this.#fetches.set(key, fetching);
-    await fetching;
+    this.#fetches.set(key, { progress, done });
+    await done;
   }
 
-  async #fetch(content: MirroredContent): Promise<void> {
+  async #fetch(content: MirroredContent, progress: FetchProgress): Promise<void> {
     const { repository, kind, name } = content;
     const { mirrorFetchMs, blobBytes } = this.#limits;
     this.#client.expectMirrored(repository.registry);
@@ -118,9 +186,11 @@ export class Mirror implements RegistryMirror {
     const signal = AbortSignal.any([ended.signal, AbortSignal.timeout(mirrorFetchMs)]);
     const maxBytes = kind === 'manifest' ? LIMITS.manifestBytes : blobBytes;
     try {
-      const request = { method: 'GET', path: `${kind}s/${digest}`, maxBytes, signal } as const;
-      const { body } = await this.#client.read(repository, request);
-      await this.#parts.cluster.put(name, body, { size: null, keepUntil: null });
+      const answer = await this.#client.read(repository, { method: 'GET', path: `${kind}s/${digest}`, signal });
+      const size = Number(answer.headers['content-length']);
+      progress.announced = { size: Number.isSafeInteger(size) ? size : null };
+      const onWritten = progress.wrote.bind(progress);
+      await this.#parts.cluster.put(name, answer.body(maxBytes), { size: null, keepUntil: null, onWritten });
     } catch (error) {
       if (!(error instanceof Rejection) || error.code !== 'hashMismatch') throw error;
       throw new Fault('peerUnreachable', `${repository.registry} sent content that does not match ${digest}`);
@@ -146,6 +216,11 @@ export class Mirror implements RegistryMirror {
     // If no member could fetch it, the registry has probably failed.
     return eligible.length === 0 ? ranked.slice(0, 1) : eligible.slice(0, this.#limits.mirrorMembers);
   }
+}
+
+/** Another repository with the same content may have other answers. */
+function keyOf({ repository, kind, name }: MirroredContent): string {
+  return `${repository.registry}/${repository.path} ${kind} ${formatName(name)}`;
 }
 
 /** Not that of the member, which may be of an earlier version or not mirror the registry. */

@@ -3,7 +3,7 @@ import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { Agent, request as requestHttps } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { isPublicAddress } from './public-address.ts';
+import { isPublicAddress } from '../../platform/http/public-address.ts';
 
 export interface WebRequest {
   readonly method: 'GET' | 'HEAD';

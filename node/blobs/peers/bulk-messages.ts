@@ -18,6 +18,12 @@ export const blobNameText = text.transform((written, context): BlobName => {
   }
 });
 
+const mirrored = {
+  repository: z.object({ registry: text, path: text }),
+  content: z.enum(['manifest', 'blob']),
+  name: blobNameText,
+};
+
 /** A request from one member to another on a stream of the bulk network (docs/adr/0021-blobs.md). */
 const request = z.discriminatedUnion('kind', [
   /** `end` is exclusive. The first chunk of the answer is the head, the others are the bytes. */
@@ -48,12 +54,12 @@ const request = z.discriminatedUnion('kind', [
    * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before 0.2
    * do not know it.
    */
-  z.object({
-    kind: z.literal('mirror'),
-    repository: z.object({ registry: text, path: text }),
-    content: z.enum(['manifest', 'blob']),
-    name: blobNameText,
-  }),
+  z.object({ kind: z.literal('mirror'), ...mirrored }),
+  /**
+   * Like `read`, for content that the receiver may still be fetching for `mirror`. The size in the head is 0 if the
+   * registry did not name one. Versions before 0.3 do not know it (docs/adr/0072-requests-to-other-systems.md).
+   */
+  z.object({ kind: z.literal('readArriving'), ...mirrored, start: count, end: count }),
 ]);
 export type BulkRequest = z.output<typeof request>;
 
@@ -85,12 +91,14 @@ type Sent =
       /** The project that keeps it until then. Versions before 0.3 ignore it. */
       readonly project?: string;
     }
-  | {
-      readonly kind: 'mirror';
-      readonly repository: MirroredRepository;
-      readonly content: MirroredContent['kind'];
-      readonly name: BlobName;
-    };
+  | ({ readonly kind: 'mirror' } & SentContent)
+  | ({ readonly kind: 'readArriving'; readonly start: number; readonly end: number } & SentContent);
+
+interface SentContent {
+  readonly repository: MirroredRepository;
+  readonly content: MirroredContent['kind'];
+  readonly name: BlobName;
+}
 
 export function encodeBulk(message: Sent): Uint8Array {
   switch (message.kind) {
@@ -101,6 +109,7 @@ export function encodeBulk(message: Sent): Uint8Array {
       return encodeVersioned({ ...message, name: formatName(message.name), pins: [] });
     case 'read':
     case 'mirror':
+    case 'readArriving':
       return encodeVersioned({ ...message, name: formatName(message.name) });
     default:
       return unreachable(message);

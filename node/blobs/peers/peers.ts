@@ -63,10 +63,27 @@ export class Peers {
   }
 
   async #readLong(from: NodeId, name: BlobName, { start, end }: ByteRange, signal: AbortSignal): Promise<RemoteBlob> {
+    return await this.#openBytes(from, encodeBulk({ kind: 'read', name, start, end }), signal, this.#stallMs);
+  }
+
+  /**
+   * Reads content that the member may still be fetching from another registry. The size is 0 if it is not known.
+   * @param stallMs how long the member may wait for that registry
+   */
+  async readArriving(
+    from: NodeId,
+    { repository, kind, name }: MirroredContent,
+    { start, end }: ByteRange,
+    stallMs = this.#stallMs,
+  ): Promise<RemoteBlob> {
+    const request = encodeBulk({ kind: 'readArriving', repository, content: kind, name, start, end });
+    return await this.#openBytes(from, request, NEVER, stallMs);
+  }
+
+  async #openBytes(from: NodeId, request: Uint8Array, signal: AbortSignal, stallMs: number): Promise<RemoteBlob> {
     const leave = new AbortController();
-    const request = encodeBulk({ kind: 'read', name, start, end });
     const both = AbortSignal.any([leave.signal, signal]);
-    const chunks = this.#network.open(from, request, both, this.#stallMs)[Symbol.asyncIterator]();
+    const chunks = this.#network.open(from, request, both, stallMs)[Symbol.asyncIterator]();
     const first = await chunks.next();
     if (first.done === true) throw truncatedError();
     const close = (): void => leave.abort(new Fault('peerUnreachable', 'the reader closed the stream'));

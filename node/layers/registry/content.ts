@@ -10,7 +10,7 @@ import type { RegistryContext, RegistryRequest } from './registry-request.ts';
  * @returns null when no member has them any longer
  */
 export async function contentAnswer(
-  { blobs }: Pick<RegistryContext, 'blobs'>,
+  { blobs }: { readonly blobs: Pick<RegistryContext['blobs'], 'stat' | 'open'> },
   digest: string,
   own: Headers,
   request: RegistryRequest,

@@ -1,7 +1,7 @@
 import { holderOf } from '../../../src/access/holder.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { repositoryAt } from '../../../src/content/images/image-name.ts';
+import { type MirroredRepository, repositoryAt } from '../../../src/content/images/image-name.ts';
 import type { Answer } from '../../server/http/requests/route.ts';
 import { contentAnswer } from './content.ts';
 import { RegistryError } from './registry-error.ts';
@@ -30,18 +30,47 @@ export async function serveMirrored(
     const found = await orUnknown('MANIFEST_UNKNOWN', () =>
       context.mirror.manifest(repository, path.reference, holder),
     );
-    const answer = await contentAnswer(context, formatName(found.name), { 'content-type': found.mediaType }, request);
+    // The distribution specification defines this form of warnings, which clients show.
+    const warning = `299 - "${registry} is unreachable; this is the last known image of the tag"`;
+    const headers = { 'content-type': found.mediaType, ...(found.mayBeStale && { warning }) };
+    const answer = await contentAnswer(context, formatName(found.name), headers, request);
     if (answer !== null) return answer;
     throw new RegistryError('MANIFEST_UNKNOWN', 'the manifest has just been removed');
   }
   if (path.kind === 'blob') {
-    const { digest } = path;
-    await orUnknown('BLOB_UNKNOWN', () => context.mirror.provide(repository, 'blob', parseName(digest), holder));
-    const answer = await contentAnswer(context, digest, {}, request);
+    const answer = await orUnknown('BLOB_UNKNOWN', () => blobAnswer(context, repository, path.digest, request));
     if (answer !== null) return answer;
     throw new RegistryError('BLOB_UNKNOWN', 'the blob has just been removed');
   }
   throw new RegistryError('UNSUPPORTED', `only manifests and blobs of ${registry} are served`, { status: 404 });
+}
+
+/** A layer that takes long is passed on while it arrives, because clients wait only briefly for an answer to begin. */
+async function blobAnswer(
+  context: RegistryContext,
+  repository: MirroredRepository,
+  digest: string,
+  request: RegistryRequest,
+): Promise<Answer | null> {
+  const { mirror } = context;
+  const [name, holder] = [parseName(digest), holderOf(request.identity)];
+  const arrival = await mirror.beginFetch(repository, name, holder);
+  if (arrival === null) return await contentAnswer(context, digest, {}, request);
+  const { size } = arrival;
+  if (size !== null) {
+    const open: RegistryContext['blobs']['open'] = async (_, range) => ({
+      size,
+      stream: await mirror.openArrival(arrival, range),
+    });
+    return await contentAnswer({ blobs: { stat: async () => ({ size }), open } }, digest, {}, request);
+  }
+  // Without the size, only the whole layer can be passed on.
+  if (request.raw.method === 'HEAD' || !/^(?:bytes=0-)?$/.test(request.headers.range ?? '')) {
+    await mirror.provide(repository, 'blob', name, holder);
+    return await contentAnswer(context, digest, {}, request);
+  }
+  const headers = { 'content-type': 'application/octet-stream', 'docker-content-digest': digest };
+  return { kind: 'stream', status: 200, headers, pieces: await mirror.openArrival(arrival) };
 }
 
 /** Clients of registries decide by their codes. */

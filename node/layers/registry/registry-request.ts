@@ -7,7 +7,7 @@ import type { BlobFinder } from './blob-finder.ts';
 /** What the registry needs of the node. */
 export interface RegistryDependencies {
   readonly core: Pick<Core, 'state'>;
-  readonly mirror: Pick<MirroredImages, 'has' | 'manifest' | 'provide'>;
+  readonly mirror: Pick<MirroredImages, 'has' | 'manifest' | 'provide' | 'beginFetch' | 'openArrival'>;
   readonly blobs: Pick<BlobStore, 'put' | 'open' | 'stat' | 'missing' | 'uploads'>;
 }
 

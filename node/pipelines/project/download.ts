@@ -1,9 +1,7 @@
-import type { IncomingMessage } from 'node:http';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { HttpClient } from '../../platform/http/http-client.ts';
 import { reject } from '../config/report.ts';
-
-const REDIRECTS = 5;
 
 interface DownloadOptions {
   /** Called before each request. @throws Rejection for an address that is not allowed */
@@ -17,40 +15,35 @@ interface DownloadOptions {
 export async function download(location: string, options: DownloadOptions): Promise<Uint8Array> {
   const timeout = AbortSignal.timeout(LIMITS.pipelineFetchMs);
   try {
-    return await follow(new URL(location), { ...options, signal: AbortSignal.any([options.signal, timeout]) }, 0);
+    return await follow(new URL(location), { ...options, signal: AbortSignal.any([options.signal, timeout]) });
   } catch (error) {
-    if (error instanceof Rejection) throw error;
-    const { message, code } = error as NodeJS.ErrnoException;
+    if (error instanceof Rejection && error.code !== 'notFound') throw error;
     const reason = timeout.aborted
       ? `it took more than ${LIMITS.pipelineFetchMs} ms (pipelineFetchMs)`
-      : message || code;
+      : (error as Error).message;
     reject(`remote file \`${location}\` could not be fetched: ${reason}`);
   }
 }
 
-async function follow(url: URL, options: DownloadOptions, redirects: number): Promise<Uint8Array> {
+async function follow(url: URL, { check, env, signal }: DownloadOptions): Promise<Uint8Array> {
   if (!/^https?:$/.test(url.protocol)) throw new Error('its URL must begin with https:// or http://');
-  options.check(url);
-  const response = await get(url, options);
-  const { statusCode = 0, headers } = response;
-  if (statusCode === 200) return readBody(response);
-  response.destroy();
-  if (statusCode < 300 || statusCode >= 400 || headers.location === undefined)
-    throw new Error(`HTTP status ${statusCode}`);
-  if (redirects === REDIRECTS) throw new Error(`more than ${REDIRECTS} redirects`);
-  const next = new URL(headers.location, url);
-  if (url.protocol === 'https:' && next.protocol === 'http:') throw new Error('it redirects from HTTPS to HTTP');
-  return follow(next, options, redirects + 1);
+  check(url);
+  // The user has allowed each host that passes the check.
+  const http = new HttpClient({ trusts: () => true, stallMs: LIMITS.pipelineFetchMs, env });
+  const answer = await http.follow(url, {
+    signal,
+    check(next, from) {
+      if (from.protocol === 'https:' && next.protocol === 'http:') throw new Error('it redirects from HTTPS to HTTP');
+      check(next);
+    },
+  });
+  if (answer.status === 200) return readBody(answer.body(Infinity));
+  answer.discard();
+  throw new Error(`HTTP status ${answer.status}`);
 }
 
-async function get(url: URL, { env, signal }: DownloadOptions): Promise<IncomingMessage> {
-  const client = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
-  const agent = new client.Agent({ proxyEnv: env });
-  return new Promise((resolve, fail) => client.get(url, { agent, signal }, resolve).on('error', fail));
-}
-
-async function readBody(response: AsyncIterable<Buffer>): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
+async function readBody(response: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of response) {
     bytes += chunk.length;

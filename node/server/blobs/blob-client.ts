@@ -16,7 +16,7 @@ import type { Outputs } from '../../../src/jobs/job.ts';
 import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
 import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/api/job-trees.ts';
 import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
-import type { MirroredContent, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
+import type { Arrival, MirroredContent, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { BlobMember } from '../../blobs/peers/holders.ts';
 import { fromPlain } from '../../platform/threads/plain-error.ts';
 import type {
@@ -115,14 +115,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
   }
 
   async open(name: BlobName, range: ByteRange = WHOLE): Promise<Blob> {
-    const { id, answer } = this.#start({ method: 'open', name, range });
-    const stream = this.#streams.receive(id);
-    try {
-      return { size: (await answer).size, stream };
-    } catch (error) {
-      this.#streams.forget(id);
-      throw error;
-    }
+    const { result, stream } = await this.#receiveStream({ method: 'open', name, range });
+    return { size: result.size, stream };
   }
 
   async stat(name: BlobName): Promise<{ readonly size: number } | null> {
@@ -207,6 +201,14 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     await this.#call({ method: 'provide', content, project });
   }
 
+  async beginFetch(content: MirroredContent, project?: string): Promise<Arrival | null> {
+    return await this.#call({ method: 'beginFetch', content, project });
+  }
+
+  async openArrival(arrival: Arrival, range: ByteRange = WHOLE): Promise<Blob['stream']> {
+    return (await this.#receiveStream({ method: 'openArrival', arrival, range })).stream;
+  }
+
   async figures(): Promise<BlobFigures> {
     return await this.#call({ method: 'figures' });
   }
@@ -216,6 +218,19 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     // An unfinished stream must not delay the end of the thread.
     await this.#worker.terminate();
     await this.#exited;
+  }
+
+  async #receiveStream<Call extends BlobCall>(
+    call: Call,
+  ): Promise<{ readonly result: BlobResults[Call['method']]; readonly stream: Blob['stream'] }> {
+    const { id, answer } = this.#start(call);
+    const stream = this.#streams.receive(id);
+    try {
+      return { result: await answer, stream };
+    } catch (error) {
+      this.#streams.forget(id);
+      throw error;
+    }
   }
 
   async #send<Call extends BlobCall>(

@@ -10,8 +10,10 @@ import { nameKey, needsRenewal } from '../../../src/content/names/content-name.t
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import { changeNames } from '../../../src/state/commands/change-names.ts';
 import type { Command } from '../../../src/state/proposal.ts';
-import type { MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
+import type { Arrival, MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
+import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
+import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
@@ -25,7 +27,8 @@ const NAMES_MAX = LIMITS.contentNames / 2;
 export interface MirroredImagesDependencies {
   readonly blobs: Pick<BlobStore, 'open'> & RegistryMirror;
   readonly replica: Pick<Replica, 'state' | 'propose'>;
-  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
+  readonly logger: Pick<Logger, 'warn'>;
 }
 
 export interface MirroredManifest {
@@ -33,6 +36,8 @@ export interface MirroredManifest {
   readonly bytes: Uint8Array;
   readonly manifest: Manifest;
   readonly mediaType: string;
+  /** The registry was unreachable, so this is what the tag was last known to be. */
+  readonly mayBeStale: boolean;
 }
 
 /**
@@ -63,14 +68,15 @@ export class MirroredImages {
    */
   async manifest(repository: MirroredRepository, reference: string, project?: string): Promise<MirroredManifest> {
     this.#expectLevel();
-    const name = isDigest(reference) ? parseName(reference) : await this.#resolve(repository, reference, project);
-    if (isDigest(reference)) await this.provide(repository, 'manifest', name, project);
+    const { name, mayBeStale } = await this.#resolve(repository, reference);
+    await this.provide(repository, 'manifest', name, project);
     const bytes = await readImageMetadata(this.#dependencies.blobs, name);
     const manifest = parseManifest(bytes);
     const mediaType = mediaTypeOf(manifest);
+    const found = { name, bytes, manifest, mediaType, mayBeStale };
     // Not awaited, because a cluster without a leader would delay the response.
-    if (!isDigest(reference)) void this.#remember(repository, reference, { name, size: bytes.length, mediaType });
-    return { name, bytes, manifest, mediaType };
+    if (!isDigest(reference)) void this.#remember(repository, reference, found);
+    return found;
   }
 
   /** Resolves once a member has the content. @throws as `RegistryMirror`; Rejection `needsUpgrade` */
@@ -84,24 +90,43 @@ export class MirroredImages {
     await this.#dependencies.blobs.provide({ repository, kind, name }, project);
   }
 
+  /** @returns as `RegistryMirror.beginFetch` @throws as `provide` */
+  async beginFetch(repository: MirroredRepository, name: BlobName, project: string): Promise<Arrival | null> {
+    this.#expectLevel();
+    return await this.#dependencies.blobs.beginFetch({ repository, kind: 'blob', name }, project);
+  }
+
+  async openArrival(arrival: Arrival, range?: ByteRange): Promise<AsyncIterable<Uint8Array>> {
+    return await this.#dependencies.blobs.openArrival(arrival, range);
+  }
+
   /** Earlier members know neither names for content nor all digests that images may have. */
   #expectLevel(): void {
     const refusal = refuseBelow(changeNames.level ?? 1, this.#dependencies.replica.state);
     if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
   }
 
-  /** The manifest of a tag, which a member has. */
-  async #resolve(repository: MirroredRepository, tag: string, project?: string): Promise<BlobName> {
-    const { blobs, replica, logger } = this.#dependencies;
+  async #resolve(
+    repository: MirroredRepository,
+    reference: string,
+  ): Promise<Pick<MirroredManifest, 'name' | 'mayBeStale'>> {
+    if (isDigest(reference)) return { name: parseName(reference), mayBeStale: false };
+    const { blobs, replica, warnings, logger } = this.#dependencies;
+    const { registry } = repository;
     try {
-      const name = await blobs.resolveTag(repository, tag);
-      await this.provide(repository, 'manifest', name, project);
-      return name;
+      const name = await blobs.resolveTag(repository, reference);
+      warnings.set('staleImages', null, registry);
+      return { name, mayBeStale: false };
     } catch (error) {
-      const known = replica.state.names.get(nameKey(referenceOf(repository, tag)));
+      const known = replica.state.names.get(nameKey(referenceOf(repository, reference)));
       if (known === undefined || !(error instanceof Fault) || error.code !== 'peerUnreachable') throw error;
-      logger.info({ ...repository, tag, err: error }, 'a registry is unreachable; using the last known image');
-      return parseName(known.digest);
+      logger.warn(
+        { ...repository, tag: reference, err: error },
+        'a registry is unreachable; using the last known image',
+      );
+      const detail = `${registry} was unreachable, so its tags are served as they were last known: see the log of the node`;
+      warnings.set('staleImages', detail, registry);
+      return { name: parseName(known.digest), mayBeStale: true };
     }
   }
 
@@ -109,7 +134,7 @@ export class MirroredImages {
   async #remember(
     repository: MirroredRepository,
     tag: string,
-    { name, size, mediaType }: { readonly name: BlobName; readonly size: number; readonly mediaType: string },
+    { name, bytes, mediaType, mayBeStale }: MirroredManifest,
   ): Promise<void> {
     const { replica, logger } = this.#dependencies;
     const { names, holdings } = replica.state;
@@ -118,10 +143,11 @@ export class MirroredImages {
     const known = names.get(key);
     const digest = formatName(name);
     const isSame = known?.digest === digest;
-    if (isSame && !needsRenewal(known, Date.now())) return;
+    // Another member may have recorded a newer image meanwhile.
+    if (isSame ? !needsRenewal(known, Date.now()) : mayBeStale) return;
     const tags = this.#registries.values().reduce((sum, registry) => sum + holdings.contentNames.of(registry), 0);
     if (this.#remembering.has(key) || (known === undefined && tags >= NAMES_MAX)) return;
-    const content = { digest, content: 'blob', parts: [], bytes: size, attributes: { mediaType } } as const;
+    const content = { digest, content: 'blob', parts: [], bytes: bytes.length, attributes: { mediaType } } as const;
     const command: Command = isSame
       ? { kind: 'useName', ...reference }
       : {

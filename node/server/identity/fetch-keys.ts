@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { bodyOf, discard, sendRequest } from '../../blobs/mirror/web-request.ts';
+import { HttpClient } from '../../platform/http/http-client.ts';
 
 /** The timeout of all requests together: a client waits for its token meanwhile. */
 const FETCH_TIMEOUT_MS = 5_000;
@@ -22,11 +22,13 @@ export async function fetchKeys(
 ): Promise<JSONWebKeySet> {
   const signal = AbortSignal.timeout(timeoutMs);
   const base = provider.issuer.replace(/\/$/, '');
+  const trusts = (url: URL): boolean => url.origin === new URL(provider.issuer).origin;
+  const http = new HttpClient({ trusts, stallMs: FETCH_TIMEOUT_MS, ca: provider.ca });
   try {
-    const found = discovery.parse(await readJson(`${base}/.well-known/openid-configuration`, provider, signal));
+    const found = discovery.parse(await readJson(`${base}/.well-known/openid-configuration`, http, signal));
     if (found.issuer !== provider.issuer)
       throw new Error(`it reports the issuer ${found.issuer.slice(0, LIMITS.nameLength)}`);
-    return keySet.parse(await readJson(found.jwks_uri, provider, signal));
+    return keySet.parse(await readJson(found.jwks_uri, http, signal));
   } catch (error) {
     const cause = error instanceof z.ZodError ? new Error('its response is malformed') : error;
     const message = `the keys of the identity provider ${provider.name} cannot be fetched: see the log of the node`;
@@ -35,24 +37,14 @@ export async function fetchKeys(
 }
 
 /** Redirects are not followed: providers have none at these addresses. */
-async function readJson(address: string, { issuer, ca }: IdentityProvider, signal: AbortSignal): Promise<unknown> {
+async function readJson(address: string, http: HttpClient, signal: AbortSignal): Promise<unknown> {
   const url = new URL(address);
-  const isOwn = url.origin === new URL(issuer).origin;
-  const answer = await sendRequest(url, {
-    method: 'GET',
-    headers: { accept: 'application/json' },
-    reach: isOwn ? 'anywhere' : 'public',
-    signal,
-    stallMs: FETCH_TIMEOUT_MS,
-    ...(ca !== undefined && isOwn && { ca }),
-  }).catch((error: unknown) => {
+  const answer = await http.send(url, { headers: { accept: 'application/json' }, signal }).catch((error: unknown) => {
     throw error instanceof Rejection ? new Error(`it refers to ${url.host}, which is not a public address`) : error;
   });
-  if (answer.statusCode !== 200) {
-    discard(answer);
-    throw new Error(`${url.host} responded with ${answer.statusCode}`);
+  if (answer.status !== 200) {
+    answer.discard();
+    throw new Error(`${url.host} responded with ${answer.status}`);
   }
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of bodyOf(answer, url, LIMITS.identityKeysLength)) chunks.push(chunk);
-  return JSON.parse(Buffer.concat(chunks).toString('utf8')) as unknown;
+  return JSON.parse((await answer.bytes(LIMITS.identityKeysLength)).toString()) as unknown;
 }

@@ -14,6 +14,7 @@ import { wantedHolders } from '../../../src/content/cas/placement.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { startImageRegistry } from '../../support/images/image-registry.ts';
+import { startSlowRegistry } from '../../support/images/slow-registry.ts';
 import { tempFolder } from '../server/storage/temp-folder.ts';
 import { HostedBlobs } from './hosted-blobs.ts';
 import { bytesOf, chunksOf, nameOf, sample } from './support.ts';
@@ -404,6 +405,24 @@ test('a full store evicts blobs that the other holder has, but no last copy that
 });
 
 describe('content of another registry', () => {
+  test('is read from the member that fetches it while it arrives', async () => {
+    const registry = await startSlowRegistry('named');
+    const mirrored = [parseMirroredRegistry(registry.host)!];
+    const cluster = await BlobCluster.start(2, { mirrors: [mirrored, mirrored], limits: { mirrorHoldMs: 5 } });
+    const name = nameOf(registry.layer);
+    const [fetcher] = cluster.wanted(name);
+    const { blobs } = cluster.nodes.find(({ id }) => id !== fetcher)!;
+    const content = { repository: { registry: registry.host, path: 'app' }, kind: 'blob', name } as const;
+    const arrival = await blobs.beginFetch(content);
+    expect(arrival).toEqual({ content, at: fetcher, size: registry.layer.length });
+    const chunks: Uint8Array[] = [];
+    for await (const bytes of await blobs.openArrival(arrival!)) {
+      chunks.push(bytes);
+      registry.finish();
+    }
+    expect([nameOf(Buffer.concat(chunks)), registry.requests.length]).toEqual([name, 1]);
+  });
+
   test('is fetched once for all members, also if one of them does not mirror it', async () => {
     const registry = await startImageRegistry([]);
     const mirrored = [parseMirroredRegistry(registry.host)!];

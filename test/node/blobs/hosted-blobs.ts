@@ -1,6 +1,6 @@
 import { BlobHost } from '../../../node/blobs/blob-host.ts';
 import type { BlobMember } from '../../../node/blobs/peers/holders.ts';
-import type { MirroredContent, RegistryMirror } from '../../../node/blobs/api/registry-mirror.ts';
+import type { Arrival, MirroredContent, RegistryMirror } from '../../../node/blobs/api/registry-mirror.ts';
 import type { NeededChange } from '../../../node/blobs/local/needs.ts';
 import type {
   Blob,
@@ -80,6 +80,14 @@ export class HostedBlobs implements RegistryMirror {
 
   async provide(content: MirroredContent, project?: string): Promise<void> {
     await this.#host.call({ method: 'provide', content, project });
+  }
+
+  async beginFetch(content: MirroredContent, project?: string): Promise<Arrival | null> {
+    return (await this.#host.call({ method: 'beginFetch', content, project })) as Arrival | null;
+  }
+
+  async openArrival(arrival: Arrival, range = WHOLE): Promise<AsyncIterable<Uint8Array>> {
+    return await this.#host.openArrival(arrival, range);
   }
 
   async figures(): Promise<BlobFigures> {

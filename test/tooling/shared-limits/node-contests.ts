@@ -167,11 +167,17 @@ async function mirrorFetches(): Promise<Contest> {
     },
     put: () => expect.unreachable(),
   };
-  const parts = { holders: { all: () => [self], reachable: () => [] }, peers: { mirror: () => expect.unreachable() } };
+  const parts = { holders: { all: () => [self], reachable: () => [] }, peers: undefined as never };
   const limits = { ...BLOB_LIMITS, mirrorFetches: LIMIT };
-  const fetcher = new Mirror({ self, cluster, ...parts, clock: () => 0, logger }, { registries, limits });
+  const fetcher = new Mirror(
+    { self, local: undefined as never, cluster, ...parts, clock: () => 0, logger },
+    { registries, limits },
+  );
   const replica = { state: core.replica.state, propose: () => expect.unreachable() };
-  const mirror = new MirroredImages({ blobs: fetcher as never, replica, logger }, registries);
+  const mirror = new MirroredImages(
+    { blobs: fetcher as never, replica, warnings: { set: () => {} }, logger },
+    registries,
+  );
   const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror }) });
   const trap = new Trap();
   return {

@@ -1,12 +1,10 @@
-import { type IncomingHttpHeaders, request as requestHttp } from 'node:http';
-import { request as requestHttps } from 'node:https';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
+import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
+import { HttpClient } from '../../../platform/http/http-client.ts';
 
 export interface GitlabAnswer {
   readonly status: number;
-  readonly headers: IncomingHttpHeaders;
+  readonly headers: HttpAnswer['headers'];
   readonly body: Buffer;
 }
 
@@ -43,15 +41,20 @@ export function gitlabUrl({ url }: Pick<GitlabConnection, 'url'>, path: string):
   return new URL(`${url.replace(/\/+$/, '')}/api/v4/${path}`);
 }
 
+/** @param stallMs a request fails when the server neither sends nor receives anything for this long */
+function httpClientFor({ url, ca }: Pick<GitlabConnection, 'url' | 'ca'>, stallMs: number): HttpClient {
+  const { origin } = new URL(url);
+  return new HttpClient({ trusts: (other) => other.origin === origin, stallMs, ca });
+}
+
 /** Sends requests to a GitLab server. Redirects are not followed, because these requests have tokens. */
 export class GitlabClient {
   readonly #server: Pick<GitlabConnection, 'url' | 'ca'>;
-  readonly #stallMs: number;
+  readonly #http: HttpClient;
 
-  /** @param stallMs a request fails when the server neither sends nor receives anything for this long */
   constructor(server: Pick<GitlabConnection, 'url' | 'ca'>, stallMs: number) {
     this.#server = server;
-    this.#stallMs = stallMs;
+    this.#http = httpClientFor(server, stallMs);
   }
 
   async sendJson(request: Omit<GitlabRequest, 'body'>, content: object): Promise<GitlabAnswer> {
@@ -69,56 +72,23 @@ export class GitlabClient {
     maxBytes = ANSWER_MAX_BYTES,
   }: GitlabRequest): Promise<GitlabAnswer> {
     const url = gitlabUrl(this.#server, path);
+    const timeout = AbortSignal.timeout(body instanceof Uint8Array ? REQUEST_MAX_MS : UPLOAD_MAX_MS);
     try {
-      const answer = await this.#exchange(url, { method, headers, body, signal, maxBytes });
-      const { status } = answer;
+      const answer = await this.#http.send(url, { method, headers, body, signal: AbortSignal.any([signal, timeout]) });
       // Only something in front of the server redirects, such as a page for its maintenance.
-      const isRedirect = status >= 300 && status < 400;
-      if (status !== 429 && status < 500 && !isRedirect) return answer;
-      throw new GitlabUnavailable(`${url.host} answered with ${status}`, pauseOf(answer.headers));
+      if (answer.isTemporaryFailure || answer.isRedirect) throw unavailableAfter(answer);
+      return { status: answer.status, headers: answer.headers, body: await answer.bytes(maxBytes) };
     } catch (cause) {
       if (cause instanceof GitlabUnavailable || signal.aborted) throw cause;
-      throw new GitlabUnavailable(`${url.host} does not answer: ${(cause as Error).message}`, 0, { cause });
+      throw new GitlabUnavailable((cause as Error).message, 0, { cause });
     }
-  }
-
-  async #exchange(
-    url: URL,
-    { method, headers, body, signal, maxBytes }: Required<Omit<GitlabRequest, 'path'>>,
-  ): Promise<GitlabAnswer> {
-    const { ca } = this.#server;
-    const isWhole = body instanceof Uint8Array;
-    const options = {
-      method,
-      signal: AbortSignal.any([signal, AbortSignal.timeout(isWhole ? REQUEST_MAX_MS : UPLOAD_MAX_MS)]),
-      timeout: this.#stallMs,
-      headers: isWhole ? { ...headers, 'content-length': String(body.length) } : headers,
-      ...(ca !== undefined && { ca }),
-    };
-    const { promise, resolve, reject } = Promise.withResolvers<GitlabAnswer>();
-    const request = (url.protocol === 'http:' ? requestHttp : requestHttps)(url, options, (response) => {
-      const chunks: Buffer[] = [];
-      let size = 0;
-      response.on('data', (chunk: Buffer) => {
-        size += chunk.length;
-        if (size > maxBytes) response.destroy(new Error('its answer is too long'));
-        else chunks.push(chunk);
-      });
-      response.on('error', reject);
-      response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) }),
-      );
-    });
-    request.on('timeout', () => request.destroy(new Error(`nothing happened for ${this.#stallMs} ms`)));
-    request.on('error', reject);
-    if (isWhole) request.end(body);
-    // A server may refuse a long body before it has read all of it. Then its answer counts.
-    else pipeline(Readable.from(body, { objectMode: false }), request).catch(reject);
-    return await promise;
   }
 }
 
-function pauseOf({ 'retry-after': wanted }: IncomingHttpHeaders): number {
-  const seconds = Number(wanted);
-  return Number.isFinite(seconds) && seconds > 0 ? Math.min(seconds * 1000, RETRY_AFTER_MAX_MS) : 0;
+/** Discards the answer, and returns an error with the pause that it asks for. */
+function unavailableAfter(answer: HttpAnswer): GitlabUnavailable {
+  answer.discard();
+  const wanted = answer.headers['retry-after'] ?? '';
+  const pauseMs = /^[\d.]+$/.test(wanted) ? Number(wanted) * 1000 : Date.parse(wanted) - Date.now();
+  return new GitlabUnavailable(answer.summary, pauseMs > 0 ? Math.min(pauseMs, RETRY_AFTER_MAX_MS) : 0);
 }

@@ -31,6 +31,7 @@ async function mirrorAmong(...members: readonly NodeId[]) {
   const mirror = new Mirror(
     {
       self: SELF,
+      local: undefined as never,
       cluster: {
         missing: async (names) => names,
         put: async () => {
@@ -39,6 +40,7 @@ async function mirrorAmong(...members: readonly NodeId[]) {
       },
       holders: { all: () => members, reachable: () => members.filter((id) => id !== SELF) },
       peers: {
+        readArriving: () => expect.unreachable(),
         mirror: async (id) => {
           asked.push(id);
           if (id === CUT_OFF) throw new Fault('peerUnreachable', 'the registry does not answer');

@@ -7,9 +7,11 @@ import type { BlobStore } from '../../../../node/blobs/api/blob-store.ts';
 import { httpRoutes } from '../../../../node/layers/registry/http-routes.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
+import { NodeWarnings } from '../../../../node/platform/node-warnings.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { MirroredImages } from '../../../../node/server/blobs/mirrored-images.ts';
 import { type ImageRegistry, startImageRegistry } from '../../../support/images/image-registry.ts';
+import { startSlowRegistry } from '../../../support/images/slow-registry.ts';
 import { HostedBlobs } from '../../blobs/hosted-blobs.ts';
 import { FakeCore } from '../../server/http/fake-core.ts';
 import { serve, type Reply } from '../../server/http/serving.ts';
@@ -23,7 +25,7 @@ async function mirrorOf(...registries: readonly Pick<ImageRegistry, 'host'>[]) {
   return await mirrorAt(2, registries);
 }
 
-async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 'host'>[]) {
+async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 'host'>[], mirrorHoldMs = 60_000) {
   const mirrors = registries.map(({ host }) => parseMirroredRegistry(host)!);
   const folder = await tempFolder();
   const key = await createNodeKey();
@@ -37,19 +39,22 @@ async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 
   };
   const trees = { filesFolder: join(folder, 'inputs'), filesBytes: 1e6 };
   const data = { folder, capacityBytes: 1e9, copies: 1, trees, network, logLevel: 'silent', mirrors };
-  const blobs = await HostedBlobs.open({ ...data, limits: { mirrorStallMs: 1000 } }, logger);
+  const blobs = await HostedBlobs.open({ ...data, limits: { mirrorHoldMs } }, logger);
   onTestFinished(() => blobs.close());
   const core = new FakeCore();
   if (level > 1) core.replica.system({ kind: 'raiseLevel', level });
   const propose: Replica['propose'] = async (by, commands) => core.replica.propose(by, commands);
   const replica = { state: core.replica.state, propose };
-  const mirror = new MirroredImages({ blobs, replica, logger }, mirrors);
+  const warnings = new NodeWarnings(logger);
+  const mirror = new MirroredImages({ blobs, replica, warnings, logger }, mirrors);
   // Nothing is pushed here.
   const served = blobs as unknown as BlobStore;
-  const { ask } = await serve(core, { blobs: served, layerRoutes: httpRoutes({ core, blobs: served, mirror }) });
+  const { ask, port } = await serve(core, { blobs: served, layerRoutes: httpRoutes({ core, blobs: served, mirror }) });
   const pathOf = ({ host }: Pick<ImageRegistry, 'host'>) => `/v2/${host}/team/app`;
   return {
     ask,
+    url: `http://127.0.0.1:${port}`,
+    warnings,
     mirror,
     names: core.replica.state.names,
     tag: (registry: Pick<ImageRegistry, 'host'>, tag = '1') => ask('GET', `${pathOf(registry)}/manifests/${tag}`),
@@ -102,6 +107,17 @@ describe('images of another registry', () => {
     expect([head.status, head.headers['docker-content-digest']]).toEqual([200, digestOf(second.bytes)]);
     expect((await blob(registry, layerOf(second))).status).toBe(503);
     expect((await tag(registry, 'other')).status).toBe(503);
+  });
+
+  it('come with a warning while their registry is unreachable', async () => {
+    const registry = await startImageRegistry([]);
+    const { tag, warnings } = await mirrorOf(registry);
+    const warned = async () => [(await tag(registry)).headers['warning'], warnings.list().map(({ code }) => code)];
+    expect(await warned()).toEqual([undefined, []]);
+    await registry.stop();
+    expect(await warned()).toEqual([expect.stringMatching(/^299 - ".* is unreachable; .*"$/), ['staleImages']]);
+    await startImageRegistry([], { port: Number(registry.host.split(':')[1]) });
+    expect(await warned()).toEqual([undefined, []]);
   });
 
   it('are fetched with an anonymous token, which other hosts do not receive', async () => {
@@ -164,5 +180,38 @@ describe('images of another registry', () => {
       [409, true],
     ]);
     expect(registry.requests).toEqual([]);
+  });
+});
+
+describe.each(['named', 'unknown'] as const)('a slow layer whose size is %s', (size) => {
+  async function slowLayer() {
+    const registry = await startSlowRegistry(size);
+    const { url } = await mirrorAt(2, [registry], 1);
+    const get = (request?: RequestInit) =>
+      fetch(`${url}/v2/${registry.host}/app/blobs/${digestOf(registry.layer)}`, request);
+    return { registry, get };
+  }
+
+  it('is passed on to all clients while it arrives, and fetched once', async () => {
+    const { registry, get } = await slowLayer();
+    const [leaving, whole] = [await get(), await get()];
+    expect(whole.headers.get('content-length')).toBe(size === 'named' ? String(registry.layer.length) : null);
+    for await (const _ of leaving.body!) break;
+    const resumed = get({ headers: { range: 'bytes=5-' } });
+    if (size === 'named') await resumed;
+    registry.finish();
+    expect(digestOf(await whole.bytes())).toBe(digestOf(registry.layer));
+    expect([(await resumed).status, digestOf(await (await resumed).bytes())]).toEqual([
+      206,
+      digestOf(registry.layer.subarray(5)),
+    ]);
+    expect(registry.requests).toHaveLength(1);
+  });
+
+  it('never arrives complete if it does not match its digest', async () => {
+    const { registry, get } = await slowLayer();
+    const answers = [await get(), await get({ headers: { range: 'bytes=0-' } })];
+    registry.finish('wrong');
+    await Promise.all(answers.map((answer) => expect(answer.bytes()).rejects.toThrow('terminated')));
   });
 });

@@ -49,6 +49,8 @@ class RegistryBlobs extends FakeBlobs {
 export const NO_MIRROR: RegistryContext['mirror'] = {
   has: () => false,
   manifest: () => Promise.reject(new Error('nothing is mirrored')),
+  beginFetch: () => Promise.reject(new Error('nothing is mirrored')),
+  openArrival: () => Promise.reject(new Error('nothing is mirrored')),
   provide: () => Promise.reject(new Error('nothing is mirrored')),
 };
 

@@ -80,7 +80,7 @@ test('does not contact a host that is not allowed, even after a redirect', async
 
 test.each([
   [404, 'HTTP status 404'],
-  [302, 'more than 5 redirects'],
+  [302, 'redirected more than 10 times'],
   [200, 'pipelineFileBytes'],
 ])('rejects a big response with the status %i', async (status, message) => {
   const { host, url } = await serve((_, response) => response.writeHead(status, { location: '/' }).end(TOO_BIG));

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MirroredImages } from '../../../../node/server/blobs/mirrored-images.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -17,11 +18,16 @@ function mirrorWith({ size = MANIFEST.length, propose }: { size?: number; propos
   replica.system({ kind: 'raiseLevel', level: 2 });
   const read: number[] = [];
   const proposed: (readonly Command[])[] = [];
+  const site = { tagged: digestOf(MANIFEST) };
   const mirror = new MirroredImages(
     {
       blobs: {
-        resolveTag: async () => digestOf(MANIFEST),
-        provide: async () => {},
+        resolveTag: async () => site.tagged,
+        provide: async ({ name }) => {
+          if (name.hash !== digestOf(MANIFEST).hash) throw new Fault('peerUnreachable', 'the registry has failed');
+        },
+        beginFetch: () => expect.unreachable(),
+        openArrival: () => expect.unreachable(),
         open: async (_, { start, end } = { start: 0, end: size }) => ({
           size,
           stream: (async function* () {
@@ -37,11 +43,12 @@ function mirrorWith({ size = MANIFEST.length, propose }: { size?: number; propos
           return await (propose?.(by, commands) ?? replica.propose(by, commands));
         },
       },
+      warnings: { set: () => {} },
       logger: pino({ level: 'silent' }),
     },
     [{ name: REPOSITORY.registry, origin: 'https://registry.example' }],
   );
-  return { mirror, replica, read, proposed };
+  return { mirror, replica, read, proposed, site };
 }
 
 describe('a manifest of another registry', () => {
@@ -57,6 +64,14 @@ describe('a manifest of another registry', () => {
     const answers = await Promise.all([mirror.manifest(REPOSITORY, '1'), mirror.manifest(REPOSITORY, '1')]);
     expect(answers.map(({ bytes }) => bytes)).toEqual([MANIFEST, MANIFEST]);
     expect(proposed).toHaveLength(1);
+  });
+
+  it('is not replaced by the previous one of a tag that is known to have moved', async () => {
+    const { mirror, replica, site } = mirrorWith();
+    await mirror.manifest(REPOSITORY, '1');
+    expect([...replica.state.names.values()]).toHaveLength(1);
+    site.tagged = digestOf(Buffer.from('another'));
+    await expect(mirror.manifest(REPOSITORY, '1')).rejects.toMatchObject({ code: 'peerUnreachable' });
   });
 
   it('leaves room for other content names', async () => {
