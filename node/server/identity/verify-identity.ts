@@ -7,6 +7,8 @@ import { isTime } from '../../../src/state/checks/checks.ts';
 /** With symmetric algorithms, anyone who can check a token could also sign one. */
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
 const CONTROL_CHARACTER = /\p{Cc}/u;
+/** Google documents that its tokens have either name in `iss`. */
+const GOOGLE = { issuer: 'https://accounts.google.com', alias: 'accounts.google.com' };
 
 export interface VerifiedIdentity {
   readonly subject: string;
@@ -19,7 +21,7 @@ export interface VerifiedIdentity {
 export function issuerOf(token: string): string {
   try {
     const { iss } = decodeJwt(token);
-    if (typeof iss === 'string') return iss;
+    if (typeof iss === 'string') return iss === GOOGLE.alias ? GOOGLE.issuer : iss;
   } catch {
     throw refused('is malformed or truncated: it must be a JSON Web Token with three parts');
   }
@@ -36,7 +38,7 @@ export async function verifyIdentity(
   const audiences = login === undefined ? [audience] : [audience, login.clientId];
   try {
     const { payload } = await jwtVerify(token, findKey, {
-      issuer,
+      issuer: issuer === GOOGLE.issuer ? [issuer, GOOGLE.alias] : issuer,
       audience: audiences,
       algorithms: ALGORITHMS,
       clockTolerance: LIMITS.clockDifferenceMs / 1000,

@@ -22,11 +22,22 @@ export interface IdentityProvider {
   readonly index: number;
 }
 
+/** `device`: the user enters a code in any browser. `browser`: one on the same machine is sent back to the program. */
+export const LOGIN_FLOWS = ['device', 'browser'] as const;
+export type LoginFlow = (typeof LOGIN_FLOWS)[number];
+
+/** Anyone can read these settings. The optional ones exist from level 3 on. */
 export interface LoginSettings {
   /** The id that the provider gave to the program `quorate`. */
   readonly clientId: string;
   /** What the provider is asked for, such as `openid groups`. */
   readonly scope: string;
+  /** Some providers demand one also from programs that cannot keep it secret (RFC 8252, 8.5). */
+  readonly clientSecret?: string;
+  /** Absent: `device` if the provider offers it. */
+  readonly flow?: LoginFlow;
+  /** The address on loopback that the browser is sent back to. */
+  readonly redirectUri?: string;
 }
 
 /** Identities with these claims get these rights. */

@@ -6,6 +6,7 @@ import { nameParams, pageOf, readQuery } from '../fields/fields.ts';
 import {
   identityProviderSettings,
   identityProviderView,
+  loginView,
   toIdentityProviderView,
 } from '../views/identity-provider-view.ts';
 
@@ -57,6 +58,9 @@ export const deleteIdentityProvider = endpoint({
   command: ({ params: { name } }) => ({ kind: 'deleteIdentityProvider', name }),
 });
 
+const loginProvider = z.object({ name: z.string(), issuer: z.string(), ...loginView.shape });
+export type LoginProvider = z.output<typeof loginProvider>;
+
 /** For `quorate login`, which has no token yet. */
 export const listLogins = endpoint({
   method: 'GET',
@@ -66,7 +70,7 @@ export const listLogins = endpoint({
   responses: {
     200: {
       description: 'The identity providers.',
-      schema: pageOf(z.object({ name: z.string(), issuer: z.string(), clientId: z.string(), scope: z.string() })),
+      schema: pageOf(loginProvider),
     },
   },
 });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { shortText, text } from '../../base/fields.ts';
 import { CLUSTER_ROLES, PROJECT_SCOPES, ROLES } from '../../access/grants.ts';
-import type { IdentityProvider } from '../../access/identities/identity-provider.ts';
+import { type IdentityProvider, LOGIN_FLOWS } from '../../access/identities/identity-provider.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { formatDuration } from '../../base/units.ts';
 import { lifetimeMs } from '../fields/fields.ts';
@@ -10,17 +10,22 @@ import type { Wire } from '../fields/wire.ts';
 
 const DEFAULT_TTL_MS = 60 * 60 * 1000;
 const LOOPBACK = new Set(['127.0.0.1', '[::1]', 'localhost']);
+const REDIRECT_URI = /^http:\/\/(127\.0\.0\.1|\[::1\]|localhost)(:[1-9]\d{3,4})?(\/[\w./~-]*)?$/;
 
 const short = shortText.min(1);
 
 /** The URL of an issuer of identity tokens. */
 export const issuer = short.refine(isIssuer, 'must be an https URL without credentials or a query');
 
-/** Keys that are fetched without TLS could be forged. */
 function isIssuer(given: string): boolean {
   const url = URL.parse(given);
-  if (url === null || url.search !== '' || url.hash !== '' || url.username + url.password !== '') return false;
-  return url.protocol === 'https:' || (url.protocol === 'http:' && LOOPBACK.has(url.hostname));
+  return url !== null && url.search + url.hash + url.username + url.password === '' && isSecureUrl(given);
+}
+
+/** Without TLS, keys could be forged and tokens could be read. */
+export function isSecureUrl(given: string): boolean {
+  const url = URL.parse(given);
+  return url?.protocol === 'https:' || (url?.protocol === 'http:' && LOOPBACK.has(url.hostname));
 }
 
 const jwk = z
@@ -75,6 +80,26 @@ function scopesOf<Role extends string, Name>(
 const login = z.strictObject({
   clientId: short.describe('The client id of `quorate` at the provider.'),
   scope: short.default('openid').describe('The OAuth scope to request, such as `openid groups`.'),
+  clientSecret: z
+    .exactOptional(short)
+    .describe('The secret of an installed application, if the provider demands one. Anyone can read it.'),
+  flow: z.exactOptional(z.enum(LOGIN_FLOWS)).describe('Default: `device` if the provider offers it.'),
+  redirectUri: z
+    .exactOptional(
+      short.refine(
+        (given) => REDIRECT_URI.test(given) && URL.canParse(given),
+        'must be an http URL on loopback without a query, such as http://localhost:8400/callback',
+      ),
+    )
+    .describe('For the flow `browser`. Without a port, a free one is used. Default: `http://127.0.0.1/callback`.'),
+});
+
+export const loginView = z.object({
+  clientId: z.string(),
+  scope: z.string(),
+  clientSecret: z.exactOptional(z.string()),
+  flow: z.exactOptional(z.enum(LOGIN_FLOWS)),
+  redirectUri: z.exactOptional(z.string()),
 });
 
 const common = {
@@ -100,7 +125,7 @@ export const identityProviderView = z
   .object({
     name: z.string(),
     ...common,
-    login: z.exactOptional(z.object({ clientId: z.string(), scope: z.string() })),
+    login: z.exactOptional(loginView),
     ttl: z.string(),
     rules: z.array(
       z.object({ claims: z.record(z.string(), z.string()), scopes: z.array(scope), grants: z.array(grant) }),

@@ -1,5 +1,10 @@
 import { SCOPES } from '../../access/auth.ts';
-import type { IdentityProvider, IdentityRule, LoginSettings } from '../../access/identities/identity-provider.ts';
+import {
+  type IdentityProvider,
+  type IdentityRule,
+  LOGIN_FLOWS,
+  type LoginSettings,
+} from '../../access/identities/identity-provider.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import {
@@ -31,14 +36,23 @@ const isRule = shape({
   grants: listOf(LIMITS.grants, isGrant),
 } satisfies ChecksOf<IdentityRule>);
 
+const isLogin = shape({
+  clientId: isName,
+  scope: isName,
+  clientSecret: optional(isName),
+  flow: optional(oneOf(...LOGIN_FLOWS)),
+  redirectUri: optional(isName),
+} satisfies ChecksOf<LoginSettings>);
+
 export const setIdentityProvider: CommandDefinition<SetIdentityProviderCommand> = {
   kind: 'setIdentityProvider',
   level: 2,
+  levelOfFields: ({ login }) => ((login?.clientSecret ?? login?.flow ?? login?.redirectUri) === undefined ? 2 : 3),
   isValid: fieldsOf<SetIdentityProviderCommand>({
     name: isId,
     issuer: isName,
     audience: isName,
-    login: optional(shape({ clientId: isName, scope: isName } satisfies ChecksOf<LoginSettings>)),
+    login: optional(isLogin),
     keys: optional(textOf(LIMITS.identityKeysLength)),
     ca: optional(textOf(LIMITS.identityKeysLength)),
     ttlMs: isPositive,

@@ -22,10 +22,10 @@ async function quorate(
   let shown = '';
   stderr.on('data', (chunk: Buffer) => {
     shown += chunk.toString();
-    const [, code] = /enter the code (\S+)\n/.exec(shown) ?? [];
-    if (code === undefined) return;
+    const [, url, code] = /Open (\S+)\n(?:and enter the code (\S+)|in a browser.*)\n/.exec(shown) ?? [];
+    if (url === undefined) return;
     shown = '';
-    void onPrompt(code);
+    void onPrompt(code ?? url);
   });
   const { http } = await cluster().node(0).requireFile();
   const ended = await runCommand(
@@ -48,7 +48,7 @@ async function quorate(
 interface Options {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string;
-  readonly onPrompt?: (code: string) => Promise<void>;
+  readonly onPrompt?: (codeOrUrl: string) => Promise<unknown>;
 }
 
 it('a user logs in with an identity provider, and a job proves to others who submitted it', async () => {
@@ -57,7 +57,7 @@ it('a user logs in with an identity provider, and a job proves to others who sub
   const settings = {
     issuer: provider.issuer,
     audience: 'quorate',
-    login: { clientId: provider.clientId },
+    login: { clientId: provider.clientId, flow: 'browser' },
     rules: [
       {
         claims: { groups: 'staff' },
@@ -70,7 +70,9 @@ it('a user logs in with an identity provider, and a job proves to others who sub
   expect(set).toMatchObject({ code: 0, stdout: 'sso set with 2 rules\n' });
   expect((await quorate(['jobs'])).stderr).toMatch(/\(unauthenticated\)/);
 
-  const login = await quorate(['login'], { onPrompt: (code) => provider.approve(code, 'jane') });
+  const first = await quorate(['login'], { onPrompt: (url) => provider.browse(url, 'joe') });
+  expect(first.stdout, first.stderr).toMatch(/^logged in as sso:joe until /);
+  const login = await quorate(['login', '--flow', 'device'], { onPrompt: (code) => provider.approve(code, 'jane') });
   expect(login.stdout, login.stderr).toMatch(/^logged in as sso:jane until /);
   expect((await stat(join(cluster().folder, '.config/quorate/logins.json'))).mode & 0o777).toBe(0o600);
   const allowed = await Promise.all(

@@ -1,48 +1,86 @@
-import * as openid from 'openid-client';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import { failureOf } from '../../../../src/client/http/network-failure.ts';
+import { z } from 'zod';
+import { Fault } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { createProofKey, type Form, type OAuthClient, type Prompt } from './oauth-client.ts';
+import { isRefusal, loginFailed, loginTimedOut, ProviderRefusal } from './provider-request.ts';
 
-interface Provider {
-  readonly name: string;
-  readonly issuer: string;
-  readonly clientId: string;
-  readonly scope: string;
-}
+const GRANT_TYPE = 'urn:ietf:params:oauth:grant-type:device_code';
+/** The default interval, and what `slow_down` adds to it (RFC 8628, 3.5). */
+const INTERVAL_MS = 5000;
+/** So many polls in a row may fail before the login does. */
+const FAILED_POLLS = 3;
+/** How providers refuse a client that may not use this flow. Google uses the last for a client of another type. */
+const WRONG_CLIENT = new Set(['unauthorized_client', 'unsupported_grant_type', 'invalid_client']);
 
-/** What the user has to open and to enter, in any browser. */
-interface Prompt {
-  readonly url: string;
-  readonly code: string;
-  readonly expiresAt: string;
+const milliseconds = z.coerce
+  .number()
+  .positive()
+  .transform((seconds) => seconds * 1000);
+const address = z.string().min(1).optional().catch(undefined);
+const deviceAuthorization = z.object({
+  device_code: z.string(),
+  user_code: z.string(),
+  verification_uri_complete: address,
+  verification_uri: address,
+  /** Google's name for `verification_uri`. */
+  verification_url: address,
+  expires_in: milliseconds,
+  interval: milliseconds.catch(INTERVAL_MS),
+});
+type Device = z.output<typeof deviceAuthorization> & { readonly verifier: Form };
+
+interface DeviceLoginDependencies {
+  readonly client: OAuthClient;
+  readonly show: (prompt: Prompt) => Promise<void>;
+  readonly sleep: (ms: number) => Promise<void>;
 }
 
 /**
- * Lets the user log in at the identity provider (RFC 8628).
- * @returns the identity token. @throws Rejection `forbidden` when the user did not; Fault `providerUnreachable`
+ * Lets the user log in with a code, in a browser on any machine (RFC 8628).
+ * @returns the identity token. @throws Rejection `forbidden`; Fault `providerUnreachable`
  */
-export async function logInWithDevice(
-  { name, issuer, clientId, scope }: Provider,
-  show: (prompt: Prompt) => Promise<void>,
-): Promise<string> {
-  // The cluster accepts such an issuer only on this machine.
-  const execute = issuer.startsWith('http:') ? [openid.allowInsecureRequests] : [];
+export async function logInWithDevice(dependencies: DeviceLoginDependencies, endpoint: string): Promise<string> {
+  const { client, show } = dependencies;
+  const device = await authorizeDevice(client, endpoint).catch((error: unknown) => {
+    if (!(error instanceof ProviderRefusal) || !WRONG_CLIENT.has(error.error)) throw error;
+    if (typeof client.metadata.authorization_endpoint !== 'string') throw error;
+    throw new ProviderRefusal(error.error, `${error.message}; if the client has no device flow, try --flow browser`);
+  });
+  const url = device.verification_uri_complete ?? device.verification_uri ?? device.verification_url;
+  if (url === undefined) throw loginFailed(client.provider.name, `the response of ${endpoint} has no verification_uri`);
+  const waitMs = Math.min(device.expires_in, LIMITS.loginWaitMs);
+  await show({ url, code: device.user_code, expiresAt: new Date(Date.now() + waitMs).toISOString() });
+  return await client.identityTokenOf(await pollForTokens(dependencies, device, waitMs));
+}
+
+/** PKCE is no part of this flow, so it is used only where it is demanded, as by a Keycloak client that enforces it. */
+async function authorizeDevice(client: OAuthClient, endpoint: string): Promise<Device> {
+  const { scope } = client;
   try {
-    const config = await openid.discovery(new URL(issuer), clientId, undefined, openid.None(), { execute });
-    const device = await openid.initiateDeviceAuthorization(config, { scope });
-    await show({
-      url: device.verification_uri_complete ?? device.verification_uri,
-      code: device.user_code,
-      expiresAt: new Date(Date.now() + device.expires_in * 1000).toISOString(),
-    });
-    const { id_token: token } = await openid.pollDeviceAuthorizationGrant(config, device);
-    if (token === undefined) throw new Error('it returned no identity token: the scope must contain openid');
-    return token;
-  } catch (cause) {
-    if (cause instanceof openid.ResponseBodyError && REFUSALS.has(cause.error)) {
-      throw new Rejection('forbidden', `the login at ${name} was refused or timed out (${cause.error})`);
-    }
-    throw new Fault('providerUnreachable', `the login at ${name} failed: ${failureOf(cause).reason}`, { cause });
+    return { ...(await client.post(endpoint, { scope }, deviceAuthorization)), verifier: {} };
+  } catch (error) {
+    if (!isRefusal(error, 'invalid_request')) throw error;
+    const { challenge, verifier } = createProofKey();
+    return { ...(await client.post(endpoint, { scope, ...challenge }, deviceAuthorization)), verifier };
   }
 }
 
-const REFUSALS: ReadonlySet<string> = new Set(['access_denied', 'expired_token']);
+async function pollForTokens({ client, sleep }: DeviceLoginDependencies, device: Device, waitMs: number) {
+  const grant = { grant_type: GRANT_TYPE, device_code: device.device_code, ...device.verifier };
+  let intervalMs = device.interval;
+  let failures = 0;
+  for (let leftMs = waitMs; leftMs > 0;) {
+    const pauseMs = Math.min(intervalMs * 2 ** failures, leftMs);
+    await sleep(pauseMs);
+    leftMs -= pauseMs;
+    try {
+      return await client.requestTokens(grant);
+    } catch (error) {
+      failures = error instanceof Fault ? failures + 1 : 0;
+      if (isRefusal(error, 'slow_down')) intervalMs += INTERVAL_MS;
+      else if (error instanceof Fault ? failures > FAILED_POLLS : !isRefusal(error, 'authorization_pending'))
+        throw error;
+    }
+  }
+  throw loginTimedOut(client.provider.name);
+}

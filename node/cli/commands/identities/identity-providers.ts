@@ -12,7 +12,13 @@ export const identityProvider: Action<typeof IDENTITY_PROVIDER> = {
     const body = (await readJson(context, file, 'bodyBytes')) as never;
     const client = connect(context, options);
     const provider = await client.call('PUT /v1/identity-providers/:name', { params: { name }, body });
-    return { value: provider, text: `${name} set with ${formatCount(provider.rules.length, 'rule')}` };
+    const warning =
+      'quorate: warning: anyone who reaches a node can read clientSecret, so it must grant nothing itself';
+    return {
+      value: provider,
+      text: `${name} set with ${formatCount(provider.rules.length, 'rule')}`,
+      note: provider.login?.clientSecret === undefined ? undefined : warning,
+    };
   },
   async list(context, _, options) {
     const page = await connect(context, options).call('GET /v1/identity-providers', {});

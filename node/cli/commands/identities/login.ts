@@ -1,9 +1,11 @@
+import { decodeJwt } from 'jose';
+import { z } from 'zod';
+import type { LoginProvider } from '../../../../src/api/endpoints/identity-providers.ts';
 import type { CreatedToken } from '../../../../src/api/views/views.ts';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { plainValue } from '../../../../src/base/plain-value.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { failureOf } from '../../../../src/client/http/network-failure.ts';
 import { unencryptedToken } from '../../../../src/client/http/unencrypted-token.ts';
 import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -14,8 +16,9 @@ import type { CommandContext } from '../../terminal/command-context.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import type { LOGIN, LOGOUT } from './identity-commands.ts';
+import { logInInteractively } from './interactive-login.ts';
+import { requestProvider } from './provider-request.ts';
 
-const GITHUB_TIMEOUT_MS = 30_000;
 const LOGOUT_MS = 5000;
 
 type LoginOptions = OptionsOf<typeof LOGIN>;
@@ -25,10 +28,12 @@ export const login: Action<typeof LOGIN> = async (context, _, options) => {
   const { env, print } = context;
   const urls = addressesOf(context, options);
   const client = connect(context, { ...options, token: '' });
-  const token = (await findIdentityToken(context, options)) ?? (await logInInteractively(context, client, options));
+  const token =
+    (await findIdentityToken(context, options)) ??
+    (await logInInteractively(context, await chooseProvider(client, options), options.flow));
   const warning = unencryptedToken({ urls, token });
   if (warning !== null) await print({ note: `quorate: warning: ${warning}` });
-  const { token: secret, ...created } = await exchange(client, token);
+  const { token: secret, ...created } = await exchange(context, client, token);
   const { name, expiresAt } = created;
   if (expiresAt === null) throw new Rejection('invalidRequest', 'the node returned a token that does not expire');
   const file = await storeLogin(env, { urls, token: secret, expiresAt });
@@ -45,17 +50,31 @@ export const login: Action<typeof LOGIN> = async (context, _, options) => {
   };
 };
 
-function exchange(client: QuorateClient, token: string): Promise<CreatedToken> {
-  return client.call('POST /v1/tokens/exchange', { body: { token }, repeat: 'always' });
+async function exchange({ print }: ActionContext, client: QuorateClient, token: string): Promise<CreatedToken> {
+  try {
+    return await client.call('POST /v1/tokens/exchange', { body: { token }, repeat: 'always' });
+  } catch (error) {
+    // No rule matches. Often the provider has left out the claim, such as `groups`, which the user cannot see.
+    if (error instanceof ApiError && error.code === 'forbidden') await print({ note: describeClaims(token) });
+    throw error;
+  }
+}
+
+function describeClaims(token: string): string | undefined {
+  try {
+    return `the identity token has the claims ${plain(Object.keys(decodeJwt(token)).toSorted().join(', '))}`;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The identity token of a pipeline or workload; null if the user has to log in. */
 async function findIdentityToken(
   { env, stdin }: CommandContext,
-  { identityTokenFile, audience, provider }: LoginOptions,
+  { identityTokenFile, audience, provider, flow }: LoginOptions,
 ): Promise<string | null> {
   if (identityTokenFile !== undefined) return plainValue(await readText(identityTokenFile, stdin, 'bodyBytes')).trim();
-  if (provider !== undefined) return null;
+  if (provider !== undefined || flow !== undefined) return null;
   const given = plainValue(env['QUORATE_IDENTITY_TOKEN'] ?? '');
   return given === '' ? await requestGitHubToken(env, audience) : given;
 }
@@ -66,22 +85,12 @@ async function requestGitHubToken(env: CommandContext['env'], audience: string):
   if (address === '' || bearer === '') return null;
   const url = new URL(address);
   url.searchParams.set('audience', audience);
-  try {
-    const headers = { authorization: `Bearer ${bearer}` };
-    const response = await fetch(url, { headers, redirect: 'error', signal: AbortSignal.timeout(GITHUB_TIMEOUT_MS) });
-    const { value } = (await response.json()) as { readonly value?: unknown };
-    if (response.ok && typeof value === 'string') return value;
-    throw new Error(`it responded with status ${response.status}`);
-  } catch (cause) {
-    throw new Fault('providerUnreachable', `GitHub returned no identity token: ${failureOf(cause).reason}`, { cause });
-  }
+  const headers = { authorization: `Bearer ${bearer}` };
+  const expected = z.object({ value: z.string() });
+  return (await requestProvider({ provider: 'GitHub', url: url.href, headers, expected })).value;
 }
 
-async function logInInteractively(
-  context: ActionContext,
-  client: QuorateClient,
-  options: LoginOptions,
-): Promise<string> {
+async function chooseProvider(client: QuorateClient, options: LoginOptions): Promise<LoginProvider> {
   const { items } = await client.call('GET /v1/login', {});
   const names = items.map(({ name }) => name).join(', ');
   if (items.length === 0) {
@@ -95,10 +104,7 @@ async function logInInteractively(
   if (provider === undefined) throw new UsageError(`there is no provider ${options.provider}`, `choose from ${names}`);
   if (chosen.length > 1)
     throw new UsageError('there are several identity providers', `set --provider to one of ${names}`);
-  const { logInWithDevice } = await import('./device-login.ts');
-  return await logInWithDevice(provider, (prompt) =>
-    context.print({ value: prompt, note: `Open ${plain(prompt.url)}\nand enter the code ${plain(prompt.code)}` }),
-  );
+  return provider;
 }
 
 export const logout: Action<typeof LOGOUT> = async (context, _, options) => {

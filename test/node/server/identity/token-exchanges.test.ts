@@ -99,6 +99,13 @@ describe('an identity token', () => {
     await expect(exchange(token)).rejects.toMatchObject({ code: 'identityRefused' });
   });
 
+  it('of Google may name its issuer without the scheme, and that of other providers may not', async () => {
+    const { exchange, replica, provider } = setUp();
+    replica.local({ ...provider, name: 'google', issuer: 'https://accounts.google.com' });
+    expect((await exchange(await idToken({ iss: 'accounts.google.com' }))).name).toMatch(/^google:/);
+    await expect(exchange(await idToken({ iss: 'gitlab.example' }))).rejects.toMatchObject({ code: 'identityRefused' });
+  });
+
   it('is exchanged for the same token with another valid signature', async () => {
     const { exchange } = setUp();
     const token = await idToken();

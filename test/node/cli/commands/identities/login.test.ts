@@ -1,9 +1,10 @@
+import { UnsecuredJWT } from 'jose';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { answerJson, type FakeHandler } from '../../../../support/command-line/fake-api.ts';
+import { answerJson, answerProblem, type FakeHandler } from '../../../../support/command-line/fake-api.ts';
 import { useCommandLine } from '../../use-command-line.ts';
 
 const cli = useCommandLine();
@@ -107,6 +108,19 @@ describe('quorate login', () => {
     await cli.quorate(['login'], '', { ...env, QUORATE_IDENTITY_TOKEN: 'from.git.lab' });
     expect(exchanged()).toEqual(['from.git.hub', 'from.git.lab'].map((token) => JSON.stringify({ token })));
     expect(asked).toEqual([['/token?api=2&audience=quorate', 'Bearer secret']]);
+  });
+
+  it('shows why GitHub returns no token', async () => {
+    cli.api.handler = (_request, response) => answerJson(response, { message: 'audience is not allowed' }, 400);
+    const env = { ...home(), ACTIONS_ID_TOKEN_REQUEST_URL: cli.api.url, ACTIONS_ID_TOKEN_REQUEST_TOKEN: 'secret' };
+    expect((await cli.quorate(['login'], '', env)).stderr).toContain('status 400: audience is not allowed');
+  });
+
+  it('names the claims of an identity that no rule matches', async () => {
+    cli.api.handler = (_request, response) => answerProblem(response, 403, 'forbidden');
+    const token = new UnsecuredJWT({ sub: 'jane', groups_direct: ['a'] }).encode();
+    const { stderr } = await cli.quorate(['login', '--identity-token-file', '-'], token, home());
+    expect(stderr).toContain('the identity token has the claims groups_direct, sub\n');
   });
 
   it('lists the available providers', async () => {

@@ -38,12 +38,27 @@ it('an identity provider is set, listed and deleted by administrators', async ()
   expect((await ask('DELETE', PATH)).status).toBe(204);
 });
 
+it.each([{ clientSecret: 's' }, { flow: 'browser' }, { redirectUri: 'http://localhost:8400' }])(
+  'the login setting %j needs level 3, and anyone can read it',
+  async (setting) => {
+    const { ask, core } = await serve(upgraded());
+    const json = { ...settings, login: { clientId: 'abc', ...setting } };
+    expect((await ask('PUT', PATH, { json })).problem()).toMatchObject({ code: 'needsUpgrade' });
+    core.replica.system({ kind: 'raiseLevel', level: 3 });
+    expect((await ask('PUT', PATH, { json })).json()).toMatchObject({ login: setting });
+    core.anonymous = null;
+    expect((await ask('GET', '/v1/login')).json()).toMatchObject({ items: [setting] });
+  },
+);
+
 it.each([
   [{ issuer: 'http://gitlab.example' }, 'issuer'],
   [{ issuer: 'https://gitlab.example?x' }, 'issuer'],
   [{ keys: { keys: [{ kty: 'oct', k: 'secret' }] } }, 'keys.keys[0].kty'],
   [{ keys: { keys: [{ kty: 'EC', d: 'secret' }] } }, 'keys.keys[0]'],
   [{ ca: 'text' }, 'ca'],
+  [{ login: { clientId: 'abc', redirectUri: 'http://localhost.example/callback' } }, 'login.redirectUri'],
+  [{ login: { clientId: 'abc', redirectUri: 'http://localhost:99999' } }, 'login.redirectUri'],
   [{ ttl: '25h' }, 'ttl'],
   [{ rules: [{ claims: {}, scopes: ['admin'] }] }, 'rules[0].claims'],
   [{ rules: [{ claims: { sub: '*' } }] }, 'rules[0]'],

@@ -1,0 +1,111 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { z } from 'zod';
+import type { LoginProvider } from '../../../../src/api/endpoints/identity-providers.ts';
+import { isSecureUrl } from '../../../../src/api/views/identity-provider-view.ts';
+import { loginFailed, requestProvider } from './provider-request.ts';
+
+const RANDOM_BYTES = 32;
+
+const endpoint = z.string().refine(isSecureUrl);
+const metadata = z.object({
+  issuer: z.string(),
+  token_endpoint: endpoint,
+  authorization_endpoint: endpoint.nullish(),
+  device_authorization_endpoint: endpoint.nullish(),
+  pushed_authorization_request_endpoint: endpoint.nullish(),
+  require_pushed_authorization_requests: z.boolean().nullish(),
+  grant_types_supported: z.array(z.string()).nullish(),
+  token_endpoint_auth_methods_supported: z.array(z.string()).nullish(),
+});
+type Metadata = z.output<typeof metadata>;
+
+const token = z.string().min(1).optional().catch(undefined);
+const tokens = z.object({ id_token: token, refresh_token: token });
+
+export type Form = Readonly<Record<string, string>>;
+
+/** What the user has to open in a browser. */
+export interface Prompt {
+  readonly url: string;
+  /** What to enter there. Absent: the browser has to be on this machine. */
+  readonly code?: string;
+  readonly expiresAt: string;
+}
+
+/**
+ * The program as a client of one identity provider. It only obtains an identity token: the cluster verifies it, so the
+ * clock of this machine does not matter.
+ */
+export class OAuthClient {
+  readonly provider: LoginProvider;
+  readonly metadata: Metadata;
+
+  private constructor(provider: LoginProvider, discovered: Metadata) {
+    this.provider = provider;
+    this.metadata = discovered;
+  }
+
+  /** OpenID Connect Discovery. @throws ProviderRefusal; Fault `providerUnreachable` */
+  static async discover(provider: LoginProvider): Promise<OAuthClient> {
+    const { name, issuer } = provider;
+    const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+    const found = await requestProvider({ provider: name, url, expected: metadata });
+    if (found.issuer === issuer) return new OAuthClient(provider, found);
+    // Entra's addresses for all tenants report a template.
+    const advice = found.issuer.includes('{tenantid}') ? 'that with the id of one tenant' : 'exactly that';
+    throw loginFailed(name, `it reports the issuer ${found.issuer}, and the cluster has ${issuer}: it needs ${advice}`);
+  }
+
+  /** Without `openid`, providers return no identity token. */
+  get scope(): string {
+    return [...new Set(['openid', ...(this.provider.scope.match(/\S+/g) ?? [])])].join(' ');
+  }
+
+  /** Null if the provider has no device flow. */
+  get deviceEndpoint(): string | null {
+    const { device_authorization_endpoint: named, grant_types_supported: grants, token_endpoint: base } = this.metadata;
+    // GitLab lists the grant under this short name, and omits its endpoint.
+    const isGitLab = grants?.includes('device_code') === true && base.endsWith('/oauth/token');
+    return named ?? (isGitLab ? new URL('authorize_device', base).href : null);
+  }
+
+  /** Sends a form with the credentials of the client. @throws ProviderRefusal; Fault `providerUnreachable` */
+  post<Body>(url: string, fields: Form, expected: z.ZodType<Body>): Promise<Body> {
+    const { name: provider, clientId, clientSecret } = this.provider;
+    const request = { provider, url, form: { ...fields, client_id: clientId }, expected };
+    if (clientSecret === undefined) return requestProvider(request);
+    // The form is preferred, because the device endpoint of Dex ignores the header.
+    if (this.metadata.token_endpoint_auth_methods_supported?.includes('client_secret_post') !== false) {
+      return requestProvider({ ...request, form: { ...request.form, client_secret: clientSecret } });
+    }
+    const credentials = btoa([clientId, clientSecret].map(encodeURIComponent).join(':'));
+    return requestProvider({ ...request, headers: { authorization: `Basic ${credentials}` } });
+  }
+
+  /** @throws ProviderRefusal; Fault `providerUnreachable` */
+  requestTokens(grant: Form): Promise<z.output<typeof tokens>> {
+    return this.post(this.metadata.token_endpoint, grant, tokens);
+  }
+
+  /** OpenID Connect does not cover the device flow, so some providers add the identity token only to a refresh. */
+  async identityTokenOf(granted: z.output<typeof tokens>): Promise<string> {
+    const { id_token: given, refresh_token: refresh } = granted;
+    if (given !== undefined) return given;
+    const grant = refresh === undefined ? null : { grant_type: 'refresh_token', refresh_token: refresh };
+    const refreshed = grant && (await this.requestTokens(grant));
+    if (refreshed?.id_token !== undefined) return refreshed.id_token;
+    const advice = `allow the client ${this.provider.clientId} the scope openid there, or try another --flow`;
+    throw loginFailed(this.provider.name, `it returned no identity token: ${advice}`);
+  }
+}
+
+export function randomText(): string {
+  return randomBytes(RANDOM_BYTES).toString('base64url');
+}
+
+/** PKCE (RFC 7636): the fields for the start of a login, and those for the request for its tokens. */
+export function createProofKey(): { readonly challenge: Form; readonly verifier: Form } {
+  const key = randomText();
+  const hash = createHash('sha256').update(key).digest('base64url');
+  return { challenge: { code_challenge: hash, code_challenge_method: 'S256' }, verifier: { code_verifier: key } };
+}

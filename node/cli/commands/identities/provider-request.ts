@@ -1,0 +1,123 @@
+import { z } from 'zod';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { failureOf } from '../../../../src/client/http/network-failure.ts';
+
+/** Entra's descriptions have several sentences, and end with the ids that its support asks for. */
+const REASON_LENGTH = 1000;
+/** The errors of RFC 6749 that say nothing about the request. */
+const OUTAGES: ReadonlySet<string> = new Set(['server_error', 'temporarily_unavailable']);
+
+const optionalText = z.string().min(1).optional().catch(undefined);
+/** Google reports an exceeded quota in `error_code`, and GitHub's errors have only a `message`. */
+const errorFields = z
+  .object({
+    error: optionalText,
+    error_code: optionalText,
+    error_description: optionalText,
+    error_uri: optionalText,
+    message: optionalText,
+  })
+  .catch({});
+
+/** An error response of an identity provider (RFC 6749, 4.1.2.1 and 5.2). */
+export class ProviderRefusal extends Rejection {
+  /** The provider's code, such as `access_denied`. */
+  readonly error: string;
+
+  constructor(error: string, message: string) {
+    super('forbidden', message);
+    this.error = error;
+  }
+}
+
+export function isRefusal(thrown: unknown, error: string): boolean {
+  return thrown instanceof ProviderRefusal && thrown.error === error;
+}
+
+export function loginFailed(provider: string, reason: string, cause?: unknown): Fault {
+  return new Fault('providerUnreachable', `the login at ${provider} failed: ${reason.slice(0, REASON_LENGTH)}`, {
+    cause,
+  });
+}
+
+export function loginTimedOut(provider: string): Rejection {
+  return new Rejection('forbidden', `the login at ${provider} was not confirmed in time: run quorate login again`);
+}
+
+/** The error that the fields of a response or redirect describe; null if they have none. */
+export function errorIn(provider: string, fields: unknown): ProviderRefusal | Fault | null {
+  const {
+    error_code: quota,
+    error = quota,
+    error_description: description,
+    error_uri: uri,
+  } = errorFields.parse(fields);
+  if (error === undefined) return null;
+  const details = `${description === undefined ? '' : `: ${description}`}${uri === undefined ? '' : ` (see ${uri})`}`;
+  const reason = `${error}${details}`.slice(0, REASON_LENGTH);
+  if (OUTAGES.has(error)) return loginFailed(provider, reason);
+  return new ProviderRefusal(error, `the login at ${provider} was refused: ${reason}`);
+}
+
+interface ProviderRequest<Body> {
+  /** The name of the provider, for messages. */
+  readonly provider: string;
+  readonly url: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Sent with POST. Absent: the method is GET. */
+  readonly form?: Readonly<Record<string, string>>;
+  readonly expected: z.ZodType<Body>;
+}
+
+/**
+ * The body says whether a request was refused, because statuses differ: a login that is still pending has 400 in the
+ * standard, 401 at Dex and 428 at Google.
+ * @throws ProviderRefusal; Fault `providerUnreachable`
+ */
+export async function requestProvider<Body>(request: ProviderRequest<Body>): Promise<Body> {
+  const { provider, url, expected } = request;
+  const { origin, pathname } = new URL(url);
+  const where = `${origin}${pathname}`;
+  const { status, body } = await send(request).catch((cause: unknown) => {
+    throw loginFailed(provider, `${where}: ${failureOf(cause).reason}`, cause);
+  });
+  const error = errorIn(provider, body);
+  const isOutage = status >= 500 || status === 429;
+  if (error !== null && (!isOutage || isRefusal(error, 'slow_down'))) throw error;
+  if (status >= 300) {
+    const fields = errorFields.parse(body);
+    const reasons = [fields.error, fields.error_description, fields.message].filter((part) => part !== undefined);
+    throw loginFailed(provider, [`${where} responded with status ${status}`, ...reasons].join(': '));
+  }
+  const parsed = expected.safeParse(body);
+  if (parsed.success) return parsed.data;
+  const field = parsed.error.issues[0]?.path.join('.') ?? '';
+  throw loginFailed(
+    provider,
+    `the response of ${where} ${field === '' ? 'is no JSON object' : `has no valid ${field}`}`,
+  );
+}
+
+/** Redirects are not followed: they would take codes and secrets to another address. */
+async function send({ url, headers, form }: ProviderRequest<unknown>): Promise<{ status: number; body: unknown }> {
+  const response = await fetch(url, {
+    ...(form && { method: 'POST', body: new URLSearchParams(form) }),
+    headers: { accept: 'application/json', 'user-agent': 'quorate', ...headers },
+    redirect: 'manual',
+    signal: AbortSignal.timeout(LIMITS.loginRequestMs),
+  });
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of response.body ?? []) {
+    chunks.push(chunk as Uint8Array);
+    bytes += (chunk as Uint8Array).length;
+    if (bytes > LIMITS.loginResponseBytes) throw new Error(`its response exceeds ${LIMITS.loginResponseBytes} bytes`);
+  }
+  try {
+    // The content type is ignored: older versions of Dex send JSON as text/plain.
+    return { status: response.status, body: JSON.parse(Buffer.concat(chunks).toString('utf8')) };
+  } catch {
+    return { status: response.status, body: null };
+  }
+}
