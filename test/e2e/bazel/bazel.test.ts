@@ -4,6 +4,7 @@ import { glob, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JobView } from '../../../src/api/views/views.ts';
+import { BAZEL } from '../../support/workloads/bazel-installation.ts';
 import {
   BazelWorkspace,
   processesOf,
@@ -84,6 +85,29 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     expect(run).toMatchObject({ code: 3, stdout: expect.stringMatching(/sleeps +TIMEOUT/) });
   });
 
+  describe.runIf(BAZEL.hasModules)('with what Bazel 4 lacks', () => {
+    it('runs an action with 1,000 outputs, and counts only executed actions as cached', async () => {
+      const outs = 'outs = ["%d/file" % n for n in range(1000)]';
+      await bazel.write('wide/BUILD', `genrule(name = "wide", ${outs}, cmd = "touch $(OUTS)")`);
+      const flags = [...(await at(0)), '//wide', '//:parts_test'];
+      expect(await bazel.run('test', flags)).toMatchObject({ code: 0 });
+      expect(await readFile(bazel.built('wide/999/file'), 'utf8')).toBe('');
+      // After a restart of its server, Bazel reports the actions that are up to date as hits of its own cache.
+      await bazel.start('shutdown').done;
+      await rm(bazel.built('wide/999/file'));
+      const id = randomUUID();
+      const events = [
+        `--bes_backend=grpc://${(await cluster().node(0).requireFile()).grpc}`,
+        `--bes_header=Authorization=Bearer ${await cluster().adminToken()}`,
+        `--invocation_id=${id}`,
+      ];
+      const run = await bazel.run('test', [...events, ...flags]);
+      expect(processesOf(run)).toMatchObject({ 'action cache hit': expect.any(Number), 'remote cache hit': 1 });
+      const client = await cluster().client(cluster().node(0));
+      expect(await client.invocations.get(id)).toMatchObject({ state: 'succeeded', cacheHits: 1 });
+    });
+  });
+
   describe.skipIf(noContainers !== null)(
     `whose actions are isolated${noContainers === null ? '' : ` (skipped: ${noContainers})`}`,
     () => {
@@ -110,7 +134,8 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
 
         const file = join(bazel.folder, 'greeting.txt');
         const rule = `genrule(name = "file", outs = ["copy.txt"], cmd = "cat ${file} > $@")`;
-        await bazel.write('undeclared/BUILD', `cc_library(name = "header", srcs = ["a.cc"])\n${rule}\n`);
+        const load = 'load("@rules_cc//cc:defs.bzl", "cc_library")';
+        await bazel.write('undeclared/BUILD', `${load}\ncc_library(name = "header", srcs = ["a.cc"])\n${rule}\n`);
         await bazel.write('undeclared/a.cc', '#include "parts/parts.h"\n');
         const { code, stderr } = await bazel.run('build', [...flags, '--keep_going', '//undeclared:all']);
         expect(code).toBe(1);

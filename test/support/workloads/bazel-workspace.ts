@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import type { CommandResult } from '../command-line/command-line.ts';
 import type { NodeProcess } from '../nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../temp-folder.ts';
+import { BAZEL } from './bazel-installation.ts';
 
-const REPOSITORIES = join(import.meta.dirname, '../bazel');
 /** Its server keeps to this, and ends soon when nobody ends it. */
 const STARTUP = ['--nohome_rc', '--max_idle_secs=15', '--host_jvm_args=-Xmx1g'];
 const BUILD = [
@@ -17,10 +17,11 @@ const BUILD = [
 ];
 const REMOTE = ['--spawn_strategy=remote', '--genrule_strategy=remote', '--noremote_local_fallback'];
 
-/** Null: it is there. */
+/** Null: it is there, or it was chosen with a variable, so that its absence is a failure. */
 export function whyNoBazel(): string | null {
+  if (BAZEL.hasModules) return null;
   try {
-    execFileSync('bazel', ['--version'], { stdio: 'ignore' });
+    execFileSync(BAZEL.program, ['--version'], { stdio: 'ignore' });
     return null;
   } catch {
     return 'there is no bazel on this machine: apt-get install --no-install-recommends bazel-bootstrap bazel-rules-java';
@@ -43,9 +44,7 @@ export class BazelWorkspace {
   static async create(files: string | null = null): Promise<BazelWorkspace> {
     const workspace = new BazelWorkspace(await makeTempFolder('bazel'));
     const { folder } = workspace;
-    await cp(REPOSITORIES, join(folder, 'repositories'), { recursive: true });
-    await cp(join(REPOSITORIES, 'WORKSPACE'), join(folder, 'WORKSPACE'));
-    await writeFile(join(folder, '.bazelignore'), 'repositories\n');
+    await BAZEL.prepare(folder);
     if (files !== null) await cp(files, folder, { recursive: true });
     return workspace;
   }
@@ -75,7 +74,7 @@ export class BazelWorkspace {
   start(command: 'build' | 'test' | 'clean' | 'info' | 'shutdown', args: readonly string[] = []): BazelRun {
     const root = `--output_user_root=${join(this.#temp.path, 'output')}`;
     const flags = command === 'build' || command === 'test' ? BUILD : [];
-    const child = spawn('bazel', [root, ...this.#startup, command, ...flags, ...args], {
+    const child = spawn(BAZEL.program, [root, ...BAZEL.startupFlags(), ...this.#startup, command, ...flags, ...args], {
       cwd: this.folder,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

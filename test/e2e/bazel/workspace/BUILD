@@ -1,4 +1,6 @@
+load("@rules_cc//cc:defs.bzl", "cc_binary", "cc_library", "cc_test")
 load("//:many.bzl", "many")
+load("//:script_test.bzl", "script_test")
 
 exports_files(["greeting.txt"])
 
@@ -38,10 +40,10 @@ cc_test(
     deps = [":parts"],
 )
 
-sh_test(
+script_test(
     name = "sleeps",
     size = "small",
-    srcs = ["tests/sleeps.sh"],
+    script = "sleep 600",
     tags = ["manual"],
 )
 

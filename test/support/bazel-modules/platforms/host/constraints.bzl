@@ -1,0 +1,3 @@
+"""The tests do not depend on the processor."""
+
+HOST_CONSTRAINTS = ["@platforms//os:linux"]
