@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { createReadStream, createWriteStream } from 'node:fs';
-import { lstat, mkdir, readdir, readlink, symlink } from 'node:fs/promises';
+import { chmod, lstat, mkdir, readdir, readlink, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -158,16 +158,17 @@ function malformed(reason: string): Rejection {
 /**
  * Prepares an archive of a folder of inputs. These have no modification times, so they get the earliest that the format
  * has.
+ * @param access `writable` lets the owner write to the files
  * @returns a function that writes it
  * @throws Rejection `invalidRequest` for a name that an archive cannot have; a system error
  */
-export async function zipFolder(folder: string): Promise<() => Readable> {
-  const entries = await Array.fromAsync(walk(folder, ''));
+export async function zipFolder(folder: string, access: 'readOnly' | 'writable' = 'writable'): Promise<() => Readable> {
+  const entries = await Array.fromAsync(walk(folder, '', access === 'writable' ? 0o200 : 0));
   entries.forEach(expectWritable);
   return () => writeZip(entries, { mtime: new Date(1980, 0, 1) });
 }
 
-async function* walk(folder: string, prefix: string): AsyncGenerator<ZipEntry, void> {
+async function* walk(folder: string, prefix: string, addedBits: number): AsyncGenerator<ZipEntry, void> {
   for (const name of (await readdir(folder)).toSorted()) {
     const source = join(folder, name);
     const stats = await lstat(source);
@@ -176,10 +177,9 @@ async function* walk(folder: string, prefix: string): AsyncGenerator<ZipEntry, v
       yield { ...entry, kind: 'symlink', target: () => readlink(source) };
     } else if (stats.isDirectory()) {
       yield { ...entry, kind: 'directory' };
-      yield* walk(source, `${entry.path}/`);
+      yield* walk(source, `${entry.path}/`, addedBits);
     } else {
-      // Inputs are read-only because jobs share them, but the receiver gets its own copies.
-      const permissions = (stats.mode & ~S_IFMT) | 0o200;
+      const permissions = (stats.mode & ~S_IFMT) | addedBits;
       yield { ...entry, kind: 'file', permissions, open: async () => createReadStream(source) };
     }
   }
@@ -194,10 +194,17 @@ export interface UnzipLimit {
 
 /**
  * Extracts an archive into an empty folder. Symbolic links are created last, so that nothing is written through them.
+ * A link replaces the entries behind it, which a runner adds when a pattern leads through the link.
+ * @param targetFor what a link points to instead; it is called when all files exist and no link does
  * @throws as `openZip`
  */
-export async function unzip(archive: string, folder: string, { maxBytes, tooLarge }: UnzipLimit): Promise<void> {
-  const links: { readonly path: string; readonly target: string }[] = [];
+export async function unzip(
+  archive: string,
+  folder: string,
+  { maxBytes, tooLarge }: UnzipLimit,
+  targetFor = async (target: string) => target,
+): Promise<void> {
+  const links: { readonly path: string; target: string }[] = [];
   let bytes = 0;
   try {
     using zip = await openZip(archive);
@@ -209,11 +216,17 @@ export async function unzip(archive: string, folder: string, { maxBytes, tooLarg
       if (entry.kind === 'symlink') {
         links.push({ path, target: await entry.target() });
       } else if (entry.kind === 'file') {
-        const mode = (entry.permissions & 0o111) === 0 ? 0o644 : 0o755;
-        await pipeline(await entry.open(), createWriteStream(path, { flags: 'wx', mode }));
+        await pipeline(await entry.open(), createWriteStream(path, { flags: 'wx' }));
+        // This process has to read the file, whoever could on the runner.
+        await chmod(path, entry.permissions === 0 ? 0o644 : (entry.permissions & 0o777) | 0o400);
       }
     }
-    for (const { path, target } of links) await symlink(target, path);
+    for (const link of links) link.target = await targetFor(link.target);
+    // With the longest path first, no folder above a link has become a link yet.
+    for (const { path, target } of links.toSorted((a, b) => b.path.length - a.path.length)) {
+      if ((await lstat(path).catch(() => null))?.isDirectory() === true) await rm(path, { recursive: true });
+      await symlink(target, path);
+    }
   } catch (error) {
     throw causedByPath(error) ?? error;
   }

@@ -51,6 +51,7 @@ export type Hosting = Pick<
   | 'isEnding'
   | 'started'
   | 'appendLog'
+  | 'maskText'
   | 'files'
   | 'noteOutputs'
   | 'ended'
@@ -161,10 +162,11 @@ export class HostedRunners {
   }
 
   /**
+   * @param cutByRunner the outputs of which the runner did not send all
    * @throws Rejection `staleAttempt` or `alreadyFinal` when the cluster has ended the attempt itself, or has this end
    *   already
    */
-  async ended(attempt: HostedAttempt, end: AttemptEnd): Promise<void> {
+  async ended(attempt: HostedAttempt, end: AttemptEnd, cutByRunner: Cuts = new Map()): Promise<void> {
     const { state, propose } = this.#replica();
     const job = state.jobs.get(attempt.job);
     const startedAt =
@@ -175,7 +177,7 @@ export class HostedRunners {
     const rest = mask === 'unknownValues' ? null : (mask?.end(new Date(endedAt).toISOString()) ?? null);
     if (rest !== null) await logs.append(attempt, ...rest);
     const { stdout, stderr } = logs.sizes(attempt);
-    const cuts = mask === 'unknownValues' ? WITHHELD : logs.cuts(attempt);
+    const cuts = mask === 'unknownValues' ? WITHHELD : new Map([...cutByRunner, ...logs.cuts(attempt)]);
     const isSilent = stdout + stderr === 0 && cuts.size === 0;
     const log = isSilent ? { silent: true as const } : stdout + stderr > 0 && { logBytes: stdout + stderr };
     const reported = { ...withCuts(end, cuts), ...log };
@@ -197,6 +199,15 @@ export class HostedRunners {
     if (mask === 'unknownValues') return 'stored';
     const masked = await mask.push(...output);
     return masked === null ? 'gap' : await this.#parts.logs.append(attempt, ...masked);
+  }
+
+  /**
+   * Masks what a runner says about an attempt. The result is empty if this node cannot mask it.
+   * @throws Rejection `staleAttempt`
+   */
+  async maskText(attempt: HostedAttempt, text: string): Promise<string> {
+    const mask = this.#masks.get(attempt) ?? this.#recoverMask(attempt);
+    return mask === 'unknownValues' ? '' : await mask.maskText(text);
   }
 
   /** The runner stops as planned: its jobs are queued again at once. */

@@ -58,6 +58,12 @@ export class LogMask {
     return pieces.some(({ data }) => data.length > 0) ? [pieces, before] : null;
   }
 
+  /** Masks a short text that is not part of the log. */
+  async maskText(text: string): Promise<string> {
+    const mask = new SecretMask((this.#texts ??= await prepare(this.#values)));
+    return Buffer.concat([await this.#mask(mask, Buffer.from(text)), mask.end()]).toString('utf8');
+  }
+
   async #mask(mask: SecretMask, data: Uint8Array): Promise<Buffer> {
     const released: Buffer[] = [];
     for (let at = 0; at < data.length; at += SLICE_BYTES) {

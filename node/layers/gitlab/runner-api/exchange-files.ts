@@ -1,5 +1,5 @@
 import { createWriteStream } from 'node:fs';
-import { mkdir, rename } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -10,15 +10,16 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { Core } from '../../../server/service/core.ts';
 import { readChunks } from '../../../server/http/requests/body.ts';
 import type { Answer } from '../../../server/http/requests/route.ts';
-import { unzip, zipFolder } from '../zip.ts';
+import { zipFolder } from '../zip.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
-import { currentJob } from './runner-access.ts';
-import { OUTPUTS_FOLDER } from './translation/script.ts';
+import { currentJob, type ReportedAttempt } from './runner-access.ts';
+import { INPUTS_FILE } from './translation/script.ts';
+import { unpackOutputs } from './unpack-outputs.ts';
 
 /** The inputs of a job, as the artifacts of a job that it depends on. */
 export async function sendInputs(
   core: Core,
-  attempt: JobAttempt,
+  attempt: ReportedAttempt,
   number: number,
   signal: AbortSignal,
 ): Promise<Answer<never>> {
@@ -28,8 +29,13 @@ export async function sendInputs(
   const folder = await files.makeFolder();
   let write: () => Readable;
   try {
-    await files.placeInputs(job, join(folder, 'inputs'), signal);
-    write = await zipFolder(join(folder, 'inputs'));
+    const inputs = join(folder, 'inputs');
+    await files.placeInputs(job, inputs, signal);
+    if (attempt.format === 'framed') {
+      await rm(join(inputs, INPUTS_FILE), { recursive: true, force: true });
+      await writeFile(join(inputs, INPUTS_FILE), '');
+    }
+    write = await zipFolder(inputs, job.spec.inputs.writable === true ? 'writable' : 'readOnly');
   } catch (error) {
     await files.remove(folder);
     throw error;
@@ -61,15 +67,9 @@ export async function receiveOutputs(
     // The runner tries again when there is no space now.
     const refuse = (): Error =>
       room < limit ? new Fault('diskFull', 'this node has no disk space for these outputs') : tooLarge(limit);
-    const [archive, work, outputs] = ['outputs.zip', 'work', 'outputs'].map((name) => join(folder, name)) as [
-      string,
-      string,
-      string,
-    ];
+    const archive = join(folder, 'outputs.zip');
     await receiveFile(raw, archive, { most, refuse });
-    await mkdir(work);
-    await unzip(archive, work, { maxBytes: most, tooLarge: refuse });
-    await rename(join(work, OUTPUTS_FOLDER), outputs).catch(() => mkdir(outputs));
+    const { work, outputs } = await unpackOutputs(archive, folder, { maxBytes: most, tooLarge: refuse });
     // It may have been cancelled or lost meanwhile.
     const job = await currentJob(core, attempt, number);
     const kept = await files.keepOutputs(job, work, outputs);

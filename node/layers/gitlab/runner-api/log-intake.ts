@@ -2,6 +2,8 @@ import { crc32 } from 'node:zlib';
 import type { JobAttempt } from '../../../../src/access/auth.ts';
 import { KeyedLock } from '../../../../src/async/keyed-lock.ts';
 import { createLru } from '../../../platform/lru.ts';
+import type { ReportedAttempt } from './runner-access.ts';
+import { FRAMED_BEGINNING, type FramedReading } from './translation/framed-log.ts';
 import { BEGINNING, type LogReading } from './translation/log-lines.ts';
 
 /** What this node has received of the log of one attempt. */
@@ -9,12 +11,11 @@ export interface Received {
   /** In bytes as the runner sent them. */
   readonly size: number;
   readonly crc: number;
-  readonly reading: LogReading;
+  readonly reading: LogReading | FramedReading;
   /** The last characters. */
   readonly tail: string;
 }
 
-const NOTHING: Received = { size: 0, crc: 0, reading: BEGINNING, tail: '' };
 const TAIL_CHARACTERS = 500;
 /** Beyond this, the least recently updated attempts are evicted, and their runners resend the whole log. */
 const MAX_ATTEMPTS = 10_000;
@@ -27,8 +28,9 @@ export class LogIntake {
   readonly #received = createLru<string, Received>(MAX_ATTEMPTS);
   readonly #locks = new KeyedLock(keyOf);
 
-  get(attempt: JobAttempt): Received {
-    return this.#received.peek(keyOf(attempt)) ?? NOTHING;
+  get(attempt: ReportedAttempt): Received {
+    const reading = attempt.format === 'framed' ? FRAMED_BEGINNING : BEGINNING;
+    return this.#received.peek(keyOf(attempt)) ?? { size: 0, crc: 0, reading, tail: '' };
   }
 
   /** Reports about one attempt are processed one after another: a runner repeats those that take long. */
@@ -36,7 +38,7 @@ export class LogIntake {
     return await this.#locks.run(attempt, work);
   }
 
-  add(attempt: JobAttempt, bytes: Uint8Array, reading: LogReading): Received {
+  add(attempt: ReportedAttempt, bytes: Uint8Array, reading: Received['reading']): Received {
     const { size, crc, tail: before } = this.get(attempt);
     const tail = (before + Buffer.from(bytes.subarray(-TAIL_CHARACTERS)).toString('latin1')).slice(-TAIL_CHARACTERS);
     const received = { size: size + bytes.length, crc: crc32(bytes, crc), reading, tail };

@@ -9,9 +9,10 @@ import type { Core } from '../../../server/service/core.ts';
 import { readBytes } from '../../../server/http/requests/body.ts';
 import type { Answer, Headers } from '../../../server/http/requests/route.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
-import { isWhole, type LogIntake } from './log-intake.ts';
-import { currentJob, hasEnded } from './runner-access.ts';
-import { toAttemptEnd } from './translation/attempt-end.ts';
+import { isWhole, type LogIntake, type Received } from './log-intake.ts';
+import { currentJob, hasEnded, type ReportedAttempt } from './runner-access.ts';
+import { cutsOf, type ReportedEnd, toAttemptEnd, toFramedEnd } from './translation/attempt-end.ts';
+import { readFramedLog } from './translation/framed-log.ts';
 import { readLog, readLogEnd } from './translation/log-lines.ts';
 
 export const reportBody = z.object({
@@ -29,8 +30,8 @@ export interface ReportContext {
   readonly now: () => number;
 }
 
-/** How often a runner sends new output. */
-const UPDATE_SECONDS = '3';
+/** How often a runner sends new output. It accepts only whole seconds. */
+const UPDATE_SECONDS = '1';
 /** How long a cancelled job may take to end, and its `after_script`. Then the runner kills it. */
 const CANCEL_MS = 60_000;
 const RANGE = /^(\d{1,15})-(\d{1,15})$/;
@@ -38,7 +39,7 @@ const RANGE = /^(\d{1,15})-(\d{1,15})$/;
 /** A runner reports that a job runs, or how it ended. */
 export async function reportState(
   context: ReportContext,
-  attempt: JobAttempt,
+  attempt: ReportedAttempt,
   number: number,
   report: Report,
 ): Promise<Answer<object>> {
@@ -60,7 +61,7 @@ export async function reportState(
     const { reading } = received;
     const isStored = async (): Promise<boolean> => {
       await core.hosted.started(key);
-      const { pieces } = readLogEnd(reading, context.now());
+      const pieces = reading.format === 'framed' ? [] : readLogEnd(reading, context.now()).pieces;
       return (await core.hosted.appendLog(key, pieces, reading.sizes)) === 'stored';
     };
     if (!isWhole(received, output) || !(await isStored())) {
@@ -68,16 +69,24 @@ export async function reportState(
       intake.forget(attempt);
       throw new RunnerAnswer(412, 'Precondition Failed: this node does not have the whole log', status);
     }
-    await core.hosted.ended(key, toAttemptEnd({ ...report, state }, received.tail));
+    await endAttempt(core, job, { ...report, state }, received);
     intake.forget(attempt);
     return { kind: 'json', status: 200, body: {}, headers: status };
   });
 }
 
+async function endAttempt(core: Core, job: LiveJob, report: ReportedEnd, { reading, tail }: Received): Promise<void> {
+  const key = keyOf(job);
+  if (reading.format === 'plain') return await core.hosted.ended(key, toAttemptEnd(report, tail));
+  const messages = await core.hosted.maskText(key, reading.messages.join('\n'));
+  const end = toFramedEnd(report, reading, { lastOutput: tail, messages });
+  await core.hosted.ended(key, end, cutsOf(reading, end));
+}
+
 /** A runner sends the next piece of the log of a job. */
 export async function receiveLog(
   context: ReportContext,
-  attempt: JobAttempt,
+  attempt: ReportedAttempt,
   number: number,
   raw: IncomingMessage,
 ): Promise<Answer<never>> {
@@ -103,7 +112,8 @@ export async function receiveLog(
     }
     if (status['job-status'] !== 'canceled') {
       await core.hosted.started(keyOf(job));
-      const read = readLog(reading, bytes, context.now());
+      const now = context.now();
+      const read = reading.format === 'framed' ? readFramedLog(reading, bytes, now) : readLog(reading, bytes, now);
       if ((await core.hosted.appendLog(keyOf(job), read.pieces, reading.sizes)) === 'gap') {
         intake.forget(attempt);
         throw new RunnerAnswer(416, 'Range Not Satisfiable', { ...status, range: '0-0' });

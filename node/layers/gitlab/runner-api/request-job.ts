@@ -10,10 +10,12 @@ import type { LiveJob } from '../../../../src/jobs/job.ts';
 import { isolationLabel, OFFERED } from '../../../../src/jobs/isolation.ts';
 import { EXECUTOR_LABEL } from '../../../../src/matching/hosted-runner.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { Core } from '../../../server/service/core.ts';
 import type { HostedAttempt, HostedRegistration } from '../../../server/hosted/hosted-runners.ts';
 import type { Answer } from '../../../server/http/requests/route.ts';
 import type { RunnerToken } from './runner-access.ts';
+import type { LogFormat } from './translation/frames.ts';
 import { toJobResponse, whyUnsupported } from './translation/job-response.ts';
 
 /** How a runner describes itself. Anything else that it sends is ignored. */
@@ -28,6 +30,7 @@ export const runnerBody = z.object({
       platform: shortText.optional(),
       architecture: shortText.optional(),
       executor: shortText.optional(),
+      shell: shortText.optional(),
       features: z.record(z.string(), z.unknown()).optional(),
     })
     .optional(),
@@ -43,6 +46,8 @@ const LAST_UPDATE = '1';
 /** Runners that belong together may have the same names, so the token is part of the id. */
 const PLAIN_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 const EXECUTOR_ID_LENGTH = 24;
+/** From this level on, every member that a runner may turn to reads frames. */
+const FRAMES_LEVEL = 3;
 
 /** The beginning of the ids of all runners that one system has with a token: one for each executor. */
 function systemIdOf(token: TokenId, { system_id: system = 'unnamed' }: RunnerBody): string {
@@ -100,7 +105,7 @@ export async function requestJob(
   const registration = registrationOf(token, body);
   await core.hosted.register(registration);
   const waitMs = body.last_update === LAST_UPDATE ? token.terms.waitMs : 0;
-  const variables = body.info?.features?.['raw_variables'] === true ? 'raw' : 'escaped';
+  const format = await logFormatFor(core, body);
   for (;;) {
     const job = await core.hosted.nextJob(registration, waitMs, signal);
     if (job === null) return { kind: 'empty', status: 204, headers: { 'x-gitlab-last-update': LAST_UPDATE } };
@@ -112,12 +117,18 @@ export async function requestJob(
         token: core.hosted.formatToken(job),
         url: urlOf(raw),
         secrets: revealed.values,
-        variables,
-      } as const;
+        format,
+        features: body.info?.features ?? {},
+      };
       return { kind: 'json', status: 201, body: toJobResponse(job, surroundings) };
     }
     await refuse(core, job, obstacle);
   }
+}
+
+async function logFormatFor(core: Core, { info }: RunnerBody): Promise<LogFormat> {
+  if (info?.shell !== 'bash' && info?.shell !== 'sh') return 'plain';
+  return (await core.state.read('stale', levelOf)) >= FRAMES_LEVEL ? 'framed' : 'plain';
 }
 
 /**

@@ -8,7 +8,13 @@ import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../../server/service/core.ts';
 import { jobOfToken, plainRunnerToken } from '../../../server/identity/token-service.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
+import type { LogFormat } from './translation/frames.ts';
 import { numberOf } from './translation/job-response.ts';
+import { splitReportToken } from './translation/report-token.ts';
+
+export interface ReportedAttempt extends JobAttempt {
+  readonly format: LogFormat;
+}
 
 export interface RunnerToken {
   readonly id: TokenId;
@@ -44,7 +50,7 @@ export async function checkTokens(core: Core, headers: IncomingHttpHeaders): Pro
 
 function tokensIn(headers: IncomingHttpHeaders): readonly string[] {
   const values = ['runner-token', 'job-token', 'private-token'].map((name) => headers[name]);
-  return values.filter((text): text is string => typeof text === 'string' && text !== '');
+  return values.flatMap((text) => (typeof text === 'string' && text !== '' ? [splitReportToken(text).token] : []));
 }
 
 /** @throws RunnerAnswer 403, Rejection `unauthenticated`, `tokenExpired` */
@@ -64,10 +70,11 @@ export async function runnerToken(
 }
 
 /** The attempt whose token a request has. The number in its path must be that of the job. */
-export function attemptOf(core: Core, inBody: string | undefined, headers: IncomingHttpHeaders): JobAttempt {
-  const attempt = core.hosted.parseToken(tokenIn('job', inBody, headers));
+export function attemptOf(core: Core, inBody: string | undefined, headers: IncomingHttpHeaders): ReportedAttempt {
+  const { token, format } = splitReportToken(tokenIn('job', inBody, headers));
+  const attempt = core.hosted.parseToken(token);
   if (attempt === null) throw new RunnerAnswer(403, 'Forbidden: this is not a job token');
-  return attempt;
+  return { ...attempt, format };
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { AttemptEnd } from '../../../../../src/jobs/job.ts';
+import type { FramedReading } from './framed-log.ts';
 
 /** The end of a job as a runner reports it. */
 export interface ReportedEnd {
@@ -33,4 +34,47 @@ export function toAttemptEnd(
     default:
       return { ...NOTHING, outcome: 'failed', exitCode };
   }
+}
+
+/**
+ * As `toAttemptEnd`, where the log shows what became of the command. That tells its failures from those of the runner.
+ * @param messages those of the reading, masked
+ */
+export function toFramedEnd(
+  report: ReportedEnd,
+  { command, isOverLimit, lacksFiles }: FramedReading,
+  { lastOutput, messages }: { readonly lastOutput: string; readonly messages: string },
+): AttemptEnd {
+  const end = toAttemptEnd(report, lastOutput);
+  const quoting = (what: string): string =>
+    messages === '' || isOverLimit ? what : `${what}: ${messages.replaceAll('\n', ' | ').replaceAll(/\s+/g, ' ')}`;
+  if (end.outcome === 'lost' && end.causedBy === undefined) {
+    return { ...end, reason: quoting(`its runner reports ${report.failure_reason}`) };
+  }
+  if (end.outcome !== 'succeeded' && end.outcome !== 'failed') return end;
+  switch (command.kind) {
+    case 'notStarted':
+      if (isOverLimit) return end;
+      return { ...NOTHING, outcome: 'failed', reason: quoting('its runner did not start the command') };
+    case 'begin':
+      return end;
+    case 'exit': {
+      const { code: exitCode } = command;
+      const failed = { ...NOTHING, outcome: 'failed', exitCode } as const;
+      if (lacksFiles) return { ...failed, reason: quoting('its outputs could not be kept') };
+      if (exitCode !== 0) return failed;
+      return end.outcome === 'succeeded' ? end : { ...failed, reason: quoting('its runner failed after the command') };
+    }
+  }
+}
+
+/** The streams that are not complete, and why. A command that was stopped may have had no time to end them. */
+export function cutsOf({ streams, command, isOverLimit }: FramedReading, { outcome }: AttemptEnd) {
+  const hasRun = command.kind !== 'notStarted' && (outcome === 'succeeded' || outcome === 'failed');
+  const why = isOverLimit ? 'at the output_limit of its gitlab-runner' : 'because its gitlab-runner lost a part of it';
+  const cut = (['stdout', 'stderr'] as const).filter((name) => {
+    const { state } = streams[name];
+    return state === 'broken' || (state === 'open' && (isOverLimit || hasRun));
+  });
+  return new Map(cut.map((name) => [name, why]));
 }

@@ -2,7 +2,10 @@ import { clusterImage } from '../../../../../src/content/images/image-name.ts';
 import type { LiveJob } from '../../../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
-import { OUTPUTS_FOLDER, scriptOf, variable, type Variable } from './script.ts';
+import type { LogFormat } from './frames.ts';
+import { uploadedPaths } from './output-paths.ts';
+import { reportToken } from './report-token.ts';
+import { commandOf, FOLDERS_FILE, framedLines, OUTPUTS_FOLDER, plainLines, variable, type Variable } from './script.ts';
 
 export interface JobSurroundings {
   /** The token of the attempt. */
@@ -10,10 +13,13 @@ export interface JobSurroundings {
   /** The address of the cluster as the runner knows it. */
   readonly url: string;
   readonly secrets: Readonly<Record<string, string>>;
-  /** `escaped`: for runners that expand all variables. */
-  readonly variables: 'raw' | 'escaped';
+  readonly format: LogFormat;
+  /** As the runner declares them. */
+  readonly features: Readonly<Record<string, unknown>>;
 }
 
+/** How long a runner may take for the image and the files of a job, in addition to the timeout of its command. */
+const TRANSFER_SECONDS = 600;
 const NO_COMMIT = '0'.repeat(40);
 /** Reasons that a runner may report. Others arrive as `unknown_failure`. */
 const FAILURE_REASONS = [
@@ -60,16 +66,24 @@ export function numberOf({ sequence }: Pick<LiveJob, 'sequence'>): number {
 }
 
 /** A job as a coordinator of GitLab describes it to a runner. */
-export function toJobResponse(job: LiveJob, { token, url, secrets, variables }: JobSurroundings): object {
+export function toJobResponse(job: LiveJob, { token, url, secrets, format, features }: JobSurroundings): object {
   const { spec, plan, id, current } = job;
   const number = numberOf(job);
-  const timeout = Math.ceil((plan.timeoutMs ?? LIMITS.timeoutMaxMs) / 1000);
-  const script = scriptOf(spec, [
+  const seconds = Math.ceil((plan.timeoutMs ?? LIMITS.timeoutMaxMs) / 1000);
+  // After its own timeout a runner uploads nothing. Those with this feature have a second one for the script.
+  const timeout = features['cancel_gracefully'] === true ? seconds + TRANSFER_SECONDS : seconds;
+  const reportsWith = reportToken(token, format);
+  const command = commandOf(spec, [
+    // With times, the runner keeps the lines of different sources apart.
+    ...(format === 'framed' ? [variable('FF_USE_TIMESTAMPS', 'true', { public: true })] : []),
+    variable('FF_ENABLE_JOB_CLEANUP', 'true', { public: true }),
     variable('CI', 'true', { public: true }),
     variable('CI_JOB_ID', String(number), { public: true }),
     variable('CI_SERVER_URL', url, { public: true }),
     ...Object.entries(spec.env ?? {}).map(([key, value]) => variable(key, value)),
-    ...Object.entries(secrets).map(([key, value]) => variable(key, value, { masked: true })),
+    // The runner would replace a secret also where a frame happens to contain it.
+    ...Object.entries(secrets).map(([key, value]) => variable(key, value, { masked: format === 'plain' })),
+    ...(timeout === seconds ? [] : [variable('RUNNER_SCRIPT_TIMEOUT', `${seconds}s`, { public: true })]),
     variable('QUORATE_JOB_ID', id, { public: true }),
     variable('QUORATE_ATTEMPT', String(current.attempt), { public: true }),
     variable('QUORATE_URL', url, { public: true }),
@@ -79,10 +93,12 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, variables }: 
     variable('GIT_STRATEGY', 'empty', { public: true }),
   ]);
   // The runner's own variable would be hidden.
-  const set = script.variables.filter(({ key }) => key !== 'CI_JOB_STATUS');
+  const set = command.variables.filter(({ key }) => key !== 'CI_JOB_STATUS');
+  const framing = { name: id.slice(-12), stopping: features['image'] === true ? 'each' : 'group' } as const;
+  const script = format === 'framed' ? framedLines(spec, command.line, framing) : plainLines(spec, command.line);
   return {
     id: number,
-    token,
+    token: reportsWith,
     allow_git_fetch: true,
     job_info: {
       id: number,
@@ -104,8 +120,8 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, variables }: 
       depth: 0,
     },
     runner_info: { timeout, runner_session_url: null },
-    variables: variables === 'raw' ? set : set.map(escaped),
-    steps: [{ name: 'script', script: script.lines, timeout, when: 'on_success', allow_failure: false }],
+    variables: features['raw_variables'] === true ? set : set.map(escaped),
+    steps: [{ name: 'script', script, timeout, when: 'on_success', allow_failure: false }],
     image: imageResponse(spec),
     services: (spec.services ?? []).map(({ image, alias, entrypoint, command, env }) => ({
       name: image,
@@ -114,24 +130,25 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, variables }: 
       ...(command && { command }),
       ...(env && { variables: Object.entries(env).map(([key, value]) => variable(key, value)) }),
     })),
-    artifacts: artifactsOf(spec),
+    artifacts: artifactsOf(spec, format),
     cache: [],
     credentials: [],
     // The job itself stands for those whose files it gets.
     dependencies:
       spec.inputs === undefined
         ? []
-        : [{ id: number, token, name: 'inputs', artifacts_file: { filename: 'inputs.zip', size: 1 } }],
+        : [{ id: number, token: reportsWith, name: 'inputs', artifacts_file: { filename: 'inputs.zip', size: 1 } }],
     hooks: [],
     features: { trace_sections: true, failure_reasons: FAILURE_REASONS },
   };
 }
 
 /** Also after a failure, as at other runners. What exactly is kept is decided when the files arrive. */
-function artifactsOf({ outputs }: JobSpec): object | null {
-  if (outputs === undefined) return null;
+function artifactsOf({ outputs }: JobSpec, format: LogFormat): object | null {
+  if (outputs === undefined && format === 'plain') return null;
+  const paths = [...uploadedPaths(outputs ?? []), OUTPUTS_FOLDER, ...(format === 'framed' ? [FOLDERS_FILE] : [])];
   const archive = { artifact_type: 'archive', artifact_format: 'zip', expire_in: '1 week' };
-  return [{ name: 'outputs', untracked: false, paths: [...outputs, OUTPUTS_FOLDER], when: 'always', ...archive }];
+  return [{ name: 'outputs', untracked: false, paths, when: 'always', ...archive }];
 }
 
 function escaped(one: Variable): Variable {

@@ -11,8 +11,9 @@ export interface OutputPiece {
   readonly offset: number;
 }
 
-/** Where a log has been read up to. */
+/** Where a log without frames has been read up to. */
 export interface LogReading {
+  readonly format: 'plain';
   /** The buffered rest of an unfinished line, as Latin-1. It is shorter than a part. */
   readonly rest: string;
   /** The line to which `rest` belongs; null: its beginning has not been passed on either. */
@@ -31,7 +32,13 @@ interface Line {
   readonly isTimed: boolean;
 }
 
-export const BEGINNING: LogReading = { rest: '', line: null, open: null, sizes: { stdout: 0, stderr: 0 } };
+export const BEGINNING: LogReading = {
+  format: 'plain',
+  rest: '',
+  line: null,
+  open: null,
+  sizes: { stdout: 0, stderr: 0 },
+};
 
 /** Since version 19 each line begins with its time, the number of its stream, `O` or `E`, and `+` if it continues one. */
 const PREFIX = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3})\d*Z [0-9a-f]{2}([OE])([ +])/;
@@ -39,10 +46,22 @@ const PREFIX = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3})\d*Z [0-9a-f]{2}([OE])([
 const ERASED = '\r\u001B[0K';
 const SECTION_MARKS = new RegExp(`section_(?:start|end):\\d{1,20}:[^\\r\\n]{0,500}?${RegExp.escape(ERASED)}`, 'g');
 /** A line that is longer is passed on in parts of this length, so that one without an end takes no memory. */
-const PART_CHARACTERS = 64 * 1024;
+export const PART_CHARACTERS = 64 * 1024;
+
+/** Separates what was written from the prefix that the runner may have added. `at` is in RFC 3339 format. */
+export function splitLine(line: string) {
+  const [prefix = '', time, letter, joint] = PREFIX.exec(line) ?? [];
+  const stream: Stream = letter === 'E' ? 'stderr' : 'stdout';
+  const at = time === undefined ? null : `${time}Z`;
+  return { at, stream, isContinued: joint === '+', written: line.slice(prefix.length) };
+}
+
+export function withoutSectionMarks(text: string): string {
+  return text.replace(SECTION_MARKS, '');
+}
 
 /**
- * Turns the log of a gitlab-runner of any version into output as other jobs have it. The same bytes always give the same
+ * Turns the whole log of a gitlab-runner of any version, with its own messages, into output. The same bytes always give the same
  * output, however they are divided.
  */
 export function readLog(
@@ -89,7 +108,7 @@ class Output {
   addPart(part: string, now: Timestamp, { isLast }: { readonly isLast: boolean }): void {
     const { line, written } = this.#line === null ? this.#beginLine(part, now) : { line: this.#line, written: part };
     const { stream, at, isTimed } = line;
-    const text = written.replace(SECTION_MARKS, '');
+    const text = withoutSectionMarks(written);
     this.#write(stream, at, text);
     const isMark = text === '' && written !== '';
     if (!isMark) this.#open = stream;
@@ -98,11 +117,10 @@ class Output {
   }
 
   #beginLine(part: string, now: Timestamp): { readonly line: Line; readonly written: string } {
-    const [prefix = '', time, letter, joint] = PREFIX.exec(part) ?? [];
-    const at = time === undefined ? new Date(now).toISOString() : `${time}Z`;
-    if (joint !== '+') this.closeLine(now, at);
-    const line = { stream: letter === 'E' ? 'stderr' : 'stdout', at, isTimed: time !== undefined } as const;
-    return { line, written: part.slice(prefix.length) };
+    const { at: time, stream, isContinued, written } = splitLine(part);
+    const at = time ?? new Date(now).toISOString();
+    if (!isContinued) this.closeLine(now, at);
+    return { line: { stream, at, isTimed: time !== null }, written };
   }
 
   closeLine(now: Timestamp, at = new Date(now).toISOString()): void {
@@ -112,7 +130,7 @@ class Output {
 
   finish(rest: string): { readonly pieces: readonly OutputPiece[]; readonly reading: LogReading } {
     const pieces = this.#pieces.map(({ text, ...piece }) => ({ ...piece, data: Buffer.from(text, 'latin1') }));
-    return { pieces, reading: { rest, line: this.#line, open: this.#open, sizes: this.#sizes } };
+    return { pieces, reading: { format: 'plain', rest, line: this.#line, open: this.#open, sizes: this.#sizes } };
   }
 
   #write(stream: Stream, at: string, text: string): void {

@@ -1,4 +1,5 @@
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
+import { framedScript, type Stopping } from './frames.ts';
 
 export interface Variable {
   readonly key: string;
@@ -11,47 +12,82 @@ export interface Variable {
   readonly raw: boolean;
 }
 
+type Spec = Pick<JobSpec, 'command' | 'workdir' | 'stdin' | 'inputs' | 'outputs'>;
+
 /** What shells accept as the name of a variable. */
 const SHELL_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
+/** The runner's own scripts depend on these, or bash refuses to set them. */
+const OF_THE_SHELL = new Set(['PATH', 'IFS', 'PWD', 'UID', 'EUID', 'PPID', 'SHELLOPTS', 'BASHOPTS']);
 const SAFE = /^[\w@%+=:,./-]+$/;
 const STDIN = 'QUORATE_STDIN';
-/** In the work folder of a job that has outputs; the job knows it as QUORATE_OUTPUTS. */
+/** The name of QUORATE_OUTPUTS in the work folder, which is all that a runner uploads from. */
 export const OUTPUTS_FOLDER = '.quorate-outputs';
+/** Uploaded with the outputs: the absolute paths that the work folder and QUORATE_OUTPUTS had, one in each line. */
+export const FOLDERS_FILE = '.quorate-folders';
+/** Sent with the inputs. A runner that cannot download them only prints a warning. */
+export const INPUTS_FILE = '.quorate-inputs';
 
 export function variable(key: string, value: string, some: Partial<Variable> = {}): Variable {
   return { key, value, public: false, masked: false, file: false, raw: true, ...some };
 }
 
 /**
- * The command of a job as lines for the runner's shell, with the variables that it needs. The shell has no variables with
- * names such as `discovery.type`: `env` sets those, from variables with names that it has.
+ * The command of a job as a line for the runner's shell, with the variables that it needs. The shell has no variables
+ * with names such as `discovery.type`: `env` sets those, from variables with names that it has.
  */
-export function scriptOf(
-  { command, workdir, stdin, outputs }: Pick<JobSpec, 'command' | 'workdir' | 'stdin' | 'outputs'>,
+export function commandOf(
+  { command, stdin = '', workdir }: Spec,
   variables: readonly Variable[],
-): { readonly lines: readonly string[]; readonly variables: readonly Variable[] } {
-  const others = variables.filter(({ key }) => !SHELL_NAME.test(key));
+): { readonly line: string; readonly variables: readonly Variable[] } {
+  const isExported = ({ key }: Variable): boolean => SHELL_NAME.test(key) && !OF_THE_SHELL.has(key);
+  const others = variables.filter((one) => !isExported(one));
   const renamed = others.map((one, at) => ({ ...one, key: `QUORATE_VARIABLE_${at + 1}` }));
   const settings = others.map(({ key }, at) => `${quote(`${key}=`)}"$QUORATE_VARIABLE_${at + 1}"`);
   const program = [...(settings.length === 0 ? [] : ['env', ...settings]), ...command.map(quote)].join(' ');
-  const input = stdin === undefined || stdin === '' ? '/dev/null' : `"$${STDIN}"`;
+  const folder = workdir === undefined ? null : quote(`./${workdir}`);
+  const enter = folder === null ? '' : `mkdir -p ${folder} && cd ${folder} && `;
   return {
-    lines: [
-      ...(outputs === undefined
-        ? []
-        : [`mkdir -p ${OUTPUTS_FOLDER}`, `export QUORATE_OUTPUTS="$PWD/${OUTPUTS_FOLDER}"`]),
-      ...(workdir === undefined ? [] : [`cd -- ${quote(workdir)}`]),
-      `${program} < ${input}`,
-    ],
+    line: `(${enter}exec ${program}) < ${stdin === '' ? '/dev/null' : `"$${STDIN}"`}`,
     variables: [
-      ...variables.filter(({ key }) => SHELL_NAME.test(key)),
+      ...variables.filter(isExported),
       ...renamed,
-      ...(stdin === undefined || stdin === '' ? [] : [variable(STDIN, stdin, { file: true })]),
+      ...(stdin === '' ? [] : [variable(STDIN, stdin, { file: true })]),
     ],
   };
 }
 
+/** The script for a log in the format `plain`. */
+export function plainLines({ outputs }: Spec, command: string): readonly string[] {
+  if (outputs === undefined) return [command];
+  return [`mkdir -p ${OUTPUTS_FOLDER}`, `export QUORATE_OUTPUTS="$PWD/${OUTPUTS_FOLDER}"`, command];
+}
+
+/** The script for a log in the format `framed`. While the command runs, the work folder has only its own files. */
+export function framedLines(
+  { inputs, outputs }: Spec,
+  command: string,
+  options: { readonly name: string; readonly stopping: Stopping },
+): readonly string[] {
+  const before = [
+    ...(inputs === undefined ? [] : [`rm ${INPUTS_FILE} || { echo 'the input files were not downloaded'; exit 1; }`]),
+    'umask 022',
+    'export QUORATE_OUTPUTS="$PWD.outputs"',
+    'rm -rf "$QUORATE_OUTPUTS"',
+    'mkdir "$QUORATE_OUTPUTS"',
+  ];
+  const after = [
+    ...(outputs === undefined || outputs.length === 0 ? [] : ['quorate_files=files']),
+    `rm -rf ${OUTPUTS_FOLDER} ${FOLDERS_FILE}`,
+    'if [ -d "$QUORATE_OUTPUTS" ] && ! rmdir "$QUORATE_OUTPUTS" 2>/dev/null; then',
+    `  mv "$QUORATE_OUTPUTS" ${OUTPUTS_FOLDER}`,
+    '  quorate_files=files',
+    'fi',
+    `[ -z "$quorate_files" ] || printf '%s\\n' "$PWD" "$(pwd -P)" "$QUORATE_OUTPUTS" > ${FOLDERS_FILE}`,
+  ];
+  return [framedScript({ before: before.join('\n'), command, after: after.join('\n') }, options)];
+}
+
 /** One word for a POSIX shell. */
-export function quote(text: string): string {
+function quote(text: string): string {
   return SAFE.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -1,9 +1,9 @@
-import { existsSync } from 'node:fs';
 import { chmod, lstat, mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ZipFile } from 'yazl';
+import { findOutputs } from '../../../../../node/blobs/trees/find-outputs.ts';
 import { unzip, zipFolder } from '../../../../../node/layers/gitlab/zip.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
 import { HOSTED_FOLDER } from '../../../server/hosted/hosting-replica.ts';
@@ -67,6 +67,39 @@ describe('the outputs of a job at a gitlab-runner', () => {
     expect(await readdir(join(HOSTED_FOLDER, 'hosted', 'files'))).toEqual([]);
   });
 
+  it('keep their permissions, and their links into the folders of the job', async () => {
+    const { core, upload } = await withJob({ outputs: ['**'] });
+    const seen: Record<string, unknown> = {};
+    core.hostedTrees.keep = async (places) => {
+      for await (const entry of findOutputs(places)) {
+        seen[entry.path] = entry.kind === 'file' ? entry.mode : entry.kind === 'symlink' && entry.target;
+      }
+      expect(await readdir(places.work)).not.toContain('.quorate-folders');
+      return KEPT;
+    };
+    const archive = await zipWith((zip) => {
+      const link = (path: string, target: string) => zip.addBuffer(Buffer.from(target), path, { mode: 0o120777 });
+      link('dir/to-key', '/builds/1/key');
+      link('to-more', '/builds/1.outputs/more');
+      link('outside', '/builds/12');
+      link('latest', 'dir');
+      link('latest/to-key', '/builds/1/key');
+      zip.addBuffer(Buffer.from('x'), 'key', { mode: 0o100600 });
+      zip.addBuffer(Buffer.from('x'), '.quorate-outputs/more', { mode: 0o104775 });
+      zip.addBuffer(Buffer.from('/builds/1\n/builds/1.outputs\n'), '.quorate-folders');
+    });
+    expect((await upload(archive)).status).toBe(201);
+    expect(seen).toEqual({
+      dir: false,
+      'dir/to-key': '../key',
+      key: 0o600,
+      latest: 'dir',
+      more: 0o775,
+      outside: '/builds/12',
+      'to-more': 'more',
+    });
+  });
+
   it('are refused when they are too large, malformed, or of a job that the runner does not hold', async () => {
     const { job, upload } = await withJob({ outputs: ['a'] }, { archiveBytes: 1000 });
     const small = await zipWith((zip) => zip.addBuffer(Buffer.from('x'), 'a'));
@@ -99,12 +132,16 @@ describe('the outputs of a job at a gitlab-runner', () => {
 });
 
 describe('the inputs of a job at a gitlab-runner', () => {
-  it('are served as the artifact of a dependency', async () => {
-    const spec = { inputs: { folders: ['a'] } };
+  it.each([
+    [false, 0o444],
+    [true, 0o644],
+  ])('are served as the artifact of a dependency, writable: %s', async (writable, mode) => {
+    const spec = { inputs: { folders: ['a'], writable } };
     const { core, job, ask } = await withJob(spec);
     core.hostedTrees.materialise = async (_parts, folder) => {
       await mkdir(folder);
       await writeFile(join(folder, 'in'), 'put');
+      await chmod(join(folder, 'in'), 0o444);
     };
     expect(job).toMatchObject({ dependencies: [{ id: job.id, token: job.token, artifacts_file: {} }] });
     const path = `/api/v4/jobs/${job.id}/artifacts?direct_download=true`;
@@ -115,6 +152,7 @@ describe('the inputs of a job at a gitlab-runner', () => {
     await mkdir(join(folder, 'to'));
     await unzip(join(folder, 'zip'), join(folder, 'to'), LIMITS);
     expect(await readFile(join(folder, 'to', 'in'), 'utf8')).toBe('put');
+    expect((await lstat(join(folder, 'to', 'in'))).mode & 0o777).toBe(mode);
     await expect.poll(() => readdir(join(HOSTED_FOLDER, 'hosted', 'files'))).toEqual([]);
   });
 });
@@ -142,11 +180,10 @@ describe('an archive', () => {
     const archive = await zipWith((zip) => {
       zip.addBuffer(Buffer.from(outside), 'd', { mode: 0o120777 });
       zip.addBuffer(Buffer.from('x'), 'd/file');
+      zip.addBuffer(Buffer.from('x'), 'd/link', { mode: 0o120777 });
     });
     await writeFile(join(folder, 'zip'), archive);
-    await expect(unzip(join(folder, 'zip'), join(folder, 'to'), LIMITS)).rejects.toMatchObject({
-      code: 'invalidRequest',
-    });
-    expect(existsSync(join(outside, 'file'))).toBe(false);
+    await unzip(join(folder, 'zip'), join(folder, 'to'), LIMITS);
+    expect([await readlink(join(folder, 'to', 'd')), await readdir(outside)]).toEqual([outside, []]);
   });
 });

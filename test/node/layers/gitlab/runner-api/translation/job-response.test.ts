@@ -16,12 +16,18 @@ interface Response {
   readonly [field: string]: unknown;
 }
 
-function responseFor(spec: Partial<JobSpec>, variables: 'raw' | 'escaped' = 'raw'): Response {
+function responseFor(spec: Partial<JobSpec>, features: object = { raw_variables: true }): Response {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 2 }, register(R1, I1, amounts(), { 'isolation.image': 'yes' }));
   replica.local(submit(1, { spec }));
   replica.system(assign(1, 1));
-  const surroundings = { token: 'T', url: 'http://node:8750', secrets: { KEY: 'se$cret' }, variables };
+  const surroundings = {
+    token: 'T',
+    url: 'http://node:8750',
+    secrets: { KEY: 'se$cret' },
+    format: 'plain',
+    features: { ...features },
+  } as const;
   return toJobResponse(replica.job(1) as LiveJob, surroundings) as Response;
 }
 
@@ -48,6 +54,24 @@ describe('a job for a gitlab-runner', () => {
     expect(run(responseFor(spec))).toBe('a $b\n');
   });
 
+  it('keeps its PATH from the scripts of the runner', () => {
+    const response = responseFor({ command: ['printenv', 'PATH'], env: { PATH: '/usr/bin:/job' } });
+    expect(response.variables.map(({ key }) => key)).not.toContain('PATH');
+    expect(run(response)).toBe('/usr/bin:/job\n');
+  });
+
+  it('leaves the runner time to upload its outputs after its timeout', () => {
+    const { runner_info: runner, variables } = responseFor({ timeout: '90s' }, { cancel_gracefully: true });
+    expect(runner.timeout).toBe(690);
+    expect(variables).toContainEqual(expect.objectContaining({ key: 'RUNNER_SCRIPT_TIMEOUT', value: '90s' }));
+  });
+
+  it('has patterns that the runner neither expands nor reads otherwise', () => {
+    const outputs = ['./dist/', '$HOME/**', 'a[1].{c,h}', 'b\\`x`'];
+    const paths = ['dist', '?HOME/**', 'a?1?.?c,h?', 'a?.c', 'a?.h', 'b??x?', '.quorate-outputs'];
+    expect(responseFor({ outputs })).toMatchObject({ artifacts: [{ paths }] });
+  });
+
   it('masks secrets and tokens, and needs no repository', () => {
     const { variables } = responseFor({ env: { CI_JOB_STATUS: 'x', A: '1' } });
     const masked = variables.filter(({ masked: is }) => is).map(({ key }) => key);
@@ -57,7 +81,7 @@ describe('a job for a gitlab-runner', () => {
   });
 
   it('protects values from runners that expand all variables', () => {
-    const { variables } = responseFor({}, 'escaped');
+    const { variables } = responseFor({}, {});
     expect(variables.find(({ key }) => key === 'KEY')).toMatchObject({ value: 'se$$cret', raw: false });
   });
 

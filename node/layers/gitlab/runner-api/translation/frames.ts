@@ -1,0 +1,104 @@
+/**
+ * The format in which the output of a command passes through the log of a gitlab-runner (ADR 70). The runner adds its
+ * own messages to a log, merges the streams, holds back unfinished lines, and replaces invalid UTF-8 and whatever looks
+ * like a token. It leaves short lines of base64 as they are.
+ */
+
+/** `plain`: the log of the runner is taken as the output of the job. */
+export type LogFormat = 'framed' | 'plain';
+
+export type Frame =
+  /** The command is about to start. */
+  | { readonly kind: 'begin'; readonly endMark: Buffer }
+  /** The frames of a stream are numbered from 0. */
+  | { readonly kind: 'stdout' | 'stderr'; readonly number: number; readonly data: Buffer }
+  /** The command has ended, and all of its output has been written. */
+  | { readonly kind: 'exit'; readonly code: number; readonly hasFiles: boolean };
+
+/**
+ * What the runner does to stop a script. `group`: it sends SIGTERM to all processes at once. `each`: it signals one
+ * process after another, and waits some seconds for each, as in containers.
+ */
+export type Stopping = 'group' | 'each';
+
+const BEGIN = /^quorate:begin:([0-9a-f]{12});$/;
+const DATA = /^quorate:(stdout|stderr):(\d{1,15}):([A-Za-z0-9+/=]+);$/;
+const EXIT = /^quorate:exit:(\d{1,3}):(files|);$/;
+/** A frame then has less than 512 bytes, which every system writes to a pipe without mixing them with others. */
+const FRAME_CHARACTERS = 468;
+const READ_BYTES = 64 * 1024;
+/**
+ * The mark has 13 bytes, so two of six copies begin at a multiple of three, where their base64 is known. At most one of
+ * them is divided between frames.
+ */
+const MARK_COPIES = 6;
+
+/** Null for a line that is not a frame. */
+export function readFrame(line: string): Frame | null {
+  const [, stream, number, data] = DATA.exec(line) ?? [];
+  if (data !== undefined) {
+    return { kind: stream as 'stdout' | 'stderr', number: Number(number), data: Buffer.from(data, 'base64') };
+  }
+  const [, name] = BEGIN.exec(line) ?? [];
+  if (name !== undefined) return { kind: 'begin', endMark: endMarkOf(name) };
+  const [, code, files] = EXIT.exec(line) ?? [];
+  return code === undefined ? null : { kind: 'exit', code: Number(code), hasFiles: files !== '' };
+}
+
+/** No text has the first byte, so text is never held back as the possible beginning of the mark. */
+function endMarkOf(name: string): Buffer {
+  return Buffer.from(`\xff${name}`, 'latin1');
+}
+
+/**
+ * A script for a POSIX shell that runs a command, writes its output as frames, and ends with its exit code. Each stream
+ * ends with a mark, because a process that the command leaves behind keeps the pipe open. The encoders outlive SIGTERM,
+ * so that the command can still write while it stops.
+ * @param command runs in a subshell
+ * @param before a failure ends the script
+ * @param after runs also when the command was stopped; it sets `quorate_files=files` if there are files to upload
+ * @param name 12 hexadecimal digits that differ between jobs
+ */
+export function framedScript(
+  { before, command, after }: Readonly<Record<'before' | 'command' | 'after', string>>,
+  { name, stopping }: { readonly name: string; readonly stopping: Stopping },
+): string {
+  const mark = `\\377${name}`.repeat(MARK_COPIES);
+  const encodedMark = endMarkOf(name).subarray(0, -1).toString('base64');
+  return `(
+set +x
+exec 2>&1 3>&1
+quorate_read() { dd bs=${READ_BYTES} count=1 2>/dev/null | base64 | tr -d '\\n' | fold -w ${FRAME_CHARACTERS}; }
+quorate_frames() {
+  trap ${stopping === 'group' ? "''" : ':'} TERM
+  quorate_number=0
+  while :; do
+    quorate_text=$(quorate_read) || [ $? != 143 ] || continue
+    for quorate_part in $quorate_text; do
+      echo "quorate:$1:$quorate_number:$quorate_part;"
+      quorate_number=$((quorate_number + 1))
+    done
+    case $quorate_text in '' | *${encodedMark}*) return ;; esac
+  done >&3
+}
+[ "$(echo | quorate_read)" = Cg== ] || { echo 'the commands dd, base64, tr and fold are required'; exit 1; }
+${before}
+set +e
+trap : TERM
+printf '\\nquorate:begin:${name};\\n'
+quorate_code=$({ { {
+  trap : TERM
+  (
+${command}
+  ) 2>&1 >&4 3>&- 4>&- 5>&-
+  echo $? >&5
+  printf '${mark}' >&4
+  printf '${mark}'
+} | quorate_frames stderr; } 4>&1 | quorate_frames stdout; } 5>&1)
+set -e
+quorate_files=
+${after}
+echo "quorate:exit:\${quorate_code:=137}:$quorate_files;"
+exit "$quorate_code"
+)`;
+}
