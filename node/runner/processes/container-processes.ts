@@ -18,12 +18,19 @@ export interface RuntimeFiles {
   readonly pid: string;
 }
 
+/** What the processes of a container get instead of TERM. */
+export interface StopSignal {
+  /** The number of the signal for its first process. */
+  readonly first: number;
+  readonly others: 'SIGTERM' | null;
+}
+
 /**
  * Signals reach each process in the container of the job once. Its runtime would repeat them for the first one, and the
  * services have to outlast the job. They are killed with the attempt. While the container starts, signals wait, except
  * for KILL.
  */
-export function jobInContainer(all: JobProcesses, files: RuntimeFiles): JobProcesses {
+export function jobInContainer(all: JobProcesses, files: RuntimeFiles, stop: StopSignal | null = null): JobProcesses {
   let waiting: NodeJS.Signals[] = [];
   let check: NodeJS.Timeout | null = null;
 
@@ -38,7 +45,8 @@ export function jobInContainer(all: JobProcesses, files: RuntimeFiles): JobProce
   function signal(first: number, name: NodeJS.Signals): void {
     const inside = processesInNamespaceOf(files.pid);
     if (inside.length === 0) all.signal(first, name);
-    for (const pid of inside) signalProcess(pid, name);
+    else if (name === 'SIGTERM' && stop !== null) sendStop(stop, Number(readPid(files.pid)), inside);
+    else for (const pid of inside) signalProcess(pid, name);
   }
 
   return {
@@ -63,6 +71,12 @@ export function jobInContainer(all: JobProcesses, files: RuntimeFiles): JobProce
       return all.close();
     },
   };
+}
+
+function sendStop({ first, others }: StopSignal, firstPid: number, inside: readonly number[]): void {
+  if (inside.includes(firstPid)) signalProcess(firstPid, first);
+  if (others === null) return;
+  for (const pid of inside) if (pid !== firstPid) signalProcess(pid, others);
 }
 
 /** Also known while this process cannot open files. */

@@ -10,12 +10,12 @@ export function signalGroup(group: number, signal: NodeJS.Signals): void {
 }
 
 /** Sends a signal to one process. It is not an error if it has ended or belongs to another user. */
-export function signalProcess(pid: number, signal: NodeJS.Signals): void {
+export function signalProcess(pid: number, signal: NodeJS.Signals | number): void {
   assert(Number.isSafeInteger(pid) && pid > 1, 'other numbers would signal processes other than the job');
   send(pid, signal);
 }
 
-function send(target: number, signal: NodeJS.Signals): void {
+function send(target: number, signal: NodeJS.Signals | number): void {
   try {
     process.kill(target, signal);
   } catch (error) {

@@ -13,6 +13,10 @@ export interface ContainerImage {
   readonly workdir: string;
   /** The TCP ports that it declares. */
   readonly ports: readonly number[];
+  /** The paths that it declares as volumes. Default: none. */
+  readonly volumes?: readonly string[];
+  /** A name or number, as in a Dockerfile. Empty or left out: TERM. */
+  readonly stopSignal?: string;
 }
 
 export interface ContainerImages {

@@ -1,11 +1,14 @@
+import { posix } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
-import { commandIn, containerConfig, type ContainerProcess, type SharedPath } from './container-config.ts';
+import { commandIn, containerConfig, type ContainerProcess, type SharedPath, variablesOf } from './container-config.ts';
 import type { ContainerImage } from '../../protocol/container-image.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import { findUser } from '../users/container-user.ts';
-import { type GpuDevice, withGpus } from './gpu-devices.ts';
-import { MEMORY } from './mount-namespace.ts';
+import { makeVolumes } from './container-volumes.ts';
+import type { GpuDevice } from './gpu-devices.ts';
+import { configWithGpus, type DeviceFiles, processWithGpus } from './gpu-edits.ts';
+import { MEMORY, mountPoint } from './mount-namespace.ts';
 import type { SystemFiles } from '../users/path-inside.ts';
 
 /** The settings of a container from the spec. */
@@ -42,25 +45,31 @@ export interface Bundle {
   readonly process: ContainerProcess;
   /** The `config.json`, in one line. */
   readonly config: string;
+  /** Folders of the machine that must be given to the user of the process. */
+  readonly volumes: readonly string[];
 }
 
 export interface BundleOptions {
-  /** Where the image is or will be mounted. */
-  readonly rootfs: string;
+  /** That of the container. Its image is or will be mounted in it. */
+  readonly folder: string;
   /** The files of the image. */
   readonly system: SystemFiles;
   readonly seccomp: ContainerSeccomp;
+  readonly deviceFiles: DeviceFiles;
 }
 
 /** @throws Rejection `invalidRequest` or a system error */
-export function makeBundle(wanted: WantedContainer, { rootfs, system, seccomp }: BundleOptions): Bundle {
-  const { hostname, shared, gpus = [] } = wanted;
-  const process = processIn(system, wanted);
-  const config = JSON.stringify(withGpus(containerConfig(process, { rootfs, hostname, shared, seccomp }), gpus));
+export function makeBundle(wanted: WantedContainer, { folder, system, seccomp, deviceFiles }: BundleOptions): Bundle {
+  const { image, hostname, gpus = [] } = wanted;
+  const process = processWithGpus(processIn(system, wanted), gpus);
+  const volumes = makeVolumes(image, system, folder);
+  const shared = [...volumes, ...wanted.shared];
+  const plain = containerConfig(process, { rootfs: mountPoint(folder), hostname, shared, seccomp });
+  const config = JSON.stringify(configWithGpus(plain, gpus, { user: process.user, deviceFiles }));
   if (Buffer.byteLength(config) > CONFIG_BYTES_MAX) {
     throw new Rejection('invalidRequest', 'its command and environment, with those of the image, are too long');
   }
-  return { process, config };
+  return { process, config, volumes: volumes.map(({ source }) => source) };
 }
 
 function processIn(
@@ -74,17 +83,8 @@ function processIn(
   const found = findUser(system, user ?? image.user);
   return {
     command: program,
-    env: withCommandLine({ PATH: DEFAULT_PATH, HOME: found.home, ...variablesOf(image), ...env }, commandLine),
-    cwd: cwd ?? (image.workdir || '/'),
+    env: withCommandLine({ PATH: DEFAULT_PATH, HOME: found.home, ...variablesOf(image.env), ...env }, commandLine),
+    cwd: cwd ?? posix.resolve('/', image.workdir),
     user: found,
   };
-}
-
-function variablesOf({ env }: ContainerImage): Record<string, string> {
-  return Object.fromEntries(
-    env.map((line) => {
-      const at = line.indexOf('=');
-      return at === -1 ? [line, ''] : [line.slice(0, at), line.slice(at + 1)];
-    }),
-  );
 }

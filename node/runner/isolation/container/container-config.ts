@@ -69,9 +69,16 @@ export interface ContainerSurroundings {
 /** The `config.json` of an OCI bundle. */
 export interface ContainerConfig {
   readonly process: ProcessConfig;
-  readonly mounts: readonly object[];
+  readonly mounts: readonly MountConfig[];
   readonly linux: object;
   readonly [more: string]: unknown;
+}
+
+export interface MountConfig {
+  readonly type: string;
+  readonly source: string;
+  readonly destination: string;
+  readonly options: readonly string[];
 }
 
 export interface ProcessConfig {
@@ -117,7 +124,8 @@ export function processConfig(
   const held = uid === 0 ? CAPABILITIES : [];
   return {
     terminal: terminal === 'ofRuntime',
-    user: { uid, gid, additionalGids },
+    // With its primary group among these, a setgid program cannot take the user out of that group.
+    user: { uid, gid, additionalGids: [...new Set([gid, ...additionalGids])] },
     args: command,
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
     cwd,
@@ -126,8 +134,18 @@ export function processConfig(
   };
 }
 
-function mount(type: string, destination: string, options: readonly string[]): object {
+function mount(type: string, destination: string, options: readonly string[]): MountConfig {
   return { type, source: type, destination, options };
+}
+
+/** @param lines `NAME=VALUE` each; the last one of a name applies, and a name alone sets nothing */
+export function variablesOf(lines: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    lines.flatMap((line) => {
+      const at = line.indexOf('=');
+      return at === -1 ? [] : [[line.slice(0, at), line.slice(at + 1)] as const];
+    }),
+  );
 }
 
 /**
@@ -140,11 +158,19 @@ export function commandIn(
   entrypoint: readonly string[] | undefined,
   command: readonly string[],
 ): readonly string[] {
-  if (command.length > 0) return [...(entrypoint ?? image.entrypoint), ...command];
-  return entrypoint ?? [...image.entrypoint, ...image.command];
+  const words = entrypoint ?? image.entrypoint;
+  return [...withoutReset(words), ...(command.length > 0 || entrypoint !== undefined ? command : image.command)];
+}
+
+/** Dockerfiles and GitLab write `[""]` for no entrypoint. */
+function withoutReset(entrypoint: readonly string[]): readonly string[] {
+  return entrypoint.length === 1 && entrypoint[0] === '' ? [] : entrypoint;
 }
 
 /** By these a shell in the container can run what `commandIn` returns: each has the words of a command, quoted. */
 export function commandVariables({ entrypoint, command }: ContainerImage): Readonly<Record<string, string>> {
-  return { QUORATE_ENTRYPOINT: entrypoint.map(quote).join(' '), QUORATE_COMMAND: command.map(quote).join(' ') };
+  return {
+    QUORATE_ENTRYPOINT: withoutReset(entrypoint).map(quote).join(' '),
+    QUORATE_COMMAND: command.map(quote).join(' '),
+  };
 }

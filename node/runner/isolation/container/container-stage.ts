@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { type AttemptLayout, FILE_MODE, OWN_FOLDER_MODE } from '../../../platform/attempts/attempt-layout.ts';
 import { type Bundle, bundleOf, makeBundle, type WantedContainer } from './container-bundle.ts';
 import type { ContainerProcess } from './container-config.ts';
@@ -61,8 +61,10 @@ export function createRootStages(
     }));
     const mounts = mountPrivately({ overlays, readOnly: '/sys/fs/cgroup', hidden });
     const write = (container: WantedContainer): Bundle => {
-      const rootfs = mountPoint(folderIn(layout, container));
-      const bundle = makeBundle(container, { rootfs, system: { layers: [rootfs] }, seccomp });
+      const folder = folderIn(layout, container);
+      const system = { layers: [mountPoint(folder)] };
+      const bundle = makeBundle(container, { folder, system, seccomp, deviceFiles: 'created' });
+      for (const path of bundle.volumes) chownSync(path, bundle.process.user.uid, bundle.process.user.gid);
       mkdirSync(bundleOf(container), OWN_FOLDER_MODE);
       writeFileSync(`${bundleOf(container)}/config.json`, bundle.config, { mode: FILE_MODE });
       return bundle;

@@ -10,7 +10,7 @@ import { createRootStages } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
 import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
 import { findEngine } from './find-engine.ts';
-import { findGpus, GpuPool } from './gpu-devices.ts';
+import { GpuPool } from './gpu-devices.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
 import { sealProgram } from './sealed-program.ts';
@@ -56,7 +56,7 @@ export async function detectContainers(
   if (folder.startsWith(`${MEMORY}/`)) return `the data folder must not be in ${MEMORY}`;
   if (typeof root === 'string') return root;
   const seccomp = await prepareSeccomp({ logger }, { capabilities: CAPABILITIES, runtime: runtime.kind });
-  const gpus = new GpuPool(await findGpus({ logger }));
+  const gpus = new GpuPool({ logger });
   const program = await sealProgram(runtime.executable);
   const common = { runtime, program, remover, gpus };
   if (root === null) {

@@ -15,7 +15,7 @@ import type { Remover } from '../../folders/remover.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
 import type { ContainerImage, ContainerImages } from '../../protocol/container-image.ts';
-import { jobInContainer, killContainer, mountName } from '../../processes/container-processes.ts';
+import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
 import type { ContainerRuntime } from './container-runtime.ts';
 import { type Service, servicesOf, startWithServices } from './container-services.ts';
 import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
@@ -26,6 +26,7 @@ import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../ne
 import { MEMORY } from './mount-namespace.ts';
 import { resolverInside } from '../network/resolver.ts';
 import type { SealedProgram } from './sealed-program.ts';
+import { stopSignalOf } from './stop-signal.ts';
 
 /** Where a container finds the folders of its job. */
 const WORK = '/quorate/work';
@@ -33,7 +34,7 @@ const OUTPUTS = '/quorate/outputs';
 const COMMAND_LINE = '/quorate/command-line';
 const JOB = 'job';
 const NO_GPUS =
-  'this machine does not have enough GPUs for containers: /etc/cdi must describe them, as `nvidia-ctk cdi generate` does';
+  'this machine does not have enough GPUs for containers: /etc/cdi or /var/run/cdi must describe them, see runner/runner.log';
 /** The descriptor of the first of `LaunchRequest.files`. */
 const FIRST_FILE = 3;
 
@@ -88,6 +89,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Prep
   const { assignment, layout, wanted, images, network } = all;
   const folder = layout.container;
   const services = servicesOf(assignment.spec.services ?? [], images.services);
+  const stop = stopSignalFor(assignment, images.job);
   const stage = makeStage(dependencies, all, services);
   const { user } = stage.process;
   const files = [...network.files, ...stage.files, program()];
@@ -103,7 +105,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Prep
   return {
     kind: 'ready',
     ...(stage.owner === undefined ? {} : { owner: stage.owner }),
-    select: (processes) => jobInContainer(processes, { log: `${folder}/log`, pid: `${folder}/${JOB}.pid` }),
+    select: (processes) => jobInContainer(processes, { log: `${folder}/log`, pid: `${folder}/${JOB}.pid` }, stop),
     first: 'monitor',
     request: { executable: argv[0] ?? '', argv, env, cwd: folder, stdin: wanted.stdin, files },
     enter(further, first) {
@@ -143,6 +145,17 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Prep
   };
 }
 
+/**
+ * The program of an image ends its children in its own way. A command of the job, such as a shell script, may not.
+ * @throws Rejection `invalidRequest`
+ */
+function stopSignalFor({ spec }: Assignment, image: ContainerImage): StopSignal | null {
+  const first = stopSignalOf(image);
+  if (first === null) return null;
+  const hasEntrypoint = typeof spec.image === 'object' && spec.image.entrypoint !== undefined;
+  return { first, others: spec.command.length > 0 || hasEntrypoint ? 'SIGTERM' : null };
+}
+
 /** @throws Rejection `invalidRequest` or a system error */
 function makeStage(
   dependencies: ContainerDependencies,
@@ -177,6 +190,7 @@ function wantedJob(
   const { entrypoint, user } = typeof spec.image === 'object' ? spec.image : {};
   const hasFiles = spec.inputs !== undefined || spec.caches !== undefined || (spec.outputs ?? []).length > 0;
   const usesWorkFolder = spec.workdir !== undefined || hasFiles;
+  const own = ownVariables(assignment);
   return {
     name: JOB,
     image: images.job,
@@ -184,7 +198,7 @@ function wantedJob(
     entrypoint,
     command,
     user,
-    env: { ...ownVariables(assignment), ...(spec.baseEnv === 'none' ? {} : { QUORATE_OUTPUTS: OUTPUTS }) },
+    env: spec.baseEnv === 'none' ? own : { HOSTNAME: job, ...own, QUORATE_OUTPUTS: OUTPUTS },
     cwd: usesWorkFolder || images.job.workdir === '' ? WORK + cwd.slice(work.length) : null,
     shared: [
       { source: work, destination: WORK },

@@ -1,114 +1,121 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import type { ContainerConfig } from './container-config.ts';
+import { type Edits, readGpuSpecification } from './cdi-specification.ts';
 
-/** Where tools such as `nvidia-ctk cdi generate` describe devices for containers (Container Device Interface). */
+/** Where tools such as `nvidia-ctk cdi generate` describe devices. A later folder overrides an earlier one. */
 const FOLDERS = ['/etc/cdi', '/var/run/cdi'];
-
-/** What a device adds to a container. */
-interface Edits {
-  readonly env?: readonly string[];
-  readonly deviceNodes?: readonly DeviceNode[];
-  readonly mounts?: readonly { hostPath: string; containerPath: string; options?: readonly string[] }[];
-  readonly hooks?: readonly { hookName: string; path: string; args?: readonly string[]; env?: readonly string[] }[];
-}
-
-interface DeviceNode {
-  readonly path: string;
-  readonly hostPath?: string;
-  readonly permissions?: string;
-}
-
-interface Specification {
-  readonly kind: string;
-  readonly devices?: readonly { readonly name: string; readonly containerEdits: Edits }[];
-  readonly containerEdits?: Edits;
-}
+/** By convention, the name of all devices of a kind together. */
+const ALL = '=all';
 
 /** A GPU of this machine, as a container gets it. */
 export interface GpuDevice {
+  /** `KIND=NAME` */
   readonly name: string;
-  readonly edits: readonly Edits[];
+  /** The same object for all devices of a file. */
+  readonly common: Edits;
+  readonly own: Edits;
 }
 
-/** The GPUs that the specifications describe. Some give a device several names, or one to all devices together. */
-export async function findGpus(
-  { logger }: { readonly logger: Logger },
-  folders: readonly string[] = FOLDERS,
-): Promise<readonly GpuDevice[]> {
-  const found = new Map<string, GpuDevice>();
-  for (const path of folders.flatMap(filesIn)) {
-    try {
-      const { parse } = await import('yaml');
-      // JSON is YAML, too.
-      const { kind, devices = [], containerEdits = {} } = parse(readFileSync(path, 'utf8')) as Specification;
-      if (!kind.endsWith('/gpu')) continue;
-      for (const device of devices) {
-        const nodes = (device.containerEdits.deviceNodes ?? []).map((node) => node.path).join(' ');
-        if (device.name === 'all' || found.has(nodes)) continue;
-        found.set(nodes, { name: `${kind}=${device.name}`, edits: [containerEdits, device.containerEdits] });
-      }
-    } catch (err) {
-      logger.warn({ err, path }, 'a CDI specification cannot be read');
+interface Dependencies {
+  readonly logger: Pick<Logger, 'warn'>;
+}
+
+/** The GPUs that the CDI files describe, each under one of its names. */
+export function findGpus(dependencies: Dependencies, folders: readonly string[] = FOLDERS): readonly GpuDevice[] {
+  const names = new Set<string>();
+  const found: GpuDevice[] = [];
+  for (const folder of folders.toReversed()) {
+    const described = filesIn(folder).flatMap((path) => gpusIn(dependencies, path));
+    const singleFirst = described.toSorted((a, b) => Number(a.name.endsWith(ALL)) - Number(b.name.endsWith(ALL)));
+    for (const [name, [device, ...others]] of Map.groupBy(singleFirst, (gpu) => gpu.name)) {
+      if (device === undefined || names.has(name)) continue;
+      names.add(name);
+      if (others.length > 0) {
+        dependencies.logger.warn({ device: name, folder }, 'a GPU is not used: a folder describes it more than once');
+      } else if (!found.some((other) => overlap(device, other))) found.push(device);
     }
   }
-  return [...found.values()];
+  return found;
+}
+
+function gpusIn({ logger }: Dependencies, path: string): readonly GpuDevice[] {
+  try {
+    const specification = readGpuSpecification(path);
+    if (specification === null) return [];
+    const { kind, devices } = specification;
+    const common = specification.containerEdits ?? {};
+    return devices.map(({ name, containerEdits }) => ({ name: `${kind}=${name}`, common, own: containerEdits }));
+  } catch (err) {
+    logger.warn({ err, path }, 'a CDI file cannot be used');
+    return [];
+  }
+}
+
+/**
+ * Whether two devices are the same hardware, or one is a part of the other. A shared file alone does not show that: the
+ * partitions of a GPU all have its file, besides their own.
+ */
+function overlap(a: GpuDevice, b: GpuDevice): boolean {
+  const [first, second] = [deviceFilesOf(a), deviceFilesOf(b)];
+  if (first.size > 0 && second.size > 0) return first.isSubsetOf(second) || second.isSubsetOf(first);
+  const asAll = ({ name }: GpuDevice) => name.replace(/=.*/, ALL);
+  return a.name === b.name || a.name === asAll(b) || b.name === asAll(a);
+}
+
+function deviceFilesOf({ own }: GpuDevice): ReadonlySet<string> {
+  return new Set(own.deviceNodes?.map(({ path, hostPath }) => hostPath || path));
 }
 
 function filesIn(folder: string): readonly string[] {
   try {
-    const names = readdirSync(folder).filter((name) => /\.(json|ya?ml)$/.test(name));
+    const names = readdirSync(folder).filter((name) => /\.(json|yaml)$/.test(name));
     return names.toSorted().map((name) => join(folder, name));
   } catch {
     return [];
   }
 }
 
-/** Gives each GPU to one container at a time. */
+/** Gives each GPU to one container at a time, as the files describe it then: a driver update rewrites them. */
 export class GpuPool {
-  readonly #free: GpuDevice[];
+  readonly #dependencies: Dependencies;
+  readonly #folders: readonly string[];
+  readonly #taken = new Set<GpuDevice>();
+  #known: { readonly version: string; readonly devices: readonly GpuDevice[] } | null = null;
 
-  constructor(devices: readonly GpuDevice[]) {
-    this.#free = [...devices];
+  constructor(dependencies: Dependencies, folders: readonly string[] = FOLDERS) {
+    this.#dependencies = dependencies;
+    this.#folders = folders;
   }
 
   /** Null: there are not enough. */
   take(count: number): readonly GpuDevice[] | null {
-    return count > this.#free.length ? null : this.#free.splice(0, count);
+    if (count === 0) return [];
+    const free = this.#devices().filter((device) => !this.#taken.values().some((taken) => overlap(device, taken)));
+    if (free.length < count) return null;
+    const chosen = free.slice(0, count);
+    for (const device of chosen) this.#taken.add(device);
+    return chosen;
   }
 
   release(devices: readonly GpuDevice[]): void {
-    this.#free.push(...devices);
+    for (const device of devices) this.#taken.delete(device);
+  }
+
+  #devices(): readonly GpuDevice[] {
+    const version = this.#folders.flatMap(filesIn).map(versionOf).join('\n');
+    if (this.#known?.version !== version) {
+      this.#known = { version, devices: findGpus(this.#dependencies, this.#folders) };
+    }
+    return this.#known.devices;
   }
 }
 
-/** Adds devices to the `config.json` of a container. @throws a system error if a device is missing */
-export function withGpus(config: ContainerConfig, devices: readonly GpuDevice[]): object {
-  // Those of a specification apply once, whatever the number of its devices.
-  const edits = [...new Set(devices.flatMap((device) => device.edits))];
-  if (edits.length === 0) return config;
-  const nodes = new Map(edits.flatMap(({ deviceNodes = [] }) => deviceNodes.map((node) => [node.path, node])));
-  const mounts = edits.flatMap((edit) => edit.mounts ?? []);
-  const hooks: Record<string, object[]> = {};
-  for (const { hookName, ...hook } of edits.flatMap((edit) => edit.hooks ?? [])) (hooks[hookName] ??= []).push(hook);
-  return {
-    ...config,
-    process: { ...config.process, env: [...config.process.env, ...edits.flatMap(({ env = [] }) => env)] },
-    mounts: [
-      ...config.mounts,
-      ...mounts.map(({ hostPath, containerPath, options = ['rbind', 'ro', 'nosuid', 'nodev'] }) => {
-        return { type: 'bind', source: hostPath, destination: containerPath, options };
-      }),
-    ],
-    linux: { ...config.linux, devices: [...nodes.values()].map(deviceOf) },
-    hooks,
-  };
-}
-
-function deviceOf({ path, hostPath = path }: DeviceNode): object {
-  const { rdev, mode, uid, gid } = statSync(hostPath);
-  const major = (rdev >>> 8) & 0xfff;
-  const minor = (rdev & 0xff) | ((rdev >>> 12) & 0xfff00);
-  return { path, type: 'c', major, minor, fileMode: mode & 0o777, uid, gid };
+function versionOf(path: string): string {
+  try {
+    const { ino, size, ctimeMs } = statSync(path);
+    return `${path} ${ino} ${size} ${ctimeMs}`;
+  } catch {
+    return path;
+  }
 }

@@ -4,11 +4,11 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { MakeMemoryFile } from '../../system/memory-file.ts';
-import { makeBundle } from './container-bundle.ts';
+import { type Bundle, makeBundle, type WantedContainer } from './container-bundle.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import { type ContainerStage, folderIn, type MakeStage, type StagedContainers } from './container-stage.ts';
 import type { ContainerUser } from '../users/container-user.ts';
-import { makeOverlayFolders, MEMORY, MEMORY_OPTIONS, mountPoint } from './mount-namespace.ts';
+import { makeOverlayFolders, MEMORY, MEMORY_OPTIONS } from './mount-namespace.ts';
 import type { RunHelper } from './run-helper.ts';
 
 const SHELL = '/bin/sh';
@@ -19,8 +19,8 @@ const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
  * Mounts the images and writes the bundles, then runs the rest of the arguments. With the option in `mount` that older
  * versions ignore, the layers may have more than 256 characters. Runtimes must not move the job to another control group.
  *
- * Arguments: the folder of the containers, the name of the mounts, `NAME=LAYERS` for each container, the descriptor with a
- * line for the bundle of each, the user of the job or nothing, its folders, and folders that must be hidden.
+ * Arguments: the folder of the containers, the name of the mounts, `NAME=USER=LAYERS` for each container, the descriptor
+ * with a line for the bundle of each, the user of the job or nothing, its folders, and folders that must be hidden.
  */
 const SCRIPT = `PATH=${DEFAULT_PATH}
 folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9
@@ -31,10 +31,11 @@ prepare() {
   for path in $hidden; do mount -t tmpfs -o ro none "$path" || return; done
   line=0
   for container in $containers; do
-    name=\${container%%=*} line=$((line + 1))
+    name=\${container%%=*} user=\${container#*=} line=$((line + 1))
+    [ ! -d "$folder/$name/volumes" ] || chown "\${user%=*}" "$folder/$name/volumes"/* || return
     cd "$folder/$name/layers" &&
       LIBMOUNT_FORCE_MOUNT2=always mount -t overlay \\
-        -o "nodev,userxattr,volatile,lowerdir=\${container#*=},upperdir=../upper,workdir=../work" "$source" ../rootfs &&
+        -o "nodev,userxattr,volatile,lowerdir=\${container##*=},upperdir=../upper,workdir=../work" "$source" ../rootfs &&
       mkdir "${MEMORY}/$name" && sed -n "\${line}p" "/proc/self/fd/$bundles" >"${MEMORY}/$name/config.json" || return
   done
   cd "$folder"
@@ -84,9 +85,9 @@ export function createUserNamespaceStages(
       const folder = folderIn(layout, container);
       makeOverlayFolders({ folder, layers: container.image.layers });
       const system = { layers: container.image.layers, isOpaque };
-      const bundle = makeBundle(container, { rootfs: mountPoint(folder), system, seccomp });
+      const bundle = makeBundle(container, { folder, system, seccomp, deviceFiles: 'mounted' });
       expectKnown(bundle.process.user, ids);
-      return bundle;
+      return { ...bundle, container };
     });
     const [{ process } = { process: null }] = bundles;
     if (process === null) throw new Error('the job has a container');
@@ -94,7 +95,7 @@ export function createUserNamespaceStages(
     const file = makeMemoryFile(bundles.map(({ config }) => `${config}\n`).join(''));
     return {
       process,
-      enter: (command, fd) => [...within, ...mountCommand(staged, { owner, fd, hidden }), ...command],
+      enter: (command, fd) => [...within, ...mountCommand(staged, bundles, { owner, fd, hidden }), ...command],
       files: [file.path],
       start(launch) {
         try {
@@ -112,10 +113,13 @@ export function createUserNamespaceStages(
 }
 
 function mountCommand(
-  { job, services, layout, cwd, mountName }: StagedContainers,
+  { layout, cwd, mountName }: StagedContainers,
+  bundles: readonly (Bundle & { readonly container: WantedContainer })[],
   { owner, fd, hidden }: { readonly owner: string; readonly fd: number; readonly hidden: readonly string[] },
 ): readonly string[] {
-  const containers = [job, ...services].map(({ name, image }) => `${name}=${[...image.layers.keys()].join(':')}`);
+  const containers = bundles.map(({ container: { name, image }, process: { user } }) => {
+    return `${name}=${user.uid}:${user.gid}=${[...image.layers.keys()].join(':')}`;
+  });
   const values = [layout.container, mountName, containers.join(' '), String(fd), owner];
   const unshare = ['/usr/bin/unshare', '--mount', '--propagation', 'slave', '--'];
   return [...unshare, SHELL, '-c', SCRIPT, SHELL, ...values, layout.work, layout.outputs, cwd, hidden.join(' ')];

@@ -27,13 +27,14 @@ const OPEN_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOL
  * @throws Rejection `invalidRequest`
  */
 export function findUser(system: SystemFiles, user: string): ContainerUser {
-  const [name = '', group] = user === '' ? ['0'] : user.split(':', 2);
+  const [given, group] = user.split(':', 2);
+  const name = given || '0';
   const accounts = readTable(system, 'etc/passwd');
   const account = accounts.find((fields) => fields[0] === name) ?? accounts.find((fields) => fields[2] === name);
   const uid = numberOf(account?.[2] ?? name);
   if (uid === null) throw unknown('user', name);
   const groups = readTable(system, 'etc/group');
-  const home = account?.[5] ?? '/';
+  const home = account?.[5] || '/';
   const known = account?.[0] ?? null;
   if (group !== undefined && group !== '') {
     const gid = numberOf(groups.find((fields) => fields[0] === group)?.[2] ?? group);

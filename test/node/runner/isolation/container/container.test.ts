@@ -58,6 +58,31 @@ describe.skipIf(missing !== null).each(['with', 'without'])(title, (root) => {
     expect(readdirSync(outputs)).toEqual(['mine']);
   });
 
+  test('has the volumes of its image and its host name, also with an entrypoint that was reset', async () => {
+    const script =
+      'touch /data/a /data/in/b; ls /data /data/in /etc/group; cat /proc/sys/kernel/hostname; echo $HOSTNAME';
+    const image = { user: 'app', entrypoint: [''], volumes: ['/data/in', 'data', '/etc', '/sys/fs/cgroup'] };
+    const { lines, stderr } = await run({ command: ['sh', '-c', script] }, within(image));
+    const host = lines.at(-1);
+    expect([stderr, ...lines]).toEqual(['', '/etc/group', '', '/data:', 'a', 'in', '', '/data/in:', 'b', host, host]);
+  });
+
+  test('gets the stop signal of its image in its first process, and TERM in others of its own command', async () => {
+    const node = shared();
+    const script = `$| = 1; $SIG{$_} = sub { $got = shift } for qw(TERM USR1);
+if (fork) { select undef, undef, undef, 0.01 until $got; open F, ">/tmp/end"; wait; print "first $got\\n" }
+else { print "ready\\n"; select undef, undef, undef, 0.01 until $got or (-e "/tmp/end" and !$ARGV[0]); print "child $got\\n" }`;
+    const program = ['perl', '-e', script];
+    const outputs = [[], [...program, 'waits']].map(async (command) => {
+      const key = node.start({ image: 'test', command }, within({ command: program, stopSignal: 'SIGUSR1' }));
+      await until(() => existsSync(node.layout(key).stdout) && node.output(key) !== '');
+      node.supervisor.stop(key, 'cancelled');
+      await node.ended(key);
+      return node.output(key);
+    });
+    expect(await Promise.all(outputs)).toEqual(['ready\nchild \nfirst USR1\n', 'ready\nchild TERM\nfirst USR1\n']);
+  });
+
   test('passes its command to the entrypoint, or to the one in its spec', async () => {
     const image = within({ entrypoint: ['env', 'X=1'], command: ['unused'] });
     expect((await run({ command: ['sh', '-c', 'echo $X'] }, image)).lines).toEqual(['1']);

@@ -1,51 +1,130 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pino } from 'pino';
-import { expect, onTestFinished, test } from 'vitest';
-import { findGpus, GpuPool, withGpus } from '../../../../../node/runner/isolation/container/gpu-devices.ts';
+import { expect, test } from 'vitest';
+import { findGpus, GpuPool } from '../../../../../node/runner/isolation/container/gpu-devices.ts';
+import { configWithGpus, processWithGpus } from '../../../../../node/runner/isolation/container/gpu-edits.ts';
+import { tempFolder } from '../../../server/storage/temp-folder.ts';
+
+const HEAD = { cdiVersion: '0.7.0', kind: 'example.com/gpu' };
+
+/** A file with the device files of each name. */
+function described(driver: string, files: Record<string, readonly string[]>): string {
+  const devices = Object.entries(files).map(([name, paths]) => {
+    return { name, containerEdits: { deviceNodes: paths.map((path) => ({ path })) } };
+  });
+  return JSON.stringify({ ...HEAD, devices, containerEdits: { env: [`DRIVER=${driver}`] } });
+}
+
+async function setUp() {
+  const [permanent, generated] = [await tempFolder(), await tempFolder()];
+  const folders = [permanent, generated, join(generated, 'missing')];
+  const warnings: string[] = [];
+  const warn = ({ err, device }: { err?: Error; device?: string }) => void warnings.push(device ?? err?.message ?? '');
+  const dependencies = { logger: { warn } } as Parameters<typeof findGpus>[0];
+  const find = () => findGpus(dependencies, folders);
+  return {
+    warnings,
+    find,
+    list: () => find().map(({ name, common }) => `${name.split('=')[1]} ${common.env?.[0]?.split('=')[1]}`),
+    pool: new GpuPool(dependencies, folders),
+    permanent: (text: string, name = 'gpus.yaml') => writeFileSync(join(permanent, name), text),
+    generated: (text: string, name = 'gpus.yaml') => writeFileSync(join(generated, name), text),
+  };
+}
+
+test('the later folder overrides the earlier one, also under other names of a GPU', async () => {
+  const { permanent, generated, list } = await setUp();
+  permanent(described('old', { 0: ['/dev/gone'], 'GPU-1': ['/dev/b'], 2: ['/dev/c'] }));
+  generated(
+    described('new', { all: ['/dev/a', '/dev/b'], 0: ['/dev/a'], 'GPU-0': ['/dev/a'], 1: ['/dev/b', '/dev/x'] }),
+  );
+  expect(list()).toEqual(['0 new', '1 new', '2 old']);
+});
+
+test.each<[string, Record<string, string[]>, string[]]>([
+  ['share a file', { a: ['/dev/gpu', '/dev/a'], b: ['/dev/gpu', '/dev/b'] }, ['a x', 'b x']],
+  ['have no files', { all: [], a: [], b: [] }, ['a x', 'b x']],
+  ['are only described together', { all: ['/dev/dxg'] }, ['all x']],
+])('finds GPUs that %s', async (_what, files, expected) => {
+  const { permanent, list } = await setUp();
+  permanent(described('x', files));
+  expect(list()).toEqual(expected);
+});
+
+test('a name in two files of a folder is reported and not used', async () => {
+  const { generated, list, warnings } = await setUp();
+  generated(described('a', { 0: ['/dev/a'], 1: ['/dev/b'] }));
+  generated(described('b', { 0: ['/dev/a'] }), 'other.json');
+  generated('{"kind":"example.com/nic","anything":1}', 'network.json');
+  expect([list(), warnings]).toEqual([['1 a'], ['example.com/gpu=0']]);
+});
+
+test.each<[string, object]>([
+  ['intelRdt', { intelRdt: { closID: 'a' } }],
+  ['netDevices', { netDevices: [{ hostInterfaceName: 'eth1', name: 'eth1' }] }],
+  ['permissions', { deviceNodes: [{ path: '/dev/a', permissions: 'r' }] }],
+  ['hookName', { hooks: [{ hookName: 'later', path: '/bin/true' }] }],
+  ['future', { future: true }],
+])('a file is refused for its field %s', async (field, containerEdits) => {
+  const { permanent, list, warnings } = await setUp();
+  permanent(JSON.stringify({ ...HEAD, devices: [{ name: 'a', containerEdits }] }));
+  expect([list(), warnings]).toEqual([[], [expect.stringContaining(field)]]);
+});
+
+test('each GPU is given to one container at a time, also when its description changes', async () => {
+  const { permanent, generated, pool } = await setUp();
+  expect([pool.take(0), pool.take(1)]).toEqual([[], null]);
+  permanent(described('old', { 0: ['/dev/a'], 1: ['/dev/b'] }));
+  const first = pool.take(1) ?? [];
+  generated(described('new', { 0: ['/dev/b'], 1: ['/dev/a'] }));
+  expect(pool.take(2)).toBeNull();
+  expect(pool.take(1)).toMatchObject([{ common: { env: ['DRIVER=new'] }, own: { deviceNodes: [{ path: '/dev/b' }] } }]);
+  pool.release(first);
+  expect(pool.take(1)).toMatchObject([{ name: 'example.com/gpu=1' }]);
+});
 
 const SPECIFICATION = `
-cdiVersion: 0.5.0
+cdiVersion: 0.7.0
 kind: example.com/gpu
 containerEdits:
-  env: [ALL=1]
-  deviceNodes: [{ path: /dev/control, hostPath: /dev/full }]
-  hooks: [{ hookName: createContainer, path: /usr/bin/hook, args: [hook, ldcache] }]
-  mounts: [{ hostPath: /usr/lib/driver.so, containerPath: /usr/lib/driver.so, options: [ro] }]
+  env: [VISIBLE=void]
+  additionalGids: [0, 44]
+  hooks: [{ hookName: createContainer, path: /usr/bin/hook, args: [hook, ldcache], timeout: 5 }]
+  mounts:
+    - { hostPath: /lib/driver.so, containerPath: /opt/gpu/driver.so, options: [ro] }
+    - { hostPath: tmpfs, containerPath: /opt/gpu, type: tmpfs }
+    - { hostPath: /run/shared, containerPath: /dev/shm, options: [bind] }
 devices:
-  - { name: "0", containerEdits: { deviceNodes: [{ path: /dev/gpu0, hostPath: /dev/zero }] } }
-  - { name: GPU-1234, containerEdits: { deviceNodes: [{ path: /dev/gpu0, hostPath: /dev/zero }] } }
-  - { name: "1", containerEdits: { deviceNodes: [{ path: /dev/gpu1, hostPath: /dev/zero }] } }
-  - { name: all, containerEdits: { deviceNodes: [{ path: /dev/gpu0 }, { path: /dev/gpu1 }] } }
+  - { name: 0, containerEdits: { deviceNodes: [{ path: /dev/gpu0, hostPath: /dev/zero, permissions: rw }] } }
+  - name: "1"
+    containerEdits:
+      deviceNodes: [{ path: /dev/gpu1, hostPath: /dev/full, type: b, major: 7, minor: 1, fileMode: 0660, gid: 44 }]
 `;
 
-test('each GPU is given to one container at a time, with the edits of its CDI specification', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-cdi-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  writeFileSync(join(folder, 'gpus.yaml'), SPECIFICATION);
-  writeFileSync(join(folder, 'broken.json'), '{"kind":');
-  writeFileSync(join(folder, 'network.json'), '{"kind":"example.com/nic","devices":[]}');
-  const found = await findGpus({ logger: pino({ level: 'silent' }) }, [folder, join(folder, 'missing')]);
-  expect(found.map(({ name }) => name)).toEqual(['example.com/gpu=0', 'example.com/gpu=1']);
-  const pool = new GpuPool(found);
-  const first = pool.take(1) ?? [];
-  expect([pool.take(2), pool.take(0)]).toEqual([null, []]);
-  pool.release(first);
-  const both = pool.take(2) ?? [];
-  const config = withGpus({ process: { env: ['A=1'] }, mounts: [], linux: { namespaces: [] } }, both);
-  const node = { type: 'c', major: 1, minor: 5, fileMode: 0o666, uid: 0, gid: 0 };
-  expect(config).toEqual({
-    process: { env: ['A=1', 'ALL=1'] },
-    mounts: [{ type: 'bind', source: '/usr/lib/driver.so', destination: '/usr/lib/driver.so', options: ['ro'] }],
+test('a container gets all edits of its GPUs', async () => {
+  const { permanent, find } = await setUp();
+  permanent(SPECIFICATION);
+  const user = { name: null, uid: 12, gid: 13, additionalGids: [14], home: '/' };
+  const process = processWithGpus({ command: [], cwd: '/', env: { VISIBLE: 'all', A: '1' }, user }, find());
+  expect([process.env, process.user.additionalGids]).toEqual([{ VISIBLE: 'void', A: '1' }, [14, 44]]);
+  const memory = { type: 'tmpfs', source: 'tmpfs', destination: '/dev/shm', options: [] };
+  const plain = { process: { env: [] }, mounts: [memory], linux: {} };
+  expect(configWithGpus(plain, find(), { user, deviceFiles: 'created' })).toEqual({
+    process: plain.process,
+    mounts: [
+      { type: 'bind', source: '/run/shared', destination: '/dev/shm', options: ['bind'] },
+      { ...memory, destination: '/opt/gpu' },
+      { type: 'bind', source: '/lib/driver.so', destination: '/opt/gpu/driver.so', options: ['rbind', 'ro'] },
+    ],
     linux: {
-      namespaces: [],
-      devices: expect.arrayContaining([
-        { ...node, path: '/dev/control', minor: 7 },
-        { ...node, path: '/dev/gpu0' },
-        { ...node, path: '/dev/gpu1' },
-      ]),
+      devices: [
+        { path: '/dev/gpu0', type: 'c', major: 1, minor: 5, fileMode: 0o666, uid: 12, gid: 13 },
+        { path: '/dev/gpu1', type: 'b', major: 7, minor: 1, fileMode: 0o660, uid: 12, gid: 44 },
+      ],
     },
-    hooks: { createContainer: [{ path: '/usr/bin/hook', args: ['hook', 'ldcache'] }] },
+    hooks: { createContainer: [{ path: '/usr/bin/hook', args: ['hook', 'ldcache'], timeout: 5 }] },
   });
+  const { mounts, linux } = configWithGpus(plain, find(), { user, deviceFiles: 'mounted' });
+  expect(mounts).toContainEqual(expect.objectContaining({ source: '/dev/zero', destination: '/dev/gpu0' }));
+  expect(linux).toEqual({ devices: [] });
 });

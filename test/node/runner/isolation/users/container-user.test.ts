@@ -27,6 +27,12 @@ describe('the users of an image', () => {
     });
   });
 
+  it('are root if only a group is given', () => {
+    const root = emptySystem();
+    writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0:::\n');
+    expect(findUser({ layers: [root] }, ':13')).toMatchObject({ uid: 0, gid: 13, home: '/' });
+  });
+
   it.each<[string, (path: string) => void]>([
     ['a pipe', (path) => void execFileSync('mkfifo', [path])],
     ['a folder', (path) => mkdirSync(path)],
