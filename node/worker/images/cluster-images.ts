@@ -4,13 +4,20 @@ import { type BlobName, formatName, parseName } from '../../../src/content/cas/d
 import { Rejection } from '../../../src/base/errors.ts';
 import { clusterImage, mirroredImage, type MirroredReference } from '../../../src/content/images/image-name.ts';
 import {
-  architectureOf,
-  forArchitecture,
+  type ImageIndex,
   isForeign,
   type ImageManifest,
   type Manifest,
   parseManifest,
 } from '../../../src/content/images/manifest.ts';
+import {
+  architectureOf,
+  forArchitecture,
+  formatPlatform,
+  imagesIn,
+  isRunnableType,
+} from '../../../src/content/images/platform.ts';
+import { shorten } from '../../../src/base/shorten.ts';
 import { isDigest } from '../../../src/content/images/repository.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { ImageMirror, ImageNames } from '../control/control.ts';
@@ -43,6 +50,8 @@ interface ReadManifest extends Omit<LayoutImage, 'storedAs' | 'manifest'> {
 
 /** As many layers of an image as docker pulls at once. */
 const CONCURRENT_FETCHES = 3;
+/** An index may list another one, as archives of `docker save` do. */
+const NESTED_INDEXES_MAX = 4;
 /** A reserved domain, which no registry can have. */
 const STORED_UNDER = 'quorate.invalid';
 
@@ -125,14 +134,14 @@ export class ClusterImages {
     read: (name: BlobName) => Promise<ReadManifest>,
     name: BlobName,
   ): Promise<Omit<LayoutImage, 'storedAs'>> {
-    const found = await read(name);
-    if (found.manifest.kind === 'image') return { ...found, manifest: runnable(found.manifest) };
-    const architecture = architectureOf(process.arch);
-    const chosen = forArchitecture(found.manifest, architecture);
-    if (chosen === null) throw new Rejection('invalidRequest', `there is no such image for ${architecture}`);
-    const own = await read(parseName(chosen.digest));
-    if (own.manifest.kind === 'index') throw new Rejection('notSupported', 'the image is an index within an index');
-    return { ...own, manifest: runnable(own.manifest) };
+    let found = await read(name);
+    for (let depth = 0; found.manifest.kind === 'index'; depth += 1) {
+      if (depth === NESTED_INDEXES_MAX) {
+        throw new Rejection('notSupported', `the image has more than ${NESTED_INDEXES_MAX} indexes within each other`);
+      }
+      found = await read(chooseFrom(found.manifest));
+    }
+    return { ...found, manifest: runnable(found.manifest) };
   }
 
   async #read(name: BlobName): Promise<ReadManifest> {
@@ -141,8 +150,18 @@ export class ClusterImages {
   }
 }
 
+function chooseFrom(index: ImageIndex): BlobName {
+  const architecture = architectureOf(process.arch);
+  const chosen = forArchitecture(index, architecture);
+  if (chosen !== null) return parseName(chosen.digest);
+  const platforms = new Set(imagesIn(index).map(({ platform }) => formatPlatform(platform ?? {})));
+  const others = platforms.size === 0 ? '' : `, only for ${shorten([...platforms].join(', '))}`;
+  throw new Rejection('invalidRequest', `there is no such image for linux/${architecture}${others}`);
+}
+
 function runnable(manifest: ImageManifest): RunnableImage {
   const { config } = manifest;
-  if (config !== null) return { ...manifest, config };
-  throw new Rejection('invalidRequest', 'the manifest has no config: it is not an image that can be started');
+  if (config !== null && isRunnableType(config.mediaType)) return { ...manifest, config };
+  const what = config === null ? 'no config' : `a config of the type ${config.mediaType}`;
+  throw new Rejection('invalidRequest', `the manifest has ${what}: it is not an image that can be started`);
 }

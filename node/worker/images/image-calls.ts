@@ -3,6 +3,7 @@ import { mkdtempDisposable, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { InspectedImage } from './inspected-image.ts';
 
 /** What podman and docker have in common. */
 
@@ -62,9 +63,9 @@ export function callsOf(
 }
 
 /**
- * The messages of registries, podman and docker if there is no such image, if it is for other processors, or if the
- * credentials are refused. Everything else, such as a registry that does not answer, may be transient or affect only
- * this machine.
+ * The messages of registries, podman and docker if there is no such image, if it is for another platform or is an artifact,
+ * or if the credentials are refused. Everything else, such as a registry that does not answer, may be transient or
+ * affect only this machine.
  */
 const REFUSALS = [
   /\b(manifest|name) unknown\b/i,
@@ -72,6 +73,7 @@ const REFUSALS = [
   /(^|: )denied: /i,
   /\bstatus(code)?: 40[134]\b/i,
   /\bno image found in\b|\bno matching manifest for\b/i,
+  /\boperation on artifact\b|\bcannot be used on this platform\b/i,
   /\binvalid reference format\b/i,
 ];
 
@@ -86,20 +88,6 @@ function errorOf(error: unknown): Rejection | Fault {
     : new Fault('blobUnavailable', message);
 }
 
-export interface InspectedImage {
-  readonly Id: string;
-  readonly Architecture: string;
-  readonly Config: {
-    readonly User?: string;
-    readonly Env?: readonly string[] | null;
-    readonly Entrypoint?: readonly string[] | null;
-    readonly Cmd?: readonly string[] | null;
-    readonly WorkingDir?: string;
-    readonly ExposedPorts?: Readonly<Record<string, object>> | null;
-  } | null;
-  readonly GraphDriver?: { readonly Data?: { readonly UpperDir?: string; readonly LowerDir?: string } | null };
-}
-
 /** Null: there is no such image on this machine. */
 export async function inspectImage(call: Call, name: string): Promise<InspectedImage | null> {
   try {
@@ -109,27 +97,6 @@ export async function inspectImage(call: Call, name: string): Promise<InspectedI
     if (error instanceof Fault && /not known|no such image/i.test(error.message)) return null;
     throw error;
   }
-}
-
-export function imageFrom({ Id, Architecture, Config }: InspectedImage, layers: readonly string[]) {
-  const ports = Object.keys(Config?.ExposedPorts ?? {}).filter((port) => !port.endsWith('/udp'));
-  return {
-    id: Id.replace(/^sha256:/, ''),
-    architecture: Architecture,
-    layers,
-    env: Config?.Env ?? [],
-    entrypoint: Config?.Entrypoint ?? [],
-    command: Config?.Cmd ?? [],
-    user: Config?.User ?? '',
-    workdir: Config?.WorkingDir ?? '',
-    ports: ports.map((port) => Number.parseInt(port, 10)),
-  };
-}
-
-/** The folders of the layers, the topmost first; null if the storage keeps none that could be mounted. */
-export function layersOf({ GraphDriver }: InspectedImage): readonly string[] | null {
-  const { UpperDir, LowerDir = '' } = GraphDriver?.Data ?? {};
-  return UpperDir === undefined ? null : [UpperDir, ...LowerDir.split(':')].filter((path) => path !== '');
 }
 
 /**

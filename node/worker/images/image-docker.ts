@@ -1,17 +1,10 @@
 import { execFile } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import {
-  callsOf,
-  type EngineOptions,
-  imageFrom,
-  inspectImage,
-  layersOf,
-  PULL_TIMEOUT_MS,
-  withLogin,
-} from './image-calls.ts';
+import { callsOf, type EngineOptions, inspectImage, PULL_TIMEOUT_MS, withLogin } from './image-calls.ts';
 import { DockerRecords } from './docker-records.ts';
 import { DEFAULT_REGISTRY, fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
+import { imageFrom, layersOf } from './inspected-image.ts';
 import { UnpackedImages } from './unpacked-images.ts';
 
 const execute = promisify(execFile);

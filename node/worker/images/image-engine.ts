@@ -1,11 +1,13 @@
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
+import type { Platform } from '../../../src/content/images/platform.ts';
 import type { ContainerImage } from '../../runner/protocol/container-image.ts';
 
 export interface StoredImage extends ContainerImage {
-  /** As images name it: `amd64`, `arm64`. */
-  readonly architecture: string;
+  readonly platform: Platform;
+  /** The names of the fields of its configuration that are set, but have no effect on jobs. */
+  readonly ignored: readonly string[];
 }
 
 export interface Pull {

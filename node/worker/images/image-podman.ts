@@ -6,13 +6,12 @@ import {
   callsOf,
   type EngineOptions,
   fileVersion,
-  imageFrom,
   inspectImage,
-  layersOf,
   PULL_TIMEOUT_MS,
   withLogin,
 } from './image-calls.ts';
 import { fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
+import { imageFrom, layersOf } from './inspected-image.ts';
 import { LeftoverLayers, LOADING } from './leftover-layers.ts';
 
 /** In the folder for images. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
-import { architectureOf } from '../../../src/content/images/manifest.ts';
+import { architectureOf, canRun, formatPlatform } from '../../../src/content/images/platform.ts';
 import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { Room } from '../../platform/fs/disk-room.ts';
 import type { ContainerImages } from '../../runner/protocol/container-image.ts';
@@ -143,9 +143,10 @@ export class JobImages {
       image = await this.#pullFromFirst(engine, sources, signal);
     }
     if (image === null) throw new Fault('blobUnavailable', `${name} was removed after it was pulled`);
-    const expected = architectureOf(process.arch);
-    if (image.architecture !== expected) {
-      throw new Rejection('invalidRequest', `${name} is for ${image.architecture}, and this machine is ${expected}`);
+    const architecture = architectureOf(process.arch);
+    if (!canRun(image.platform, architecture)) {
+      const text = `${name} is for ${formatPlatform(image.platform)}, and this machine is linux/${architecture}`;
+      throw new Rejection('invalidRequest', text);
     }
     const before = this.#reserved.get(attemptName(key)) ?? [];
     this.#reserved.set(attemptName(key), [...before, image.id]);
@@ -217,6 +218,12 @@ export class JobImages {
     if (image !== null && image.id !== before) await this.#records.add(image.id, { access, names: [name] });
     await this.#pending.remove(pending);
     if (image === null) return;
+    if (image.ignored.length > 0) {
+      this.#dependencies.logger.warn(
+        { image: name, fields: image.ignored },
+        'fields of an image have no effect on jobs',
+      );
+    }
     const entitled = this.#entitled.get(image.id) ?? new Set();
     this.#entitled.set(image.id, entitled.add(credentials));
   }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { architectureOf } from '../../../src/content/images/manifest.ts';
+import { architectureOf } from '../../../src/content/images/platform.ts';
 import type { Call } from './image-calls.ts';
 
 const NAME = 'quorate-left';

@@ -20,7 +20,10 @@ const descriptor = z.object({
   size: z.int().min(0),
   /** Where clients may get a layer that its registry need not store. */
   urls: z.array(z.string()).nullish(),
-  platform: z.object({ os: text, architecture: text }).nullish(),
+  platform: z.object({ os: text, architecture: text, variant: text.catch(undefined) }).nullish(),
+  // These only help to choose an image, so a registry need not refuse what is wrong with them.
+  artifactType: text.catch(undefined),
+  annotations: z.record(z.string(), z.string()).nullish().catch(undefined),
 });
 export type Descriptor = z.output<typeof descriptor>;
 
@@ -108,21 +111,4 @@ export function mediaTypeOf({ kind, mediaType }: Manifest, announced: string | n
 /** Whether clients may get a layer elsewhere, so that its registry need not store it. */
 export function isForeign({ urls }: Descriptor): boolean {
   return (urls ?? []).length > 0;
-}
-
-/** As images name the processors that Node.js names differently. */
-const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
-
-export function architectureOf(arch: string): string {
-  return ARCHITECTURES[arch] ?? arch;
-}
-
-/** The manifest of an index for Linux on these processors, or null. */
-export function forArchitecture({ manifests }: ImageIndex, architecture: string): Descriptor | null {
-  const fits = manifests.filter(
-    ({ platform }) =>
-      (platform?.os || 'linux') === 'linux' && (platform?.architecture || architecture) === architecture,
-  );
-  // Those without a platform are attestations and the like, unless there is nothing else.
-  return fits.find(({ platform }) => platform?.architecture) ?? fits[0] ?? null;
 }

@@ -36,6 +36,42 @@ describe('images of the registry of the cluster', () => {
     expect(images.find(`team/app@${formatName(digestOf(Buffer.from('other')))}`)).toBeNull();
   });
 
+  describe('in an index', () => {
+    const blobs = new Map<string, Buffer>();
+    const add = (content: object, more = {}) => {
+      const bytes = Buffer.from(JSON.stringify(content));
+      const digest = formatName(digestOf(bytes));
+      blobs.set(digest, bytes);
+      return { digest, size: bytes.length, ...more };
+    };
+    const image = { config: add({}), layers: [] };
+    const nested = (levels: number): object => (levels === 0 ? add(image) : add({ manifests: [nested(levels - 1)] }));
+    async function choose(...manifests: object[]): Promise<string> {
+      const images = clusterWith('team/app:1', Buffer.from(JSON.stringify({ manifests })), blobs);
+      const where = { temporary: await tempFolder(), signal: new AbortController().signal };
+      return await images.withLayout(images.find('team/app:1')!, where, async (folder) => {
+        return JSON.parse(readFileSync(join(folder, 'index.json'), 'utf8')).manifests[0].digest;
+      });
+    }
+
+    it('are found in further indexes, up to a limit', async () => {
+      expect(await choose(nested(3))).toBe(add(image).digest);
+      await expect(choose(nested(4))).rejects.toThrow('more than 4 indexes');
+    });
+
+    it('are refused with the platforms that exist', async () => {
+      const on = (os: string, architecture: string, variant = '') =>
+        add(image, { platform: { os, architecture, variant } });
+      const choosing = choose(on('linux', 'arm', 'v7'), on('windows', 'amd64'), on('unknown', 'unknown'));
+      await expect(choosing).rejects.toThrow(/, only for linux\/arm\/v7, windows\/amd64$/);
+    });
+
+    it('are refused with their type if they are artifacts', async () => {
+      const config = add({}, { mediaType: 'application/vnd.cncf.helm.config.v1+json' });
+      await expect(choose(add({ config, layers: [] }))).rejects.toThrow('type application/vnd.cncf.helm');
+    });
+  });
+
   it('have all layers that the cluster has, with any digest function', async () => {
     const blobs = new Map<string, Buffer>();
     const add = (text: string, by: 'sha256' | 'sha512') => {
@@ -47,7 +83,8 @@ describe('images of the registry of the cluster', () => {
     const elsewhere = { ...add('elsewhere', 'sha256'), urls };
     blobs.delete(elsewhere.digest);
     const layers = [add('a', 'sha256'), add('b', 'sha512'), { ...add('c', 'sha256'), urls }, elsewhere];
-    const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, config: add('{}', 'sha512'), layers }));
+    const config = { ...add('{}', 'sha512'), mediaType: 'application/vnd.oci.image.config.v1+json' };
+    const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, config, layers }));
     const images = clusterWith('team/app:1', manifest, blobs);
     const where = { temporary: await tempFolder(), signal: new AbortController().signal };
     await images.withLayout(images.find('team/app:1')!, where, async (folder) => {

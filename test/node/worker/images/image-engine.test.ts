@@ -182,6 +182,9 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
       'WORKDIR /srv',
       'EXPOSE 80',
       'EXPOSE 53/udp',
+      'VOLUME /data',
+      'STOPSIGNAL 3',
+      'LABEL a=b',
     ];
     const system = layer('a');
     execFileSync('tar', ['-cf', `${system}.tar`, '-C', system, '.']);
@@ -194,6 +197,10 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
       env: ['A=1'],
       workdir: '/srv',
       ports: [80],
+      volumes: ['/data'],
+      stopSignal: '3',
+      platform: { os: 'linux' },
+      ignored: [],
     });
     podman('tag', 'localhost/built', 'registry.example.com/somebody/tool:1');
     expect(await engine.inspect('registry.example.com/somebody/tool:1')).toMatchObject({ id: image?.id });

@@ -24,7 +24,7 @@ class FakeEngine implements ImageEngine {
   readonly removed: string[][] = [];
   /** A pull waits for it. */
   ready: Promise<void> = Promise.resolve();
-  architecture = HERE;
+  platform = { os: 'linux', architecture: HERE };
   onRemove = (): void => undefined;
 
   async inspect(name: string): Promise<StoredImage | null> {
@@ -42,12 +42,12 @@ class FakeEngine implements ImageEngine {
     if (name === 'nothing') throw new Rejection('invalidRequest', 'manifest unknown');
     if (name === 'unreachable') throw new Fault('blobUnavailable', 'connection refused');
     if (name === 'large') throw new Fault('blobUnavailable', 'write /var: no space left on device');
-    this.stored.set(name, imageNamed(name.replace('/', '-'), this.architecture));
+    this.stored.set(name, imageNamed(name.replace('/', '-'), this.platform));
   }
 
   async load(name: string, folder: string): Promise<void> {
     this.pulls.push(`${name} from ${folder}`);
-    this.stored.set(name, imageNamed(name.replaceAll('/', '-'), this.architecture));
+    this.stored.set(name, imageNamed(name.replaceAll('/', '-'), this.platform));
   }
 
   async remove(id: string, names: readonly string[]): Promise<void> {
@@ -62,8 +62,19 @@ class FakeEngine implements ImageEngine {
   }
 }
 
-function imageNamed(id: string, architecture: string): StoredImage {
-  return { id, architecture, layers: [], env: [], entrypoint: [], command: [], user: '', workdir: '', ports: [] };
+function imageNamed(id: string, platform: StoredImage['platform']): StoredImage {
+  return {
+    id,
+    platform,
+    ignored: [],
+    layers: [],
+    env: [],
+    entrypoint: [],
+    command: [],
+    user: '',
+    workdir: '',
+    ports: [],
+  };
 }
 
 function setUp() {
@@ -177,11 +188,17 @@ describe('the images of jobs', () => {
     expect(engine.pulls.at(-1)).toBe('mirrored/private');
   });
 
-  it('for another processor fail their job', async () => {
+  it.each([
+    ['linux', 's390x'],
+    ['windows', HERE],
+  ])('for %s/%s fail their job', async (os, architecture) => {
     const { engine, prepare } = setUp();
-    engine.architecture = 's390x';
+    engine.platform = { os, architecture };
     expect(await prepare({ image: 'app' })).toMatchObject({
-      end: { outcome: 'failed', reason: `its image: app is for s390x, and this machine is ${HERE}` },
+      end: {
+        outcome: 'failed',
+        reason: `its image: app is for ${os}/${architecture}, and this machine is linux/${HERE}`,
+      },
     });
   });
 
@@ -200,7 +217,9 @@ describe('the images of jobs', () => {
     await expect.poll(() => engine.pulls).toEqual(['private/app']);
     const next = start();
     engine.ready = Promise.resolve();
-    engine.stored.set('private/app', imageNamed('app', HERE)).set('private/app@sha256:1', imageNamed('app', HERE));
+    engine.stored
+      .set('private/app', imageNamed('app', engine.platform))
+      .set('private/app@sha256:1', imageNamed('app', engine.platform));
     const refused = { end: { reason: 'its image: unauthorized' } };
     expect(await next.prepare(jobWith({ image: 'private/app@sha256:1' }))).toMatchObject(refused);
     expect(await next.prepare(jobWith({ image: 'private/app' }))).toMatchObject(refused);
@@ -230,8 +249,8 @@ describe('the images of jobs', () => {
 
   it('that others have stored stay when their copies for jobs are removed', async () => {
     const { engine, prepare, images, dataDir, disk, jobWith } = setUp();
-    const copy = { ...imageNamed('built', HERE), layers: [join(dataDir, 'images/unpacked/built')] };
-    engine.stored.set('built', copy).set('other', imageNamed('other', HERE));
+    const copy = { ...imageNamed('built', engine.platform), layers: [join(dataDir, 'images/unpacked/built')] };
+    engine.stored.set('built', copy).set('other', imageNamed('other', engine.platform));
     const job = jobWith({ image: 'built' });
     await images.prepare(job);
     await prepare({ image: 'other' });
