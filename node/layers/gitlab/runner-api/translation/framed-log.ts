@@ -1,4 +1,3 @@
-import { stripVTControlCharacters } from 'node:util';
 import type { Timestamp } from '../../../../../src/base/time.ts';
 import { type Frame, readFrame } from './frames.ts';
 import { type OutputPiece, PART_CHARACTERS, splitLine, withoutSectionMarks } from './log-lines.ts';
@@ -48,6 +47,8 @@ export const FRAMED_BEGINNING: FramedReading = {
 /** Longer lines are ignored. */
 const LINE_CHARACTERS = 2000;
 const MESSAGES = 4;
+const ESCAPE = '\u001B';
+const COLOURS = new RegExp(`${ESCAPE}\\[[0-9;]*[mK]`, 'g');
 const OVER_LIMIT = /^Job's log exceeded limit of \d+ bytes/;
 const NO_UPLOAD = /^FATAL: |Uploading artifacts is (disabled|not supported)/;
 /** The runner says this between a failure and its summary. */
@@ -105,7 +106,7 @@ function takeData(reading: Reading, { kind, number, data }: Extract<Frame, { dat
 }
 
 function noteMessage(reading: Reading, written: string): void {
-  const text = stripVTControlCharacters(Buffer.from(withoutSectionMarks(written), 'latin1').toString('utf8')).trim();
+  const text = Buffer.from(withoutSectionMarks(written), 'latin1').toString('utf8').replace(COLOURS, '').trim();
   if (text === '' || CLEANING_UP.test(text)) return;
   const { command } = reading;
   if (OVER_LIMIT.test(text)) reading.isOverLimit = true;

@@ -1,4 +1,4 @@
-import { posix } from 'node:path';
+import { namesOfPath } from '../../../../../src/jobs/caches.ts';
 import { expandBraces } from '../../../../../src/jobs/path-pattern.ts';
 
 const SET = /\[[!^]?[^/][^\]/]{0,255}\]/gu;
@@ -11,7 +11,7 @@ const SPECIAL = /[$`\\[\]{}]/g;
  */
 export function uploadedPaths(outputs: readonly string[]): readonly string[] {
   const paths = outputs.flatMap((written) => {
-    const path = posix.normalize(written).replace(/\/$/, '');
+    const path = namesOfPath(written).join('/') || '.';
     const patterns = (expandBraces(path) ?? []).map((one) => one.replaceAll(SET, '?'));
     // A path that exists as it is written is no pattern.
     return [path, ...patterns].map((one) => one.replaceAll(SPECIAL, '?'));
