@@ -63,7 +63,7 @@ _root=$PWD
 export CI_BUILDS_DIR="$PWD" CI_PROJECT_DIR="$PWD/${FOLDERS.project}" CI_JOB_STATUS=running
 export CI_JOB_STARTED_AT="$(date -u +%Y-%m-%dT%H:%M:%SZ 2>/dev/null)"
 mkdir -p ${FOLDERS.project} ${FOLDERS.files} || return
-trap 'CI_JOB_STATUS=canceled' TERM
+trap 'CI_JOB_STATUS=canceled' TERM INT QUIT HUP USR1 USR2 WINCH
 ${RUN_STEP}
 ${SHELL_FUNCTIONS}`;
 
