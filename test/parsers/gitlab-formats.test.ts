@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { Readable } from 'node:stream';
 import { parseRemote } from '../../node/client/git-remote.ts';
 import { Variables as ServerVariables } from '../../node/layers/gitlab/connector/translation/variables.ts';
+import * as framed from '../../node/layers/gitlab/runner-api/translation/framed-log.ts';
 import { BEGINNING, readLog, readLogEnd } from '../../node/layers/gitlab/runner-api/translation/log-lines.ts';
 import { unzip, writeZip } from '../../node/layers/gitlab/zip.ts';
 import { expandVariables } from '../../node/pipelines/config/interpolate.ts';
@@ -111,6 +112,11 @@ describeParsers([
     name: 'logs of gitlab-runner',
     samples: ['2030-01-01T00:00:00.000000Z 00O section_start:1:a\r\u001B[0Kb\n2030-01-01T00:00:00.000000Z 01E+c\n'],
     parse: (log) => readLogEnd(readLog(BEGINNING, log, 0).reading, 0),
+  },
+  {
+    name: 'framed logs of gitlab-runner',
+    samples: ['text\nquorate:begin:0123456789ab;\nquorate:stdout:0:YWJj;\nquorate:exit:0:files;\n'],
+    parse: (log) => framed.readFramedLog(framed.FRAMED_BEGINNING, log, 0),
   },
   {
     name: 'zip archives',

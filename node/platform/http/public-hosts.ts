@@ -29,7 +29,8 @@ export function lookupPublic(lookup: Lookup): LookupFunction {
       else if (options.all === true) callback(null, [first, ...others]);
       else callback(null, first.address, first.family);
     };
-    lookup(host).then(choose, (error: unknown) => callback(error as Error, ''));
+    const fail = (error: unknown): void => callback(error as Error, '');
+    lookup(host).then(choose, fail);
   };
 }
 

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import type * as Yaml from 'yaml';
 import { z } from 'zod';
 import { checkInput } from '../../../../src/base/check-input.ts';
 
@@ -76,7 +77,7 @@ export type Specification = z.output<typeof specification>;
  */
 export function readGpuSpecification(file: string): Specification | null {
   // Most machines have no such files, and do not load the parser.
-  const yaml = createRequire(import.meta.url)('yaml') as typeof import('yaml');
+  const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
   // JSON is YAML, too. In version 1.1, a mode such as 0660 is octal.
   const content: unknown = yaml.parse(readFileSync(file, 'utf8'), { version: '1.1' });
   const { kind } = checkInput(z.object({ kind: z.string() }), content);
