@@ -1,4 +1,4 @@
-import { LOGIN_FLOWS } from '../../../../src/access/identities/identity-provider.ts';
+import type { LoginFlow } from '../../../../src/access/identities/identity-provider.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 
 const provider = { '<NAME>': 'name of the provider, e.g. gitlab' };
@@ -8,7 +8,10 @@ export const LOGIN = defineCommand({
   description: 'log in with an identity provider of the cluster',
   flags: {
     '--provider <NAME>': 'provider to use, if there are several',
-    '--flow <FLOW>': { help: 'enter a code on any device, or use a browser on this machine', choices: LOGIN_FLOWS },
+    '--flow <FLOW>': {
+      help: 'enter a code on any device, or use a browser on this machine',
+      choices: ['device', 'browser'] satisfies LoginFlow[],
+    },
     '--identity-token-file <FILE>': 'in CI: file with an identity token; read from standard input if FILE is -',
     '--audience <NAME>': { help: 'audience of the identity token requested from GitHub', default: 'quorate' },
   },

@@ -46,7 +46,7 @@ async function proposeAbout(
   { replica, jobs }: FinalJobDependencies,
   by: Principal,
   id: JobId,
-  action: 'retried' | 'deleted',
+  participle: 'retried' | 'deleted',
   commandOf: (record: FinalJob, readAt: number) => Command | Promise<Command>,
 ): Promise<void> {
   await replica.barrier();
@@ -54,7 +54,7 @@ async function proposeAbout(
     const readAt = replica.applier.applied;
     const record = await jobs.get(id);
     if (!isFinal(record))
-      throw new Rejection('wrongState', `the job is ${record.state}: only a final job can be ${action}`);
+      throw new Rejection('wrongState', `the job is ${record.state}: only a final job can be ${participle}`);
     const results = await replica.propose(by, [await commandOf(record, readAt)]);
     const isConflict = results.some((result) => !result.ok && result.code === 'conflict');
     if (isConflict && conflicts < record.plan.dependsOn.length + PURGE_CONFLICTS) continue;

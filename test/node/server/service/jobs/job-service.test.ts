@@ -81,6 +81,7 @@ function setUpState() {
   const jobs = new JobService({
     replica: {
       state: replica.state,
+      applier: { applied: 0 },
       barrier: async () => void (barriers += 1),
       propose: async (by: Principal, commands: readonly Command[]) => {
         await Promise.resolve();
