@@ -151,7 +151,7 @@ export class Runner {
     this.#endAll(cause, this.#options.graceMs);
   }
 
-  /** Tells the node, which may have received the same signal and would otherwise leave the ends unreported. */
+  /** Notifies the node, which may have received the same signal and would otherwise leave the ends unreported. */
   reportTermination(): void {
     this.#sendWelcome({ terminated: true });
   }

@@ -57,7 +57,7 @@ const SUMMARY_LINE = new RegExp(
     String.raw`Executed \d+ out of \d+ tests?: [a-z\d, ]+\.`,
   ].join('|')})$`,
 );
-// oxlint-disable-next-line no-control-regex
+// oxlint-disable-next-line no-control-regex -- Terminal codes begin with the escape character.
 const TERMINAL_CODES = /\u001B\[[\d;]*[A-Za-z]|\r/g;
 
 /** @param allowed the names of variables and entries whose values the operator declared harmless */

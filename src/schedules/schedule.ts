@@ -76,7 +76,7 @@ export interface Schedule extends ScheduleSettings {
   readonly revision: number;
   /** The principal that set its spec or took it over. Its jobs are submitted in the name of this principal. */
   readonly owner: Principal;
-  /** Those of the token that set its spec. They apply whoever owns or triggers it. Absent: none, or below level 3. */
+  /** The limits of the token that set its spec; they apply to every firing. Absent: none, or below level 3. */
   readonly limits?: JobLimits;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;

@@ -217,7 +217,7 @@ export async function unzip(
         links.push({ path, target: await entry.target() });
       } else if (entry.kind === 'file') {
         await pipeline(await entry.open(), createWriteStream(path, { flags: 'wx' }));
-        // This process has to read the file, whoever could on the runner.
+        // This process must be able to read the file, regardless of its mode on the runner.
         await chmod(path, entry.permissions === 0 ? 0o644 : (entry.permissions & 0o777) | 0o400);
       }
     }

@@ -59,7 +59,7 @@ export class PlannedEnd {
     void this.announce(incarnation);
   }
 
-  /** For a node that has just been told to stop: whether its runner process was too, as when Slurm ends a job. */
+  /** Whether the runner process received the node's stop signal too, as when Slurm ends a job. */
   async isRunnerTerminated(): Promise<boolean> {
     const since = performance.now() - SAME_SIGNAL_MS.before;
     if (this.#dependencies.assignments.list().length > 0) await sleep(SAME_SIGNAL_MS.after);

@@ -49,7 +49,7 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   return { spec: complete(spec, limits), limits };
 }
 
-/** The level from which on a job keeps the limits of the token that wrote it, whoever submits it again. */
+/** From this level on, a job keeps the limits of the token that wrote it, even if another token resubmits it. */
 export const KEEPS_LIMITS = 3;
 
 /**

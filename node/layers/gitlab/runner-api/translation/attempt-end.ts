@@ -37,7 +37,7 @@ export function toAttemptEnd(
 }
 
 /**
- * As `toAttemptEnd`, where the log shows what became of the command. That tells its failures from those of the runner.
+ * As `toAttemptEnd`, for logs that show how the command ended. This separates its failures from the runner's.
  * @param messages those of the reading, masked
  */
 export function toFramedEnd(

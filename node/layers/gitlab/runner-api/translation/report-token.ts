@@ -2,7 +2,7 @@ import type { LogFormat } from './frames.ts';
 
 const FRAMED = 'framed_';
 
-/** The token with which a runner reports about a job. It tells any node the format of the log. */
+/** The token with which a runner reports about a job. It includes the format of the log, for any node to read. */
 export function reportToken(jobToken: string, format: LogFormat): string {
   return format === 'framed' ? FRAMED + jobToken : jobToken;
 }
