@@ -289,9 +289,10 @@ export class Attempts {
         const end = endOf(result.exit, result.cause, together);
         const isText = typeof failure === 'string' || failure === null;
         if (!isText && end.outcome === 'failed' && end.signal === null) return this.#end(key, layout, null, failure);
-        const reason =
-          [end.reason, isText ? failure : failure.reason, lostOutput].filter((text) => text !== null).join('; ') ||
-          null;
+        // Why the runner has ended a job is compared as text, and matters more.
+        const notes = result.cause === null ? attempt.notes : [];
+        const reasons = [end.reason, isText ? failure : failure.reason, lostOutput, ...notes];
+        const reason = reasons.filter((text) => text !== null).join('; ') || null;
         return this.#end(key, layout, result.startedAt, { ...end, reason });
       }
       default:

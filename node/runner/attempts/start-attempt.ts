@@ -35,6 +35,8 @@ export interface AttemptResult {
   readonly together: ProcessesReport;
   /** Why an output is incomplete, or null. */
   readonly lostOutput: string | null;
+  /** As in `Preparation`. */
+  readonly notes: readonly string[];
 }
 
 export type Start =
@@ -112,7 +114,9 @@ export function startAttempt(
       guard(release);
       const reported = prepared.first === 'monitor' ? ofProgram(result) : result;
       const command = request.argv[0] ?? '';
-      const ended = () => listener.ended({ process: reported, command, failure: notStarted, together, lostOutput });
+      const { notes = [] } = prepared;
+      const ended = () =>
+        listener.ended({ process: reported, command, failure: notStarted, together, lostOutput, notes });
       if (prepared.settle === undefined || result.kind !== 'exited') ended();
       else prepared.settle(ended);
     },

@@ -52,6 +52,8 @@ export type Preparation =
        * signal ended the program, and its usage is not that of the job. By default it is the program.
        */
       readonly first?: 'monitor';
+      /** What the job gets differently than its user may expect. It is added to the reason of its end. */
+      readonly notes?: readonly string[];
       /** Selects those of the attempt's processes that run the job, if others serve it. Default: all. */
       readonly select?: (all: JobProcesses) => JobProcesses;
       /** Calls `launch` where the process has to start. Default: anywhere. */

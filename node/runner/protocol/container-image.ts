@@ -17,6 +17,8 @@ export interface ContainerImage {
   readonly volumes?: readonly string[];
   /** A name or number, as in a Dockerfile. Empty or left out: TERM. */
   readonly stopSignal?: string;
+  /** The names of the fields of its configuration that are set, but have no effect on jobs. Default: none. */
+  readonly ignored?: readonly string[];
 }
 
 export interface ContainerImages {

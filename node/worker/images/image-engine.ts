@@ -6,8 +6,6 @@ import type { ContainerImage } from '../../runner/protocol/container-image.ts';
 
 export interface StoredImage extends ContainerImage {
   readonly platform: Platform;
-  /** The names of the fields of its configuration that are set, but have no effect on jobs. */
-  readonly ignored: readonly string[];
 }
 
 export interface Pull {

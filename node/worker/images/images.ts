@@ -218,12 +218,6 @@ export class JobImages {
     if (image !== null && image.id !== before) await this.#records.add(image.id, { access, names: [name] });
     await this.#pending.remove(pending);
     if (image === null) return;
-    if (image.ignored.length > 0) {
-      this.#dependencies.logger.warn(
-        { image: name, fields: image.ignored },
-        'fields of an image have no effect on jobs',
-      );
-    }
     const entitled = this.#entitled.get(image.id) ?? new Set();
     this.#entitled.set(image.id, entitled.add(credentials));
   }

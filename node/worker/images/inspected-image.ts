@@ -8,8 +8,13 @@ export interface InspectedImage {
   readonly Variant?: string;
   readonly Config: ImageConfig | null;
   /** Only podman has it here. */
-  readonly Healthcheck?: object | null;
+  readonly Healthcheck?: Healthcheck | null;
   readonly GraphDriver?: { readonly Data?: { readonly UpperDir?: string; readonly LowerDir?: string } | null };
+}
+
+interface Healthcheck {
+  /** `NONE` switches off the check of the base image. */
+  readonly Test?: readonly string[] | null;
 }
 
 interface ImageConfig {
@@ -21,16 +26,23 @@ interface ImageConfig {
   readonly ExposedPorts?: Readonly<Record<string, object>> | null;
   readonly Volumes?: Readonly<Record<string, object>> | null;
   readonly StopSignal?: string;
+  readonly Healthcheck?: Healthcheck | null;
   readonly [other: string]: unknown;
 }
 
-/** These describe an image or how to build on it, or concern only Windows. No engine applies them to a container. */
-const DESCRIPTIVE = new Set(['Labels', 'OnBuild', 'Shell', 'Image', 'ArgsEscaped']);
+/**
+ * These describe an image, the container from which it was made, or how to build on it, or concern only Windows. No
+ * engine applies them to a container.
+ */
+const DESCRIPTIVE =
+  /^(?:Labels|OnBuild|Shell|Image|ArgsEscaped|Hostname|Domainname|Tty|OpenStdin|StdinOnce|AttachStd\w+)$/;
 
 export function imageFrom(inspected: InspectedImage, layers: readonly string[]): StoredImage {
-  const { Id, Os, Architecture, Variant, Config, Healthcheck } = inspected;
+  const { Id, Os, Architecture, Variant, Config } = inspected;
   const { User, Env, Entrypoint, Cmd, WorkingDir, ExposedPorts, Volumes, StopSignal, ...others } = Config ?? {};
-  const ignored = Object.entries({ Healthcheck, ...others }).filter(([name, value]) => value && !DESCRIPTIVE.has(name));
+  const [check = 'NONE'] = (inspected.Healthcheck ?? Config?.Healthcheck)?.Test ?? [];
+  const fields = Object.entries({ ...others, Healthcheck: check !== 'NONE' });
+  const ignored = fields.filter(([name, value]) => value && !DESCRIPTIVE.test(name));
   return {
     id: Id.replace(/^sha256:/, ''),
     platform: { os: Os, architecture: Architecture, variant: Variant },

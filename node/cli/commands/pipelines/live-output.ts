@@ -119,7 +119,11 @@ export class LiveOutput implements Disposable {
     const time = job.child === null ? timeOf(view) : '';
     const failure = job.child === null ? plain(describeEnd(view)) : 'failed';
     const end = job.status === 'failed' ? `${failure}${job.optional ? ' (allowed)' : ''}` : statusOf(job);
-    return this.#output.paint(job.status === 'failed' ? 'red' : 'bold', time === '' ? end : `${end} after ${time}`);
+    // Such as a cache that was not stored, or fields of its image that had no effect.
+    const note = job.status === 'success' && view.reason !== null ? `: ${plain(view.reason)}` : '';
+    return (
+      this.#output.paint(job.status === 'failed' ? 'red' : 'bold', time === '' ? end : `${end} after ${time}`) + note
+    );
   }
 
   async #explain(job: JobState): Promise<void> {

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
@@ -63,7 +64,8 @@ export function makeBundle(wanted: WantedContainer, { folder, system, seccomp, d
   const { image, hostname, gpus = [] } = wanted;
   const process = processWithGpus(processIn(system, wanted), gpus);
   const volumes = makeVolumes(image, system, folder);
-  const shared = [...volumes, ...wanted.shared];
+  writeFileSync(`${folder}/hostname`, `${hostname}\n`);
+  const shared = [...volumes, { source: `${folder}/hostname`, destination: '/etc/hostname' }, ...wanted.shared];
   const plain = containerConfig(process, { rootfs: mountPoint(folder), hostname, shared, seccomp });
   const config = JSON.stringify(configWithGpus(plain, gpus, { user: process.user, deviceFiles }));
   if (Buffer.byteLength(config) > CONFIG_BYTES_MAX) {

@@ -5,6 +5,9 @@ import type { ContainerImage } from '../../protocol/container-image.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
 
+/** Linux accepts no longer host name. */
+const HOST_NAME_LENGTH = 64;
+
 /** A container that runs beside that of the job. */
 export interface Service {
   readonly container: Omit<WantedContainer, 'shared'>;
@@ -17,10 +20,11 @@ export function servicesOf(specs: readonly ServiceSpec[], images: readonly Conta
     const image = images[index];
     if (image === undefined) return [];
     const hostNames = hostNamesOf(spec);
-    const { entrypoint, command = [], env = {} } = spec;
-    const [hostname = ''] = hostNames;
+    const { entrypoint, command = [] } = spec;
+    const hostname = (hostNames[0] ?? '').slice(0, HOST_NAME_LENGTH);
+    const env = { HOSTNAME: hostname, ...spec.env };
     const container = { name: `service-${index + 1}`, image, hostname, entrypoint, command, env, user: undefined };
-    return [{ container: { ...container, cwd: null }, hostNames }];
+    return [{ container: { ...container, cwd: null }, hostNames: [hostname, ...hostNames] }];
   });
 }
 

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { AssertionError, Rejection } from '../../../../src/base/errors.ts';
+import { shorten } from '../../../../src/base/shorten.ts';
 import { demandFromSpec } from '../../../../src/jobs/demand.ts';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import {
@@ -33,8 +34,7 @@ const WORK = '/quorate/work';
 const OUTPUTS = '/quorate/outputs';
 const COMMAND_LINE = '/quorate/command-line';
 const JOB = 'job';
-const NO_GPUS =
-  'this machine does not have enough GPUs for containers: /etc/cdi or /var/run/cdi must describe them, see runner/runner.log';
+const NO_GPUS = 'this machine does not have enough GPUs for containers: /etc/cdi or /var/run/cdi must describe them';
 /** The descriptor of the first of `LaunchRequest.files`. */
 const FIRST_FILE = 3;
 
@@ -57,11 +57,13 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
     if (images === undefined) return { kind: 'refused', end: machineFailed('its image was not prepared') };
     const count = demandFromSpec(assignment.spec.resources).gpu;
     const gpus = dependencies.gpus.take(count);
-    if (gpus === null) return { kind: 'refused', end: machineFailed(NO_GPUS) };
+    const problems = count === 0 ? [] : dependencies.gpus.problems.map(shorten);
+    if (gpus === null) return { kind: 'refused', end: machineFailed([NO_GPUS, ...problems].join('; ')) };
     let network: JobNetwork | null = null;
     try {
       network = dependencies.networks.take(wantedNetwork(assignment));
-      return prepare(dependencies, { assignment: withApi(assignment, network), layout, wanted, images, network, gpus });
+      const all = { assignment: withApi(assignment, network), layout, wanted, images, network, gpus };
+      return { ...prepare(dependencies, all), notes: [...problems, ...ignoredFields(assignment, images)] };
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       network?.opened();
@@ -72,6 +74,17 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
       return { kind: 'refused', end: machineUnable('this machine could not prepare its container', error) };
     }
   };
+}
+
+function ignoredFields(
+  { spec: { image = '', services = [] } }: Assignment,
+  images: ContainerImages,
+): readonly string[] {
+  const names = [typeof image === 'object' ? image.name : image, ...services.map((service) => service.image)];
+  const notes = [images.job, ...images.services].flatMap(({ ignored = [] }, at) =>
+    ignored.length === 0 ? [] : `the image ${names[at]} has fields without effect: ${ignored.join(', ')}`,
+  );
+  return [...new Set(notes)];
 }
 
 interface Wanted {

@@ -21,35 +21,47 @@ interface Dependencies {
   readonly logger: Pick<Logger, 'warn'>;
 }
 
-/** The GPUs that the CDI files describe, each under one of its names. */
-export function findGpus(dependencies: Dependencies, folders: readonly string[] = FOLDERS): readonly GpuDevice[] {
+export interface FoundGpus {
+  /** Each under one of its names. */
+  readonly devices: readonly GpuDevice[];
+  /** Why a file or a device is not used, for the user of a job. */
+  readonly problems: readonly string[];
+}
+
+/** The GPUs that the CDI files describe. */
+export function findGpus({ logger }: Dependencies, folders: readonly string[] = FOLDERS): FoundGpus {
+  const problems: string[] = [];
   const names = new Set<string>();
   const found: GpuDevice[] = [];
   for (const folder of folders.toReversed()) {
-    const described = filesIn(folder).flatMap((path) => gpusIn(dependencies, path));
+    const described = filesIn(folder).flatMap((path) => {
+      try {
+        return gpusIn(path);
+      } catch (err) {
+        // The YAML parser quotes the file in further lines.
+        problems.push(`${path} is not used: ${(err as Error).message.replace(/:?\n.*/s, '')}`);
+        return [];
+      }
+    });
     const singleFirst = described.toSorted((a, b) => Number(a.name.endsWith(ALL)) - Number(b.name.endsWith(ALL)));
     for (const [name, [device, ...others]] of Map.groupBy(singleFirst, (gpu) => gpu.name)) {
       if (device === undefined || names.has(name)) continue;
       names.add(name);
-      if (others.length > 0) {
-        dependencies.logger.warn({ device: name, folder }, 'a GPU is not used: a folder describes it more than once');
-      } else if (!found.some((other) => overlap(device, other))) found.push(device);
+      if (others.length > 0) problems.push(`${name} is not used: ${folder} describes it more than once`);
+      else if (!found.some((other) => overlap(device, other))) found.push(device);
     }
   }
-  return found;
+  for (const problem of problems) logger.warn({ problem }, 'a description of GPUs is not used');
+  return { devices: found, problems };
 }
 
-function gpusIn({ logger }: Dependencies, path: string): readonly GpuDevice[] {
-  try {
-    const specification = readGpuSpecification(path);
-    if (specification === null) return [];
-    const { kind, devices } = specification;
-    const common = specification.containerEdits ?? {};
-    return devices.map(({ name, containerEdits }) => ({ name: `${kind}=${name}`, common, own: containerEdits }));
-  } catch (err) {
-    logger.warn({ err, path }, 'a CDI file cannot be used');
-    return [];
-  }
+/** @throws as `readGpuSpecification` */
+function gpusIn(path: string): readonly GpuDevice[] {
+  const specification = readGpuSpecification(path);
+  if (specification === null) return [];
+  const { kind, devices } = specification;
+  const common = specification.containerEdits ?? {};
+  return devices.map(({ name, containerEdits }) => ({ name: `${kind}=${name}`, common, own: containerEdits }));
 }
 
 /**
@@ -81,7 +93,7 @@ export class GpuPool {
   readonly #dependencies: Dependencies;
   readonly #folders: readonly string[];
   readonly #taken = new Set<GpuDevice>();
-  #known: { readonly version: string; readonly devices: readonly GpuDevice[] } | null = null;
+  #known: (FoundGpus & { readonly version: string }) | null = null;
 
   constructor(dependencies: Dependencies, folders: readonly string[] = FOLDERS) {
     this.#dependencies = dependencies;
@@ -98,6 +110,11 @@ export class GpuPool {
     return chosen;
   }
 
+  /** Those of the files as `take` last read them. An older description may then have taken the place of a file. */
+  get problems(): readonly string[] {
+    return this.#known?.problems ?? [];
+  }
+
   release(devices: readonly GpuDevice[]): void {
     for (const device of devices) this.#taken.delete(device);
   }
@@ -105,7 +122,7 @@ export class GpuPool {
   #devices(): readonly GpuDevice[] {
     const version = this.#folders.flatMap(filesIn).map(versionOf).join('\n');
     if (this.#known?.version !== version) {
-      this.#known = { version, devices: findGpus(this.#dependencies, this.#folders) };
+      this.#known = { version, ...findGpus(this.#dependencies, this.#folders) };
     }
     return this.#known.devices;
   }

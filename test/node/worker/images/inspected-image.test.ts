@@ -12,3 +12,8 @@ it('fields that are set but not applied are named, as podman and docker print th
   const Config = { Healthcheck, StopTimeout: 30, Hostname: '', Tty: false, OnBuild: null, StopSignal: 'SIGINT' };
   expect(imageFrom({ Id: 'a', Config }, []).ignored).toEqual(['Healthcheck', 'StopTimeout']);
 });
+
+it('a check that is switched off is not named, nor what docker commit has copied from a container', () => {
+  const Config = { Healthcheck: { Test: ['NONE'] }, Hostname: '3f1c', AttachStdout: true, Tty: true };
+  expect(imageFrom({ Id: 'a', Config }, []).ignored).toEqual([]);
+});

@@ -26,3 +26,12 @@ it('lets one job at a time wait for a slow reader', async () => {
   const [written] = await Promise.all([text(stream), output.flush().then(() => stream.end())]);
   expect(written).toBe('a | canceled\nb | canceled\nc | canceled\n');
 });
+
+it('shows what the machine says about a job that succeeded', async () => {
+  const stream = new PassThrough();
+  using output = new LiveOutput({} as QuorateClient, new Output(stream), { logs: 'all', before: stateWith() });
+  const view = { id: 'a', state: 'succeeded', reason: 'a note', spec: {}, attempts: [] };
+  output.show({ jobs: [{ path: ['a'], status: 'success', child: null, view }] } as unknown as PipelineState);
+  const [written] = await Promise.all([text(stream), output.flush().then(() => stream.end())]);
+  expect(written).toBe('a | success: a note\n');
+});

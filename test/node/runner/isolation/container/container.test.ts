@@ -60,11 +60,34 @@ describe.skipIf(missing !== null).each(['with', 'without'])(title, (root) => {
 
   test('has the volumes of its image and its host name, also with an entrypoint that was reset', async () => {
     const script =
-      'touch /data/a /data/in/b; ls /data /data/in /etc/group; cat /proc/sys/kernel/hostname; echo $HOSTNAME';
+      'touch /data/a /data/in/b; ls /data /data/in /etc/group; cat /proc/sys/kernel/hostname /etc/hostname; echo $HOSTNAME';
     const image = { user: 'app', entrypoint: [''], volumes: ['/data/in', 'data', '/etc', '/sys/fs/cgroup'] };
     const { lines, stderr } = await run({ command: ['sh', '-c', script] }, within(image));
     const host = lines.at(-1);
-    expect([stderr, ...lines]).toEqual(['', '/etc/group', '', '/data:', 'a', 'in', '', '/data/in:', 'b', host, host]);
+    const listed = ['/etc/group', '', '/data:', 'a', 'in', '', '/data/in:', 'b'];
+    expect([stderr, ...lines]).toEqual(['', ...listed, host, host, host]);
+  });
+
+  test('gives a service its own host name, also if the name of its image is too long for one', async () => {
+    const script = 'cat /proc/sys/kernel/hostname /etc/hostname; echo $HOSTNAME; exit 1';
+    const services = [{ image: `example.org/${'a'.repeat(60)}:1`, command: ['sh', '-c', script] }];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [5432] })] };
+    const { stderr } = await run({ command: ['id'], services }, { isolation: 'image', images });
+    expect(stderr).toContain(`output:\n${`example.org-${'a'.repeat(52)}\n`.repeat(3)}`);
+  });
+
+  test('ends with the fields of its images that had no effect', async () => {
+    const services = [{ image: 'db:1', command: ['id'] }];
+    const images = {
+      job: imageOf(system, { ignored: ['Healthcheck', 'StopTimeout'] }),
+      services: [imageOf(system, { ignored: ['Healthcheck'] })],
+    };
+    const { end, stderr } = await run({ command: ['id'], services }, { isolation: 'image', images });
+    expect([end.outcome, end.reason, stderr]).toEqual([
+      'succeeded',
+      'the image test has fields without effect: Healthcheck, StopTimeout; the image db:1 has fields without effect: Healthcheck',
+      '',
+    ]);
   });
 
   test('gets the stop signal of its image in its first process, and TERM in others of its own command', async () => {

@@ -1,6 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import {
+  type ContainerDependencies,
+  createContainers,
+} from '../../../../../node/runner/isolation/container/container.ts';
 import { findGpus, GpuPool } from '../../../../../node/runner/isolation/container/gpu-devices.ts';
 import { configWithGpus, processWithGpus } from '../../../../../node/runner/isolation/container/gpu-edits.ts';
 import { tempFolder } from '../../../server/storage/temp-folder.ts';
@@ -19,9 +23,9 @@ async function setUp() {
   const [permanent, generated] = [await tempFolder(), await tempFolder()];
   const folders = [permanent, generated, join(generated, 'missing')];
   const warnings: string[] = [];
-  const warn = ({ err, device }: { err?: Error; device?: string }) => void warnings.push(device ?? err?.message ?? '');
+  const warn = ({ problem }: { problem: string }) => void warnings.push(problem);
   const dependencies = { logger: { warn } } as Parameters<typeof findGpus>[0];
-  const find = () => findGpus(dependencies, folders);
+  const find = () => findGpus(dependencies, folders).devices;
   return {
     warnings,
     find,
@@ -56,7 +60,7 @@ test('a name in two files of a folder is reported and not used', async () => {
   generated(described('a', { 0: ['/dev/a'], 1: ['/dev/b'] }));
   generated(described('b', { 0: ['/dev/a'] }), 'other.json');
   generated('{"kind":"example.com/nic","anything":1}', 'network.json');
-  expect([list(), warnings]).toEqual([['1 a'], ['example.com/gpu=0']]);
+  expect([list(), warnings]).toEqual([['1 a'], [expect.stringMatching(/^example.com\/gpu=0 is not used/)]]);
 });
 
 test.each<[string, object]>([
@@ -81,6 +85,23 @@ test('each GPU is given to one container at a time, also when its description ch
   expect(pool.take(1)).toMatchObject([{ common: { env: ['DRIVER=new'] }, own: { deviceNodes: [{ path: '/dev/b' }] } }]);
   pool.release(first);
   expect(pool.take(1)).toMatchObject([{ name: 'example.com/gpu=1' }]);
+});
+
+test('a job that gets an older description, or no GPU, is told which file is not used and why', async () => {
+  const { permanent, generated, pool } = await setUp();
+  permanent(described('old', { 0: ['/dev/a'] }));
+  generated(JSON.stringify({ ...HEAD, devices: [{ name: '0', containerEdits: { intelRdt: {} } }] }));
+  generated('kind: a\nkind: quoted\n', 'other.yaml');
+  expect(pool.take(1)).toMatchObject([{ common: { env: ['DRIVER=old'] } }]);
+  expect(pool.problems).toEqual([
+    expect.stringMatching(/\/gpus.yaml is not used: .*intelRdt: is not supported$/),
+    expect.stringMatching(/\/other.yaml is not used: .* at line 2, column 1$/),
+  ]);
+  const assignment = { spec: { command: [], resources: { gpu: 1 } }, images: {} };
+  const enclose = createContainers({ gpus: pool } as ContainerDependencies);
+  expect(enclose(assignment as never, {} as never, {} as never)).toMatchObject({
+    end: { reason: expect.stringMatching(/not have enough GPUs.*intelRdt/) },
+  });
 });
 
 const SPECIFICATION = `
