@@ -9,7 +9,7 @@ import { allJobs, fullName, isNamed, isPlayable, type LocatedJob, locateJobs } f
 import { LABELS } from './run/record.ts';
 import { StoredRun } from './run/stored-run.ts';
 import { originOf } from './start-pipeline.ts';
-import type { Variable } from './variables/variables.ts';
+import type { Variable } from '../../src/gitlab/job/variables.ts';
 
 /** The most recent pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
 export async function findLastPipeline(client: QuorateClient, directory: string): Promise<StoredRun | null> {

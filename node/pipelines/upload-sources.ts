@@ -9,7 +9,7 @@ import type { Project } from './project/open-project.ts';
 import { isGenerated, planChild } from './run/child-pipeline.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import type { PipelineRecord } from './run/record.ts';
-import { Variables } from './variables/variables.ts';
+import { Variables } from '../../src/gitlab/job/variables.ts';
 
 /**
  * Uploads the project's folder in each form that a job of the pipeline or of its children requests.

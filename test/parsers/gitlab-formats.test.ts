@@ -16,7 +16,7 @@ import { planPipeline } from '../../node/pipelines/plan/plan-pipeline.ts';
 import { parseDotenvReport } from '../../node/pipelines/run/job-outputs.ts';
 import { parseExpression, parsePattern } from '../../node/pipelines/variables/expression.ts';
 import { parseVariablesFile } from '../../node/pipelines/variables/variables-file.ts';
-import { Variables } from '../../node/pipelines/variables/variables.ts';
+import { Variables } from '../../src/gitlab/job/variables.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { requestOf } from '../node/pipelines/plan/planning.ts';

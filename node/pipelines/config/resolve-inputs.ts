@@ -1,7 +1,7 @@
 import { RE2JS } from 're2js';
 import { Rejection } from '../../../src/base/errors.ts';
 import { parseExpression } from '../variables/expression.ts';
-import { Variables, type Variable } from '../variables/variables.ts';
+import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import type { Json } from './config.ts';
 import { BLOCK } from './interpolate.ts';
 import type { Position } from './problem.ts';

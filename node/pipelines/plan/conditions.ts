@@ -1,6 +1,6 @@
 import type { Repository } from '../config/repository.ts';
 import { type Expression, parseExpression } from '../variables/expression.ts';
-import type { Variables } from '../variables/variables.ts';
+import type { Variables } from '../../../src/gitlab/job/variables.ts';
 import { type FileCondition, fileConditionOf, type Rule } from './keywords.ts';
 import { matchesGlobs, matchesRegexp } from './path-patterns.ts';
 import type { PlanRequest } from './plan.ts';

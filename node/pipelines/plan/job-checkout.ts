@@ -1,7 +1,7 @@
 // Which commits and submodules a job gets, according to its variables.
 import { posix } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
-import type { Variables } from '../variables/variables.ts';
+import type { Variables } from '../../../src/gitlab/job/variables.ts';
 import { globMatcher } from './path-patterns.ts';
 
 /** 0 stands for all commits. */

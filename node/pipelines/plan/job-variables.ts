@@ -1,4 +1,10 @@
-import { slugOf, Variables, type GivenVariables, type JobVariables, type Variable } from '../variables/variables.ts';
+import {
+  slugOf,
+  Variables,
+  type GivenVariables,
+  type JobVariables,
+  type Variable,
+} from '../../../src/gitlab/job/variables.ts';
 import type { Instance } from './definitions.ts';
 import { environmentSlug, guessTier } from './environment.ts';
 import { environmentOf, inherits, type Rule, variablesOf } from './keywords.ts';

@@ -1,6 +1,6 @@
 // The shapes that GitLab's schema guarantees, for the keywords that planning reads.
 import type { Json } from '../config/config.ts';
-import type { Variable } from '../variables/variables.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import type { KeptFiles, Plan, PlannedJob } from './plan.ts';
 
 type OneOrMany<T> = T | readonly T[];

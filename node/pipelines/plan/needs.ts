@@ -1,6 +1,6 @@
 import { isObject } from '../../../src/state/checks/checks.ts';
 import type { KeyPath } from '../config/config.ts';
-import { findCycle } from '../variables/find-cycle.ts';
+import { findCycle } from '../../../src/base/find-cycle.ts';
 import type { Definition, Definitions, Instance } from './definitions.ts';
 import type { Findings } from './findings.ts';
 import { type JobKeywords, listOf, needsOf, triggerOf } from './keywords.ts';

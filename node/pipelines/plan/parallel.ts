@@ -1,5 +1,5 @@
 import { Rejection } from '../../../src/base/errors.ts';
-import type { Variable } from '../variables/variables.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { type JobKeywords, listOf, type Matrix } from './keywords.ts';
 
 /** One of the jobs that a definition stands for. */

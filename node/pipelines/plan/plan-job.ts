@@ -1,5 +1,5 @@
 import type { Config } from '../config/config.ts';
-import { Variables } from '../variables/variables.ts';
+import { Variables } from '../../../src/gitlab/job/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
 import type { Definition, Instance } from './definitions.ts';
 import { durationMs } from './duration.ts';

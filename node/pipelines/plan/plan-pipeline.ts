@@ -1,7 +1,7 @@
 import type { Config } from '../config/config.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { Problem } from '../config/problem.ts';
-import { Variables, type Variable } from '../variables/variables.ts';
+import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { CacheKeys } from './cache-keys.ts';
 import { checkKeywords } from './check-keywords.ts';
 import { Conditions } from './conditions.ts';

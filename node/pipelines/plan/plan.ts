@@ -1,7 +1,7 @@
 import type { ConfigRoot, Json, JsonMap } from '../config/config.ts';
 import type { Position, Problem } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
-import type { GivenVariables, JobVariables, Variable } from '../variables/variables.ts';
+import type { GivenVariables, JobVariables, Variable } from '../../../src/gitlab/job/variables.ts';
 
 export interface PlanRequest {
   readonly root: ConfigRoot;

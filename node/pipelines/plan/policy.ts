@@ -1,6 +1,6 @@
 // `only` and `except`, which also decide about jobs that have no conditions.
 import { parsePattern } from '../variables/expression.ts';
-import type { Variables } from '../variables/variables.ts';
+import type { Variables } from '../../../src/gitlab/job/variables.ts';
 import type { Definition } from './definitions.ts';
 import { placeOf } from './findings.ts';
 import { type GlobalKeywords, isList, type Policy } from './keywords.ts';

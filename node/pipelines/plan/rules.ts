@@ -1,5 +1,5 @@
 import type { Config, KeyPath } from '../config/config.ts';
-import type { Variables } from '../variables/variables.ts';
+import type { Variables } from '../../../src/gitlab/job/variables.ts';
 import { type Clause, CLAUSES, type Conditions } from './conditions.ts';
 import { type Findings, placeOf } from './findings.ts';
 import { fileConditionOf, type Rule } from './keywords.ts';

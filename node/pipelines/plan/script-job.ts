@@ -1,4 +1,4 @@
-import type { Variables } from '../variables/variables.ts';
+import type { Variables } from '../../../src/gitlab/job/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
 import type { Definition } from './definitions.ts';
 import { durationMs } from './duration.ts';

@@ -1,6 +1,6 @@
 // Variables that GitLab or the settings of a project would set are empty here, which spoils the names of images.
 import type { Problem } from '../config/problem.ts';
-import { type GivenVariables, Variables } from '../variables/variables.ts';
+import { type GivenVariables, Variables } from '../../../src/gitlab/job/variables.ts';
 import type { Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { type ImageKeyword, listOf } from './keywords.ts';

@@ -1,6 +1,6 @@
 import { basename, posix } from 'node:path';
 import type { Remote } from '../../client/git-remote.ts';
-import { slugOf } from '../variables/variables.ts';
+import { slugOf } from '../../../src/gitlab/job/variables.ts';
 import type { Checkout } from './checkout.ts';
 
 /** What GitLab would know about the push or merge request, found in git or given by the user. */

@@ -6,7 +6,7 @@ import type { OtherSources, Repository } from '../config/repository.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
 import type { VariablesFile } from '../variables/variables-file.ts';
-import type { Variable } from '../variables/variables.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
 import { asksToSkip, changesOf, eventVariables, EVENT_VARIABLE, type Values } from './event-variables.ts';
 import { openOtherSources } from './other-sources.ts';

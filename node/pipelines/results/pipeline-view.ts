@@ -2,7 +2,7 @@ import type { Planned, PlannedJob } from '../plan/plan.ts';
 import { variablesOfScript } from '../run/job-script.ts';
 import type { PipelineRecord } from '../run/record.ts';
 import type { Status } from '../run/status.ts';
-import { Variables } from '../variables/variables.ts';
+import { Variables } from '../../../src/gitlab/job/variables.ts';
 
 /** The format of `pipeline status --json`: docs/guides/pipelines.md. Fields with their default value are left out. */
 export interface PipelineView {

@@ -6,7 +6,7 @@ import { makeWhole } from '../../client/write-whole.ts';
 import { outputFolder } from '../run/job-outputs.ts';
 import { FOLDERS } from '../run/job-script.ts';
 import { allJobs, fullName, keyOf, type PipelineState } from '../run/pipeline-state.ts';
-import { slugOf } from '../variables/variables.ts';
+import { slugOf } from '../../../src/gitlab/job/variables.ts';
 
 /** Writes the artifacts of each job to `FOLDER/JOB` and its reports to `FOLDER/JOB.reports`, in place of earlier ones. */
 export async function saveArtifacts(client: QuorateClient, state: PipelineState, folder: string): Promise<void> {

@@ -4,7 +4,7 @@ import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { Plan, Planned, PlanRequest, TriggerJob } from '../plan/plan.ts';
 import { unpackPrivate } from '../variables/private-variables.ts';
-import { Variables, type GivenVariables, type Variable } from '../variables/variables.ts';
+import { Variables, type GivenVariables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { numberOf, type Start } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */

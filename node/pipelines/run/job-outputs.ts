@@ -6,7 +6,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
-import type { Variable } from '../variables/variables.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { FOLDERS } from './job-script.ts';
 
 /** A folder that the last attempt of a job has left; null: it has none. */

@@ -4,7 +4,7 @@ import { RUN_STEP, shownCommands, wholeScript } from '../../../src/gitlab/job-sh
 import { expandBraces } from '../../../src/jobs/path-pattern.ts';
 import type { Cache, KeptFiles, ScriptJob } from '../plan/plan.ts';
 import { placeOf } from '../variables/private-variables.ts';
-import type { Part, Variables, Variable } from '../variables/variables.ts';
+import type { Part, Variables, Variable } from '../../../src/gitlab/job/variables.ts';
 import { SHELL_FUNCTIONS } from './shell-functions.ts';
 
 /** Below the work folder of a job. `caches` and `dependencies` have numbered folders, `reports` one for each kind. */

@@ -8,7 +8,7 @@ import { SHELL } from '../../../src/gitlab/job-shell.ts';
 import type { JobCache } from '../../../src/jobs/caches.ts';
 import type { Cache, Image, PlannedJob, ScriptJob, Service } from '../plan/plan.ts';
 import { placeOf } from '../variables/private-variables.ts';
-import { slugOf, Variables, type GivenVariables, type Variable } from '../variables/variables.ts';
+import { slugOf, Variables, type GivenVariables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { FOLDERS, scriptOf, variablesOfScript } from './job-script.ts';
 import { fullName } from './pipeline-state.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';

@@ -7,7 +7,7 @@ import { InvalidConfig } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { ScriptJob, TriggerJob } from '../plan/plan.ts';
-import { Variables, type Variable } from '../variables/variables.ts';
+import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { planChild } from './child-pipeline.ts';
 import { outputFolder, readDotenv } from './job-outputs.ts';
 import { FOLDERS } from './job-script.ts';

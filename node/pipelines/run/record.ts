@@ -8,7 +8,7 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
-import type { GivenVariables } from '../variables/variables.ts';
+import type { GivenVariables } from '../../../src/gitlab/job/variables.ts';
 
 /** What the cluster stores of a pipeline besides its group and its jobs: docs/adr/0056-pipelines.md. */
 

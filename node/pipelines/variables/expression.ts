@@ -1,6 +1,6 @@
 import { RE2JS, RE2JSException } from 're2js';
 import { Rejection } from '../../../src/base/errors.ts';
-import type { Variables, Variable } from './variables.ts';
+import type { Variables, Variable } from '../../../src/gitlab/job/variables.ts';
 
 /** The condition of an `if`. Like GitLab, it compares values without expanding the references in them. */
 export type Expression = (variables: Variables) => boolean;

@@ -3,7 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
-import type { Variable } from './variables.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 
 /**
  * Anyone who may read a job can read its spec, so private variables reach it in secrets. The number of secrets is

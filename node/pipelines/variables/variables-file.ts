@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { MASKED_BYTES_MIN, maskedLines } from '../../../src/access/secrets/secret.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { yamlDocument } from '../../client/yaml-document.ts';
-import type { Variable } from './variables.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 
 /** Files with the variables of a project. Messages never quote them, because they contain secrets. */
 

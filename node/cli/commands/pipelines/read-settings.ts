@@ -5,7 +5,7 @@ import type { Values } from '../../../pipelines/project/event-variables.ts';
 import type { ProjectSettings, SourceSettings } from '../../../pipelines/project/open-project.ts';
 import type { JobSettings } from '../../../pipelines/run/record.ts';
 import { parseVariablesFile, type VariablesFile } from '../../../pipelines/variables/variables-file.ts';
-import type { Variable } from '../../../pipelines/variables/variables.ts';
+import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { PIPELINE } from './pipeline-commands.ts';

@@ -3,7 +3,7 @@ import { InvalidConfig } from '../../../../node/pipelines/config/problem.ts';
 import type { Repository } from '../../../../node/pipelines/config/repository.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import type { PlannedJob, PlanRequest } from '../../../../node/pipelines/plan/plan.ts';
-import type { Variable } from '../../../../node/pipelines/variables/variables.ts';
+import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 
 export type Texts = Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import type { ScriptJob } from '../../../../node/pipelines/plan/plan.ts';
 import { scriptSpec } from '../../../../node/pipelines/run/job-spec.ts';
 import { packPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
-import type { Variable } from '../../../../node/pipelines/variables/variables.ts';
+import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 

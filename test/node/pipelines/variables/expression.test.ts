@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseExpression } from '../../../../node/pipelines/variables/expression.ts';
-import { Variables } from '../../../../node/pipelines/variables/variables.ts';
+import { Variables } from '../../../../src/gitlab/job/variables.ts';
 import { variableList } from '../plan/planning.ts';
 
 const variables = new Variables(variableList({ REF: 'fix/Login', EMPTY: '', PATTERN: '/^FIX/i', NESTED: '$REF' }));

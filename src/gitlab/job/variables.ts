@@ -1,6 +1,6 @@
-import { Rejection } from '../../../src/base/errors.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
-import { findCycle } from './find-cycle.ts';
+import { Rejection } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { findCycle } from '../../base/find-cycle.ts';
 
 export interface Variable {
   readonly key: string;
