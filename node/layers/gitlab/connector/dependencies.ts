@@ -8,12 +8,12 @@ import { buildTree, type TreeEntry } from '../../../../src/content/cas/tree.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
 import { blobHash, digester } from '../../../blobs/bytes/blob-hash.ts';
-import { bodyOf, discard, sendRequest } from '../../../blobs/mirror/web-request.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
+import type { HttpClient } from '../../../platform/http/http-client.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { openZip, type ZipEntry, type ZipReader } from '../zip.ts';
 import { DownloadBudget } from './download-budget.ts';
-import { GitlabUnavailable, gitlabUrl } from './gitlab-client.ts';
+import { GitlabUnavailable, gitlabUrl, httpClientFor, unavailableAfter } from './gitlab-client.ts';
 import type { Dependency, ReceivedJob } from './translation/received-job.ts';
 import { FOLDERS } from './translation/script.ts';
 
@@ -29,7 +29,6 @@ export interface DownloadOptions {
   readonly hasRoom: () => boolean;
 }
 
-const REDIRECTS = 3;
 const FILES_AT_ONCE = 8;
 /** Unfinished jobs keep what they need. This is for the time before the job is submitted. */
 const KEPT_MS = 60 * 60_000;
@@ -48,10 +47,11 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
   await mkdir(options.folder, { recursive: true });
   const folder = await mkdtemp(join(options.folder, 'artifacts-'));
   const budget = new DownloadBudget(options.maxBytes, options.hasRoom);
+  const http = httpClientFor(options.server, options.stallMs);
   try {
     for (const dependency of wanted) {
       const file = join(folder, String(dependency.id));
-      await download(dependency, file, budget, options);
+      await download(dependency, file, { http, budget }, options).catch(throwTrouble);
       for (const entry of await unpack(file, budget, options)) entries.set(entry.path, entry);
       await rm(file);
     }
@@ -69,35 +69,18 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
 async function download(
   { id, name, token }: Dependency,
   file: string,
-  budget: DownloadBudget,
-  { server, stallMs, signal: stopped }: DownloadOptions,
+  { http, budget }: { readonly http: HttpClient; readonly budget: DownloadBudget },
+  { server, signal: stopped }: DownloadOptions,
 ): Promise<void> {
   const signal = AbortSignal.any([stopped, AbortSignal.timeout(DOWNLOAD_MAX_MS)]);
-  const first = gitlabUrl(server, `jobs/${id}/artifacts`);
-  let url = first;
-  for (let redirects = 0; redirects <= REDIRECTS; redirects += 1) {
-    const isOwn = url.origin === first.origin;
-    const answer = await sendRequest(url, {
-      method: 'GET',
-      signal,
-      stallMs,
-      headers: isOwn ? { 'job-token': token } : {},
-      reach: isOwn ? 'anywhere' : 'public',
-      ...(isOwn && server.ca !== undefined && { ca: server.ca }),
-    }).catch(throwTrouble);
-    const { statusCode = 0, headers } = answer;
-    if (statusCode === 200) {
-      const bytes = budget.archive(bodyOf(answer, url, Infinity));
-      return await pipeline(Readable.from(bytes), createWriteStream(file), { signal }).catch(throwTrouble);
-    }
-    discard(answer);
-    if (statusCode === 429 || statusCode >= 500) throw new GitlabUnavailable(`${url.host} answered with ${statusCode}`);
-    if (statusCode < 300 || statusCode >= 400 || headers.location === undefined) {
-      throw new Rejection('notFound', `the artifacts of ${name} cannot be fetched: ${url.host} answered ${statusCode}`);
-    }
-    url = new URL(headers.location, url);
+  const url = gitlabUrl(server, `jobs/${id}/artifacts`);
+  const answer = await http.follow(url, { credentials: { 'job-token': token }, signal });
+  if (answer.isTemporaryFailure) throw unavailableAfter(answer);
+  if (answer.status !== 200) {
+    answer.discard();
+    throw new Rejection('notFound', `the artifacts of ${name} cannot be fetched: ${answer.summary}`);
   }
-  throw new Rejection('notFound', `the artifacts of ${name} cannot be fetched: too many redirects`);
+  await pipeline(Readable.from(budget.archive(answer.body(Infinity))), createWriteStream(file), { signal });
 }
 
 /** A server that does not answer, or not completely, may do so later. */

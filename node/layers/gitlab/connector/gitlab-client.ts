@@ -42,7 +42,7 @@ export function gitlabUrl({ url }: Pick<GitlabConnection, 'url'>, path: string):
 }
 
 /** @param stallMs a request fails when the server neither sends nor receives anything for this long */
-function httpClientFor({ url, ca }: Pick<GitlabConnection, 'url' | 'ca'>, stallMs: number): HttpClient {
+export function httpClientFor({ url, ca }: Pick<GitlabConnection, 'url' | 'ca'>, stallMs: number): HttpClient {
   const { origin } = new URL(url);
   return new HttpClient({ trusts: (other) => other.origin === origin, stallMs, ca });
 }
@@ -86,7 +86,7 @@ export class GitlabClient {
 }
 
 /** Discards the answer, and returns an error with the pause that it asks for. */
-function unavailableAfter(answer: HttpAnswer): GitlabUnavailable {
+export function unavailableAfter(answer: HttpAnswer): GitlabUnavailable {
   answer.discard();
   const wanted = answer.headers['retry-after'] ?? '';
   const pauseMs = /^[\d.]+$/.test(wanted) ? Number(wanted) * 1000 : Date.parse(wanted) - Date.now();
