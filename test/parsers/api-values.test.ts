@@ -1,6 +1,7 @@
 import { parseMirroredRegistry } from '../../node/blobs/mirror/mirrored-registry.ts';
 import { parseLogStream } from '../../node/layers/bazel/translation/log-stream.ts';
 import { specOfPlatform } from '../../node/layers/bazel/translation/platform.ts';
+import { checksumOf } from '../../node/layers/bazel/translation/checksum.ts';
 import { requestHeaders } from '../../node/layers/bazel/translation/request-headers.ts';
 import { parseBlobResource, parseUploadResource } from '../../node/layers/bazel/translation/resource-name.ts';
 import { CallStatus } from '../../node/layers/grpc/status.ts';
@@ -178,6 +179,12 @@ describeParsers([
     name: 'platform properties',
     samples: ['OSFamily=Linux,container-image=docker://a/b:1,dockerNetwork=off,cpu=2,memory=1GB,Arch=x64'],
     parse: text((list) => specOfPlatform(propertiesOf(list))),
+    refusal: CallStatus,
+  },
+  {
+    name: 'download checksums',
+    samples: ['md5-1B2M2Y8AsgTpgAmY7PhCfg== sha1-2jmj7l5rSw0yVb/vlWAYkK/YBwk='],
+    parse: text((value) => checksumOf([{ name: 'checksum.sri', value }], 'sha256')),
     refusal: CallStatus,
   },
   {

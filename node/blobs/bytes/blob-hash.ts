@@ -46,7 +46,7 @@ const HASHERS: Readonly<Record<DigestFunction, () => Promise<BlobHash>>> = {
   },
 };
 
-function nodeHash(name: string): BlobHash {
+export function nodeHash(name: string): BlobHash {
   const hasher = createHash(name);
   return { update: (bytes) => void hasher.update(bytes), digest: () => hasher.digest('hex') };
 }

@@ -8,6 +8,8 @@ export const GRPC_LIMITS = {
   /** Maximum time to fetch a file, and maximum number of URIs to try. */
   fetchMs: 10 * 60_000,
   fetchUris: 16,
+  /** The fetch of a file fails when the site sends nothing for this long. */
+  fetchStallMs: 30_000,
   /** Maximum bytes of one message: 100,000 digests. */
   messageBytes: 8 * MIB,
   /**

@@ -39,6 +39,8 @@ export interface FollowedRequest extends Omit<HttpRequest, 'method' | 'body'> {
   readonly method?: 'GET' | 'HEAD';
   /** Headers that only the origin of the first URL gets. */
   readonly credentials?: Headers;
+  /** Headers that depend on the URL. They replace the others. */
+  readonly headersFor?: (url: URL) => Headers;
   /** Throws if a redirect must not be followed. */
   readonly check?: (next: URL, from: URL) => void;
 }
@@ -86,10 +88,10 @@ export class HttpClient {
    * Like `send`, and follows redirects.
    * @throws as `send` and `check`; Rejection `notFound` if the redirects do not end
    */
-  async follow(first: URL, { credentials, check, ...request }: FollowedRequest): Promise<HttpAnswer> {
+  async follow(first: URL, { credentials, headersFor, check, ...request }: FollowedRequest): Promise<HttpAnswer> {
     let url = first;
     for (let redirects = 0; ; redirects += 1) {
-      const headers = { ...request.headers, ...(url.origin === first.origin && credentials) };
+      const headers = { ...request.headers, ...(url.origin === first.origin && credentials), ...headersFor?.(url) };
       const answer = await this.send(url, { ...request, headers });
       const { location } = answer.headers;
       if (!answer.isRedirect || location === undefined) return answer;

@@ -1,9 +1,16 @@
-import { createHash } from 'node:crypto';
-import { createServer, type Server } from 'node:http';
+import { createHash, randomBytes } from 'node:crypto';
+import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
+import { blake3 } from 'hash-wasm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Fetch } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
+import {
+  ContentAddressableStorage,
+  DigestFunction_Value as Value,
+} from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
+import { VERSION } from '../../../node/platform/version.ts';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 
@@ -23,23 +30,33 @@ const SITE: Readonly<Record<string, { readonly code: number; readonly location?:
 
 const cluster = useCluster({ size: 1, flags: ['--allow-fetch', 'localhost'] });
 let site: Server;
+/** The same site at another origin. */
+let other: Server;
 let client: GrpcClient;
 let asked: string[] = [];
+/** The paths that tests add, and the headers of the last request for each. */
+const added = new Map<string, { readonly headers: OutgoingHttpHeaders; readonly body?: Buffer }>();
+const received = new Map<string, IncomingHttpHeaders>();
 
 beforeAll(async () => {
   site = createServer(({ url = '', headers }, response) => {
     asked.push(url);
+    received.set(url, headers);
+    const page = added.get(url);
+    if (page !== undefined) return void response.writeHead(page.body ? 200 : 302, page.headers).end(page.body);
     if (url === '/endless') return void response.writeHead(200).write('some bytes');
     const isAllowed = url === '/secret' && headers.authorization === 'Basic user';
     const { code, location, body } = isAllowed ? { code: 200, body: SECRET } : (SITE[url] ?? { code: 404 });
     response.writeHead(code, location === undefined ? {} : { location }).end(body);
   });
-  await new Promise<void>((resolve) => site.listen(0, '127.0.0.1', resolve));
+  other = createServer((request, response) => site.emit('request', request, response));
+  for (const server of [site, other]) await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   client = new GrpcClient((await cluster().node(0).requireFile()).grpc ?? '', await cluster().adminToken());
 });
 afterAll(() => {
   client?.close();
   site?.close();
+  other?.close();
 });
 
 const at = (path: string, host = 'localhost') => `http://${host}:${(site.address() as AddressInfo).port}${path}`;
@@ -91,5 +108,137 @@ describe('a remote asset', () => {
     asked = [];
     expect(await fetchBlob([at('/moved')])).toMatchObject({ blobDigest: digest });
     expect(asked).toEqual([]);
+  });
+});
+
+const hashOf = async (name: string, bytes: Buffer): Promise<string> =>
+  name === 'blake3' ? await blake3(bytes) : createHash(name).update(bytes).digest('hex');
+const checksum = async (name: string, bytes: Buffer) => [
+  { name: 'checksum.sri', value: `${name}-${Uint8Array.fromHex(await hashOf(name, bytes)).toBase64()}` },
+];
+
+/** Adds a path to the site. @returns its URL */
+function publish(path: string, body: Buffer, headers: OutgoingHttpHeaders = {}): string {
+  added.set(path, { headers, body });
+  return at(path);
+}
+
+function redirect(path: string, location: string): string {
+  added.set(path, { headers: { location } });
+  return at(path);
+}
+
+describe.each([
+  ['sha256', Value.SHA256],
+  ['blake3', Value.BLAKE3],
+] as const)('a client whose digests are %s', (by, digestFunction) => {
+  it.each(['sha1', 'sha256', 'sha384', 'sha512', 'blake3'])('gets a file with a %s checksum', async (name) => {
+    const bytes = randomBytes(200_000);
+    const qualifiers = await checksum(name, bytes);
+    const fetch = (uris: string[]) => client.service(Fetch).fetchBlob({ uris, qualifiers, digestFunction });
+    expect(await fetch([at('/other')])).toMatchObject({ status: { code: status.INVALID_ARGUMENT } });
+    const blobDigest = { hash: await hashOf(by, bytes), sizeBytes: 200_000n };
+    const found = { status: { code: status.OK }, blobDigest, digestFunction };
+    expect(await fetch([at('/other'), publish('/package', bytes)])).toMatchObject(found);
+    const read = await client
+      .service(ContentAddressableStorage)
+      .batchReadBlobs({ digests: [blobDigest], digestFunction });
+    expect(bytes.equals(read.responses[0]!.data)).toBe(true);
+    expect(await fetch([at('/gone')])).toMatchObject(found);
+  });
+});
+
+describe('a checksum that is not the name of the blob', () => {
+  it('is known only to the instance that has fetched the file', async () => {
+    const bytes = randomBytes(10);
+    const qualifiers = await checksum('sha1', bytes);
+    const codeIn = async (instanceName: string, uri: string) =>
+      (await client.service(Fetch).fetchBlob({ instanceName, uris: [uri], qualifiers })).status?.code;
+    expect(await codeIn('one', publish('/own', bytes))).toBe(status.OK);
+    expect(await codeIn('two', at('/gone'))).toBe(status.NOT_FOUND);
+  });
+
+  it('may be that of an empty file, with a timeout of zero', async () => {
+    const empty = Buffer.alloc(0);
+    const request = { uris: [publish('/empty', empty)], qualifiers: await checksum('sha512', empty), timeout: {} };
+    expect(await client.service(Fetch).fetchBlob(request)).toMatchObject({
+      blobDigest: { hash: await hashOf('sha256', empty), sizeBytes: 0n },
+    });
+  });
+
+  it.each(['md5-1B2M2Y8AsgTpgAmY7PhCfg==', 'sha512-1B2M2Y8AsgTpgAmY7PhCfg==', 'sha1-%'])(
+    'is refused as %s',
+    async (value) => {
+      const request = { uris: [at('/file')], qualifiers: [{ name: 'checksum.sri', value }] };
+      expect(await codeOf(client.service(Fetch).fetchBlob(request))).toBe(status.INVALID_ARGUMENT);
+    },
+  );
+});
+
+describe('a file with a content encoding', () => {
+  it.each([
+    ['/text.txt', 'gzip', 'decoded', 'gzip'],
+    ['/old.txt', 'x-gzip', 'decoded', 'gzip'],
+    ['/twice.zip', 'gzip', 'decoded', 'identity'],
+    ['/sources.tar.gz', 'gzip', 'sent', 'identity'],
+    ['/sources.TGZ?version=1', 'gzip', 'sent', 'identity'],
+    ['/tarball', 'gzip', 'sent', 'gzip'],
+    ['/brotli.txt', 'br', 'sent', 'gzip'],
+  ] as const)('is stored from %s with %s as it is %s', async (path, encoding, form, accepted) => {
+    const decoded = randomBytes(100_000);
+    const sent = encoding === 'br' ? brotliCompressSync(decoded) : gzipSync(decoded);
+    const bytes = { decoded, sent }[form];
+    const fetched = await fetchBlob([publish(path, sent, { 'content-encoding': encoding })], bytes);
+    expect(fetched).toMatchObject({ blobDigest: { hash: await hashOf('sha256', bytes) } });
+    expect(received.get(path)?.['accept-encoding']).toBe(accepted);
+  });
+
+  it('stays compressed if its first or its last URL names a gzip file', async () => {
+    const decoded = randomBytes(10);
+    const gzip = (path: string) => publish(path, gzipSync(decoded), { 'content-encoding': 'gzip' });
+    for (const uri of [redirect('/latest', gzip('/1.tgz')), redirect('/2.tgz', gzip('/object'))]) {
+      expect(await fetchBlob([uri], decoded)).toMatchObject({ status: { code: status.INVALID_ARGUMENT } });
+    }
+    const accepted = ['/latest', '/1.tgz', '/object'].map((path) => received.get(path)?.['accept-encoding']);
+    expect(accepted).toEqual(['gzip', 'identity', 'identity']);
+  });
+
+  it('is refused if it cannot be decoded', async () => {
+    const bytes = randomBytes(1000);
+    const uri = publish('/damaged', gzipSync(bytes).subarray(0, -4), { 'content-encoding': 'gzip' });
+    expect(await fetchBlob([uri], bytes)).toMatchObject({ status: { code: status.INVALID_ARGUMENT } });
+  });
+});
+
+describe('the headers of a client', () => {
+  it('are those for the URL before those for all, and another origin gets only what selects the content', async () => {
+    const bytes = randomBytes(10);
+    publish('/last', bytes);
+    const uris = [redirect('/first', `http://localhost:${(other.address() as AddressInfo).port}/last`)];
+    const headers = [
+      ['http_header_url:0:Authorization', 'own'],
+      ['http_header_url:0:X-List', 'a'],
+      ['http_header_url:0:X-List', 'b'],
+      ['http_header:Authorization', 'common'],
+      ['http_header:Private-Token', 'secret'],
+      ['http_header:Accept', 'application/octet-stream'],
+      ['http_header:Host', 'other.example'],
+    ] as const;
+    const qualifiers = [...sri(bytes), ...headers.map(([name, value]) => ({ name, value }))];
+    expect(await client.service(Fetch).fetchBlob({ uris, qualifiers })).toMatchObject({ status: { code: status.OK } });
+    const both = {
+      host: expect.stringMatching(/^localhost:/),
+      connection: 'keep-alive',
+      'user-agent': `quorate/${VERSION}`,
+      accept: 'application/octet-stream',
+      'accept-encoding': 'gzip',
+    };
+    expect(received.get('/first')).toEqual({
+      ...both,
+      authorization: 'own',
+      'x-list': 'a, b',
+      'private-token': 'secret',
+    });
+    expect(received.get('/last')).toEqual(both);
   });
 });

@@ -1,6 +1,6 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 
-interface Qualifier {
+export interface Qualifier {
   readonly name: string;
   readonly value: string;
 }
@@ -14,33 +14,39 @@ const HEADER = /^http_header:(?<name>.+)$/;
 const HEADER_OF_URI = /^http_header_url:(?<index>\d+):(?<name>.+)$/;
 
 /**
- * The HTTP headers that the client wants to be sent to each of the URIs.
+ * The HTTP headers that the client wants to be sent to each of the URIs, by names in lower case. A header for one URI
+ * replaces that for all, and the values of a repeated one are joined.
  * @throws Rejection `invalidRequest` for a qualifier that is not supported
  */
-export function requestHeaders(uris: readonly string[], qualifiers: readonly Qualifier[]): readonly Headers[] {
-  const all = uris.map(() => new Headers());
-  const set = (index: number, name: string, value: string): void => {
-    try {
-      all[index]?.set(name, value);
-    } catch {
-      throw unsupported(`the header ${JSON.stringify(name.slice(0, 100))} is not valid`);
-    }
-  };
+export function requestHeaders(
+  uris: readonly string[],
+  qualifiers: readonly Qualifier[],
+): readonly Readonly<Record<string, string>>[] {
+  const common = new Headers();
+  const own = uris.map(() => new Headers());
   for (const { name, value } of qualifiers) {
     const header = HEADER.exec(name)?.groups?.['name'];
     const single = HEADER_OF_URI.exec(name)?.groups;
-    if (header !== undefined) uris.forEach((_, index) => set(index, header, value));
-    else if (single !== undefined) set(Number(single['index']), single['name'] ?? '', value);
+    if (header !== undefined) append(common, header, value);
+    else if (single !== undefined) append(own[Number(single['index'])], single['name'] ?? '', value);
     else if (name === AUTH_HEADERS) {
       const byUri = parseAuthHeaders(value);
       for (const [index, uri] of uris.entries()) {
-        for (const [key, text] of Object.entries(byUri[uri] ?? {})) set(index, key, String(text));
+        for (const [key, text] of Object.entries(byUri[uri] ?? {})) append(own[index], key, text);
       }
     } else if (!KNOWN.has(name)) {
       throw unsupported(`${JSON.stringify(name.slice(0, 100))} not supported`);
     }
   }
-  return all;
+  return own.map((headers) => Object.fromEntries([...common, ...headers]));
+}
+
+function append(headers: Headers | undefined, name: string, value: unknown): void {
+  try {
+    headers?.append(name, String(value));
+  } catch {
+    throw unsupported(`the header ${JSON.stringify(name.slice(0, 100))} is not valid`);
+  }
 }
 
 function parseAuthHeaders(text: string): Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>> {
