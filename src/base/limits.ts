@@ -214,6 +214,8 @@ export const LIMITS = {
   imageNameLength: 512,
   /** Services of one job. */
   services: 16,
+  /** The `aliases` of one service. */
+  serviceAliases: 16,
   /** Queues that have settings. */
   queues: 10_000,
   /** The largest `weight` of a queue. */
@@ -242,6 +244,8 @@ export const LIMITS = {
   attempts: 1000,
   /** The largest `timeout`, `idleTimeout`, `queueTimeout` and retry backoff. */
   timeoutMaxMs: 30 * 24 * 60 * 60 * 1000,
+  /** The largest `cancelGracePeriod`. */
+  cancelGraceMaxMs: 60 * 60 * 1000,
   /** How long one `wait` request waits. */
   waitMaxMs: 10 * 60 * 1000,
   /** Items on one page of a list. */

@@ -37,7 +37,12 @@ const serviceSchema = z.strictObject({
     .string()
     .regex(/^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$/, 'must be a host name')
     .optional()
-    .describe('The host name by which the job reaches the service. Default: derived from the name of the image.'),
+    .describe('A host name by which the job reaches the service, besides those made from the name of the image.'),
+  aliases: z
+    .array(z.string().regex(/^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$/, 'must be a host name'))
+    .max(LIMITS.serviceAliases)
+    .optional()
+    .describe('Further host names of the service. They may contain underscores.'),
   entrypoint: commandWords.optional(),
   command: commandWords.optional(),
   env: environment.optional(),

@@ -12,12 +12,15 @@ const FIELD_LEVELS: Readonly<Partial<Record<keyof JobSpec, number>>> = {
   network: 2,
   caches: 2,
   commandLine: 2,
+  cancelGracePeriod: 3,
 };
 const WRITABLE_INPUTS = 2;
+const SERVICE_ALIASES = 3;
 
 /** The level that a job needs because of the fields of its spec. */
 export function levelOfSpec(spec: JobSpec): number {
   let needed = spec.inputs?.writable === undefined ? 1 : WRITABLE_INPUTS;
+  if (spec.services?.some(({ aliases }) => aliases !== undefined) === true) needed = SERVICE_ALIASES;
   for (const [field, level] of Object.entries(FIELD_LEVELS)) if (field in spec) needed = Math.max(needed, level);
   return needed;
 }

@@ -183,6 +183,9 @@ export const jobSpecSchema = z.strictObject({
   idleTimeout: duration(1000, LIMITS.timeoutMaxMs)
     .optional()
     .describe('A duration of at least `1s`: how long it may run without writing to stdout or stderr.'),
+  cancelGracePeriod: duration(0, LIMITS.cancelGraceMaxMs)
+    .optional()
+    .describe('A duration of at most `1h`: the time between TERM and KILL when it is cancelled. Default: `5s`.'),
   queueTimeout: timeLimit.optional().describe('A duration: how long it may wait in the queue before it is `expired`.'),
   notBefore: z.iso
     .datetime({ offset: true })

@@ -64,6 +64,7 @@ const SEPARATE = [
   'nameTtlMaxMs', 'nameFallbacks', 'cacheBytes', 'manifestBytes', 'jobCaches', 'mirroredTagTtlMs',
   'imageNameLength', 'services', 'queueWeightMax', 'projectLevels', 'projectWeightMax', 'priorityMax', 'retryMax',
   'preemptions', 'runnersLost', 'startPausesMs', 'attempts', 'timeoutMaxMs', 'waitMaxMs', 'listMax', 'listScanMax',
+  'serviceAliases', 'cancelGraceMaxMs',
   'listCharacters', 'tokenCheckMs', 'tokenGraceMaxMs', 'grants', 'grantNames', 'identityRules', 'identityClaims',
   'identityKeysLength', 'identityKeysKeptMs', 'identityTokenLength', 'clockDifferenceMs', 'identityTtlMs',
   'loginWaitMs', 'loginRequestMs', 'loginResponseBytes',
