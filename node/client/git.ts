@@ -20,6 +20,8 @@ export function git(
 ): Promise<Buffer> {
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
   const env: NodeJS.ProcessEnv = { ...process.env, GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', LC_ALL: 'C' };
+  // Replacements are not pushed, so nobody else sees them.
+  env['GIT_NO_REPLACE_OBJECTS'] = '1';
   for (const name of LOCATIONS) delete env[name];
   const options = {
     cwd: folder,

@@ -101,7 +101,14 @@ async function findDefaultBranch(checkout: Checkout): Promise<string> {
 
 async function commitVariables(checkout: Checkout, given: Values): Promise<Values> {
   const commit = checkout.commit ?? NO_COMMIT;
-  const shown = await checkout.query('log', '-1', '--no-show-signature', '--format=%an <%ae>%x00%cI%x00%B', commit);
+  const shown = await checkout.query(
+    'log',
+    '-1',
+    '--no-show-signature',
+    '--encoding=UTF-8',
+    '--format=%an <%ae>%x00%cI%x00%B',
+    commit,
+  );
   const [author = '', time = '', written = ''] = shown?.split('\0') ?? [];
   const { CI_COMMIT_SHA: sha = commit, CI_COMMIT_MESSAGE: message = written } = given;
   const [title = '', ...description] = message.split('\n');

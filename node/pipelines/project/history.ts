@@ -24,6 +24,9 @@ const FETCH = [
     'core.logAllRefUpdates=false',
     'core.hooksPath=/dev/null',
     'core.fsync=none',
+    'protocol.file.allow=always',
+    // Earlier versions fetch only commits that a ref points to.
+    'protocol.version=2',
   ].flatMap((setting) => ['-c', setting]),
   'fetch',
   '--quiet',

@@ -29,6 +29,9 @@ const ADD_SETTINGS = [
   'core.fsync=none',
 ].flatMap((setting) => ['-c', setting]);
 
+/** How git fails outside of a repository, and how its start fails if it is not installed. */
+const NO_REPOSITORY = /not a git repository|spawn git ENOENT/;
+
 /** A tree of git: that of a commit, or the one that committing a working copy would give. */
 export class Snapshot implements Repository {
   readonly tree: string;
@@ -48,10 +51,17 @@ export class Snapshot implements Repository {
   /**
    * Runs `git add --all` with a copy of the index and a temporary folder for new objects.
    * @returns null if the folder is outside of a repository, or ignored
+   * @throws Rejection `invalidRequest` if git cannot read the repository, such as that of another user
    */
   static async ofWorkingCopy(cleanup: AsyncDisposableStack, folder: string): Promise<Snapshot | null> {
     const query = ['--is-inside-work-tree', '--show-prefix', '--git-path', 'index', '--git-path', 'objects'];
-    const [isInside, prefix = '', ownIndex = '', ownObjects = ''] = await revParse(folder, ...query).catch(() => []);
+    const [isInside, prefix = '', ownIndex = '', ownObjects = ''] = await revParse(folder, ...query).catch(
+      (error: unknown) => {
+        // As a plain folder, any branch would count as the default one, and get its protected variables.
+        if (existsSync(join(folder, '.git')) || !NO_REPOSITORY.test((error as Error).message)) throw error;
+        return [];
+      },
+    );
     if (isInside !== 'true' || (prefix !== '' && (await askGit(folder, ['check-ignore', '.'])) !== null)) return null;
     const scratch = await temporaryFolder(cleanup);
     const [index, objects] = [join(scratch, 'index'), join(scratch, 'objects')];
@@ -59,6 +69,8 @@ export class Snapshot implements Repository {
       askGit(folder, ['config', '--bool', 'core.sparseCheckout']),
       copyIndex(resolve(folder, ownIndex), index),
       borrowObjects(objects, resolve(folder, ownObjects)),
+      // TMPDIR may be inside the project.
+      writeFile(join(scratch, '.gitignore'), '*\n'),
     ]);
     const env = { GIT_INDEX_FILE: index, GIT_OBJECT_DIRECTORY: objects };
     await git(folder, [...ADD_SETTINGS, 'add', '--all', ...(isSparse === 'true' ? ['--sparse'] : []), '.'], { env });

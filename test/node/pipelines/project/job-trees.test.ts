@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { rootFor } from '../../../../node/pipelines/plan/job-checkout.ts';
 import { buildJobTrees, type JobTrees } from '../../../../node/pipelines/project/job-trees.ts';
 import { openProject, type ProjectSettings } from '../../../../node/pipelines/project/open-project.ts';
@@ -50,6 +50,28 @@ function writeTree(trees: JobTrees, root: string, folder: string): void {
 }
 
 describe('the files of a job', () => {
+  it('come from the commit that a push would send, also with replaced objects and restricted protocols', async () => {
+    const { path, git, commit, write } = await repository({ file: 'first' });
+    const first = commit();
+    write({ file: 'second' });
+    const second = commit();
+    commit();
+    git('replace', second, first);
+    write({ '.git/of-user': '[protocol]\nversion = 0\nallow = never\n' });
+    vi.stubEnv('GIT_CONFIG_GLOBAL', join(path, '.git/of-user'));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { run } = await prepare({ directory: path, ref: second });
+    expect(await run('cat file; git status --short')).toBe('second');
+  });
+
+  it('do not include temporary files of the command', async () => {
+    const { path, commit } = await repository({ 'tmp/file': '' });
+    commit();
+    vi.stubEnv('TMPDIR', join(path, 'tmp'));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(await (await prepare({ directory: path })).run('ls -A tmp')).toBe('file');
+  });
+
   it('are those of a new clone, whatever the settings are', async () => {
     const { path, git, commit } = await repository({
       '.gitattributes': '*.bat eol=crlf\nsecret filter=rot',
