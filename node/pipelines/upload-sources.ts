@@ -1,7 +1,7 @@
 import { Rejection } from '../../src/base/errors.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { sendMissing } from '../client/upload-folder.ts';
-import { InvalidConfig } from './config/problem.ts';
+import { formatProblem, InvalidConfig, type Problem } from './config/problem.ts';
 import { type Lookup, lookupIn } from './plan/job-checkout.ts';
 import type { PlanRequest } from './plan/plan.ts';
 import { buildJobTrees, type JobTrees } from './project/job-trees.ts';
@@ -23,18 +23,24 @@ export async function uploadSources(
 ): Promise<Pick<JobTrees, 'submodules' | 'variants' | 'content'>> {
   await using cleanup = new AsyncDisposableStack();
   const { request } = source;
-  const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, []));
+  const ofChildren: Problem[] = [];
+  const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, [], ofChildren));
   const trees = await buildJobTrees(cleanup, source, { jobs, at });
-  for (const message of trees.warnings) onEvent({ kind: 'warning', message });
+  for (const message of new Set([...ofChildren.map(formatProblem), ...trees.warnings]))
+    onEvent({ kind: 'warning', message });
   await sendMissing(client, trees, { signal });
   return trees;
 }
 
-/** A trigger job stands for the jobs of a child that cannot be planned yet. */
+/**
+ * A trigger job stands for the jobs of a child that cannot be planned yet.
+ * @param warnings collects those of the other children
+ */
 async function* variablesOfJobs(
   request: PlanRequest,
   { plan, variables: given }: PipelineRecord,
   above: readonly string[],
+  warnings: Problem[],
 ): AsyncGenerator<Lookup, void> {
   for (const job of plan.jobs) {
     yield lookupIn(Variables.ofJob(given, job));
@@ -44,7 +50,9 @@ async function* variablesOfJobs(
     const path = [...above, job.name];
     try {
       const sources = { ...request, known: [], readArtifact: async () => null };
-      yield* variablesOfJobs(request, await planChild({ job, path, given, dotenv: [] }, sources), path);
+      const child = await planChild({ job, path, given, dotenv: [] }, sources);
+      warnings.push(...child.warnings);
+      yield* variablesOfJobs(request, child, path, warnings);
     } catch (error) {
       if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;
     }

@@ -1,5 +1,5 @@
 import { Rejection } from '../../../src/base/errors.ts';
-import { InvalidConfig } from '../config/problem.ts';
+import { InvalidConfig, type Problem } from '../config/problem.ts';
 import type { Planned, PlannedJob, PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { type ImageUser, imageUsersOf, whyNoImage } from '../plan/unset-in-images.ts';
 import { isGenerated, planChild } from '../run/child-pipeline.ts';
@@ -13,16 +13,23 @@ interface Forecast {
   readonly played: readonly string[];
   /** The names of the trigger jobs above the pipeline. */
   readonly above: readonly string[];
+  /** Collects those of the children. */
+  readonly warnings: Problem[];
 }
 
 type Child = Pick<PipelineJobView, 'child' | 'error'>;
 
-/** Predicts what would happen if every script succeeded. It needs no cluster. Null: the event creates no pipeline. */
+/**
+ * Predicts what would happen if every script succeeded. It needs no cluster.
+ * @returns a null pipeline if the event creates none, and the warnings about its children
+ */
 export async function forecastRun(
   request: PlanRequest,
   { plan, excluded, played }: Planned & Pick<RunRecord, 'played'>,
-): Promise<PipelineView | null> {
-  return plan && forecast({ plan, variables: request.variables, excluded }, { request, played, above: [] });
+): Promise<{ readonly pipeline: PipelineView | null; readonly warnings: readonly Problem[] }> {
+  const context: Forecast = { request, played, above: [], warnings: [] };
+  const pipeline = plan && (await forecast({ plan, variables: request.variables, excluded }, context));
+  return { pipeline, warnings: context.warnings };
 }
 
 async function forecast(
@@ -73,6 +80,7 @@ async function childOf(job: TriggerJob, { variables: given }: PipelineRecord, co
       { job, path, given, dotenv: [] },
       { ...context.request, known: [], readArtifact: async () => null },
     );
+    context.warnings.push(...child.warnings);
     return { child: await forecast(child, { ...context, above: path }) };
   } catch (error) {
     if (error instanceof Rejection || error instanceof InvalidConfig) return { child: null, error: error.message };

@@ -100,6 +100,18 @@ describe('a pipeline', () => {
     expect(stderr).toContain('warning: the submodule library is not in .gitmodules');
   });
 
+  it('has the warnings about its checkout and its children in JSON', async () => {
+    const { run, commit, git, path } = await project('t: {trigger: {include: child.yml}}', {
+      'child.yml': 'a: {script: x, when: manual, image: "a:$CI_PROJECT_ID"}',
+    });
+    git('update-index', '--add', '--cacheinfo', `160000,${commit()},library`);
+    mkdirSync(join(path, 'library'));
+    expect(JSON.parse((await run('--json').ended).stdout).warnings).toEqual([
+      { message: expect.stringMatching(/^child.yml:1:.*CI_PROJECT_ID is not set/) },
+      { message: 'the submodule library is not in .gitmodules' },
+    ]);
+  });
+
   it('gives each job the commits and submodules that it requests, also in a child pipeline', async () => {
     const script = 'script: echo $(git rev-list --count HEAD) $(ls library)';
     const { run, commit, git } = await project(

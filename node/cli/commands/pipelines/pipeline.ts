@@ -4,7 +4,7 @@ import { plain } from '../../terminal/plain-text.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { checkProject } from '../../../pipelines/check-project.ts';
-import { problemsOf } from '../../../pipelines/config/problem.ts';
+import { distinctProblems, problemsOf } from '../../../pipelines/config/problem.ts';
 import {
   cancelPipeline,
   findLastPipeline,
@@ -24,7 +24,7 @@ import type { ConnectionOptions } from '../../flags/options.ts';
 import { groupIdOf } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import type { ActionContext, Result } from '../../terminal/result.ts';
-import { follow, printEvent } from './follow.ts';
+import { eventPrinter, follow } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {
   jobSettingsOf,
@@ -34,7 +34,7 @@ import {
   type ResumeOptions,
   type RunOptions,
 } from './read-settings.ts';
-import { forecastResult, formatProblems, runResult } from './results.ts';
+import { forecastResult, formatProblems, runResult, type Warning } from './results.ts';
 
 export const pipeline: Action<typeof PIPELINE> = {
   async run(context, _, options) {
@@ -90,25 +90,25 @@ async function runPlanned(
   planned: PlannedRun,
   options: RunOptions,
 ): Promise<Result | number> {
-  const { plan, played, warnings } = planned;
-  await context.print({ note: formatProblems([], warnings) });
-  await context.print({ note: describeWithheld(project) });
-  if (options.dryRun || plan === null) return forecastResult(await forecastRun(project.request, planned), planned);
+  const { plan, played } = planned;
+  const forecast = options.dryRun ? await forecastRun(project.request, planned) : null;
+  const problems = distinctProblems([...planned.warnings, ...(forecast?.warnings ?? [])]);
+  await context.print({ note: formatProblems([], problems) });
+  const warnings: Warning[] = [...problems];
+  if (project.withheld.length > 0) {
+    const message = `this ref does not get the protected variables ${[...new Set(project.withheld)].join(', ')}`;
+    warnings.push({ message });
+    const next = 'if it should, add --variable CI_COMMIT_REF_PROTECTED=true';
+    await context.print({ note: `quorate: ${plain(message)}\n  next: ${next}` });
+  }
+  if (forecast !== null || plan === null) return forecastResult(forecast?.pipeline ?? null, planned, warnings);
   const client = connect(context, options);
   const request = { plan, played, settings: jobSettingsOf(options) };
   if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
   const active = await undoneByInterrupt(context, 'no job was started', (signal) =>
-    startPipeline(client, project, request, { signal, onEvent: (event) => printEvent(context, event) }),
+    startPipeline(client, project, request, { signal, onEvent: eventPrinter(context, warnings) }),
   );
-  return follow(context, active, options.job ?? [], options);
-}
-
-function describeWithheld({ withheld }: Project): string | undefined {
-  if (withheld.length === 0) return undefined;
-  return [
-    `quorate: this ref does not get the protected variables ${plain([...new Set(withheld)].join(', '))}`,
-    '  next: if it should, add --variable CI_COMMIT_REF_PROTECTED=true',
-  ].join('\n');
+  return follow(context, active, options.job ?? [], options, warnings);
 }
 
 async function openRun(context: ActionContext, id: string | undefined, options: ConnectionOptions): Promise<StoredRun> {

@@ -10,8 +10,11 @@ import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
 
+/** Only those about the configuration have a position. */
+export type Warning = Problem | Pick<Problem, 'message'>;
+
 /** The state of all jobs of a pipeline, and the commands that continue it. */
-export async function runResult(run: StoredRun): Promise<Result> {
+export async function runResult(run: StoredRun, warnings: readonly Warning[] = []): Promise<Result> {
   const state = run.state();
   const { id } = run.group;
   const coverage = await readCoverage(run.client, state);
@@ -36,14 +39,18 @@ export async function runResult(run: StoredRun): Promise<Result> {
   return {
     // The view expands the variables of all jobs, which the text does not need.
     get value() {
-      return { pipeline: { id, ...viewOfRun(state, coverage) } };
+      return { pipeline: { id, ...viewOfRun(state, coverage) }, ...(warnings.length > 0 && { warnings }) };
     },
     text,
   };
 }
 
 /** The result of a dry run. */
-export function forecastResult(pipeline: PipelineView | null, { reason, excluded }: Planned): Result {
+export function forecastResult(
+  pipeline: PipelineView | null,
+  { reason, excluded }: Planned,
+  warnings: readonly Warning[],
+): Result {
   const jobs = pipeline === null ? [] : flatten(pipeline);
   const ofChildren = jobs.flatMap(({ name, child }) =>
     (child?.excluded ?? []).map((job) => ({ ...job, name: `${name} > ${job.name}` })),
@@ -54,7 +61,7 @@ export function forecastResult(pipeline: PipelineView | null, { reason, excluded
     ...(jobs.length > 0 ? [table(['JOB', 'STAGE', 'WHEN', 'REASON'], jobs.map(forecastRow))] : []),
     ...(others.length > 0 ? [table(['EXCLUDED', 'STAGE', 'REASON'], others)] : []),
   ];
-  return { value: { pipeline }, text: sections.join('\n\n') };
+  return { value: { pipeline, ...(warnings.length > 0 && { warnings }) }, text: sections.join('\n\n') };
 }
 
 /** One line for each problem; undefined if there are none. */

@@ -135,9 +135,31 @@ describe('a dry run', () => {
     });
     const flags = ['-C', path, '--variables-file', join(path, 'v.json')];
     expect((await planOf(...flags)).jobs[0]!.variables).toEqual({ B: '${KEY}' });
-    expect((await dryRun(...flags, '--json', '--variable', 'CI_COMMIT_BRANCH=other')).stdout).toBe(
-      '{"pipeline":null}\n',
-    );
+    expect(JSON.parse((await dryRun(...flags, '--json', '--variable', 'CI_COMMIT_BRANCH=other')).stdout)).toEqual({
+      pipeline: null,
+      warnings: [{ message: expect.stringContaining('does not get the protected variables KEY') }],
+    });
+  });
+
+  it('has its warnings and those of its children, also in JSON', async () => {
+    const job = 'a: {script: x, image: "a:$CI_PROJECT_ID"}';
+    const { path } = await projectFolder({ '.gitlab-ci.yml': `t: {trigger: {include: c.yml}}\n${job}`, 'c.yml': job });
+    const message = expect.stringContaining('CI_PROJECT_ID is not set');
+    expect(JSON.parse((await dryRun('-C', path, '--json')).stdout).warnings).toMatchObject([
+      { file: '.gitlab-ci.yml', line: 2, message },
+      { file: 'c.yml', line: 1, message },
+    ]);
+    expect((await dryRun('-C', path)).stderr).toMatch(/^.gitlab-ci.yml:2:.*\nc.yml:1:.*\n$/);
+  });
+
+  it.each([
+    ['.git/config', '[broken', 'bad config'],
+    ['.git/HEAD', 'nothing', 'not a git repository'],
+  ])('does not take a repository for a plain folder if git cannot read its %s', async (file, text, reason) => {
+    const { path, commit, write } = await projectFolder({ '.gitlab-ci.yml': 'deploy: {script: x, only: [main]}' });
+    commit();
+    write({ [file]: text });
+    expect(await dryRun('-C', path)).toMatchObject({ code: 4, stdout: '', stderr: expect.stringContaining(reason) });
   });
 });
 
