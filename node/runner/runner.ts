@@ -116,7 +116,9 @@ export class Runner {
       case 'start':
         return this.#start(message.assignment);
       case 'stop':
-        return this.#ifValid(message.key, () => this.#devices.stop(message.key, stopCause(message.why)));
+        return this.#ifValid(message.key, () =>
+          this.#devices.stop(message.key, stopCause(message.why), message.graceMs),
+        );
       case 'forget':
         return this.#ifValid(message.key, () => this.#attempts.forget(message.key));
       case 'renew':

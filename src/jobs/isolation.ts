@@ -90,6 +90,11 @@ export function isolationOf({ isolation, image }: Pick<Isolated, 'isolation' | '
   return image === undefined ? (isolation ?? null) : 'image';
 }
 
+/** The host names that the spec gives to a service. */
+export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | 'aliases'>): readonly string[] {
+  return alias === undefined ? aliases : [alias, ...aliases];
+}
+
 /** The label by which a runner says that it offers an isolation. */
 export function isolationLabel(isolation: Isolation): string {
   return `isolation.${isolation}`;

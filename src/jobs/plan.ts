@@ -91,6 +91,11 @@ export function planOf(spec: JobSpec): JobPlan {
   };
 }
 
+/** The time between TERM and KILL after a cancellation; undefined: that of the runner. */
+export function cancelGraceMsOf({ cancelGracePeriod }: Pick<JobSpec, 'cancelGracePeriod'>): number | undefined {
+  return durationOf(cancelGracePeriod) ?? undefined;
+}
+
 /** The plan of a job whose priority is above the default and has the scope `project`. */
 export function confinePriority(plan: JobPlan): JobPlan {
   return sharePlan({ ...plan, priority: DEFAULT_PRIORITY, projectPriority: plan.priority });

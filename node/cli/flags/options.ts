@@ -42,6 +42,7 @@ export const UNNAMED_SPEC_FLAGS = defineFlags({
   '--priority <N>': { help: 'from 0 to 100; higher priorities start first', parse: wholeNumber },
   '--timeout <DURATION>': 'maximum run time of an attempt, e.g. 10m',
   '--idle-timeout <DURATION>': 'maximum time that an attempt may produce no output, e.g. 5m',
+  '--cancel-grace-period <DURATION>': 'time between TERM and KILL when the job is cancelled (default: 5s)',
   '--queue-timeout <DURATION>': 'maximum time that the job may wait to start',
   '--retention <DURATION>': 'how long the job is kept after it has ended, e.g. 7d',
   '--not-before <TIME>': 'earliest start time, e.g. 2030-01-31T08:00:00Z',

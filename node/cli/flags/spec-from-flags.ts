@@ -18,7 +18,7 @@ export async function specFromFlags(
   options: SpecOptions,
 ): Promise<Partial<JobSpec>> {
   const { name, project, queue, workdir, priority, timeout, queueTimeout, notBefore, retry, constraint } = options;
-  const { image, isolation, network, cpu, gpu, idleTimeout, retention } = options;
+  const { image, isolation, network, cpu, gpu, idleTimeout, cancelGracePeriod, retention } = options;
   // Nodes of earlier releases refuse the short units.
   const memory = options.memory === undefined ? undefined : expandSizeUnit(options.memory);
   const resources = omitUndefined({ cpu, memory, gpu, custom: options.resource });
@@ -36,6 +36,7 @@ export async function specFromFlags(
     priority,
     timeout,
     idleTimeout,
+    cancelGracePeriod,
     queueTimeout,
     retention,
     notBefore,

@@ -144,14 +144,14 @@ export class Attempts {
   }
 
   /** An unknown attempt is recorded as ended, so that a start that arrives later does not run it. */
-  stop(key: AttemptKey, cause: EndCause): void {
+  stop(key: AttemptKey, cause: EndCause, graceMs: number = this.#options.graceMs): void {
     const held = this.#held.get(attemptName(key));
     if (held === undefined) return this.#stopUnknown(key, cause);
     switch (held.state) {
       case 'starting':
         return;
       case 'running':
-        return held.process.end(cause, this.#options.graceMs);
+        return held.process.end(cause, graceMs);
       case 'ended':
         return this.#report(held);
       default:

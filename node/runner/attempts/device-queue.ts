@@ -49,11 +49,11 @@ export class DeviceQueue {
     }
   }
 
-  stop(key: AttemptKey, cause: EndCause): void {
+  stop(key: AttemptKey, cause: EndCause, graceMs?: number): void {
     const inputs = this.#waiting.get(attemptName(key))?.inputs;
     if (inputs !== undefined) this.#dependencies.discard(inputs);
     this.#waiting.delete(attemptName(key));
-    this.#dependencies.attempts.stop(key, cause);
+    this.#dependencies.attempts.stop(key, cause, graceMs);
   }
 
   stopWaiting(cause: EndCause): void {

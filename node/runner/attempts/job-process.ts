@@ -47,6 +47,7 @@ export interface JobProcess {
 
 export interface JobProcessLimits {
   readonly timeoutMs: number | null;
+  /** The grace period after the timeout, and the longest one once the first process has ended. */
   readonly graceMs: number;
   /** How long a job may last after its first process has ended, while others can still write its output. */
   readonly openOutputMs: number;
@@ -102,7 +103,7 @@ export function startProcess(
       exit = first;
       onExit();
       checkRest();
-      if (!over && !isEnding) killAfter(limits.openOutputMs);
+      if (!over) killAfter(isEnding ? limits.graceMs : limits.openOutputMs);
     },
   };
   let pid: number | null = null;
@@ -149,7 +150,7 @@ export function startProcess(
       // A stopped process handles TERM only after it continues.
       signal('SIGCONT');
     }
-    killAfter(graceMs);
+    killAfter(exit === null ? graceMs : Math.min(graceMs, limits.graceMs));
   }
 
   function armTimeout(remainingMs: number): void {

@@ -9,7 +9,8 @@ export const PROTOCOL_VERSION = 1;
 export type ToRunner =
   | { readonly kind: 'hello' }
   | { readonly kind: 'start'; readonly assignment: Assignment }
-  | { readonly kind: 'stop'; readonly key: AttemptKey; readonly why: 'cancelled' | 'lost' }
+  /** `graceMs` replaces the usual grace period. Versions before 0.3 would ignore it, and get no jobs that have one. */
+  | { readonly kind: 'stop'; readonly key: AttemptKey; readonly why: 'cancelled' | 'lost'; readonly graceMs?: number }
   | { readonly kind: 'forget'; readonly key: AttemptKey }
   /** `until`: when these milliseconds end on the clock of `bootClockMs`. Absent in version 0.1. */
   | { readonly kind: 'renew'; readonly ms: number | null; readonly until?: number }

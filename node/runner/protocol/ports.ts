@@ -100,8 +100,12 @@ export interface RunnerSupervisor {
    * @throws Fault `runnerUnavailable` before the first connection
    */
   start(assignment: Assignment): void;
-  /** Sends TERM, and KILL after the grace period. The end is reported as an event, also for an unknown attempt. */
-  stop(attempt: AttemptKey, why: 'cancelled' | 'lost'): void;
+  /**
+   * Sends TERM, and KILL after the grace period, which later calls can only shorten. The end is reported as an event,
+   * also for an unknown attempt.
+   * @param graceMs by default that of the runner
+   */
+  stop(attempt: AttemptKey, why: 'cancelled' | 'lost', graceMs?: number): void;
   /** Whether the runner process was given this attempt and has not reported its end. */
   mayHaveStarted(attempt: AttemptKey): boolean;
   /** Call this when the end is committed: the runner drops the outcome. Logs are kept. */

@@ -6,6 +6,7 @@ import { unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
+import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
@@ -19,6 +20,7 @@ import {
   isolationHere,
   isolationLabels,
   isProbing,
+  levelObstacle,
   type Obstacle,
   type RunnerAbilities,
   type WantedIsolation,
@@ -98,7 +100,8 @@ export class RunnerHost {
     this.#reports = new Reports({ ...dependencies, settled: (event) => this.#settled(event) });
     this.#starter = new Starter(dependencies, {
       ...options,
-      isolation: (spec) => resourceObstacle(spec, options, this.level) ?? this.#isolationOf(spec),
+      isolation: (spec) =>
+        resourceObstacle(spec, options, this.level) ?? levelObstacle(spec, this.level) ?? this.#isolationOf(spec),
       incarnation: () => (this.#stopped ? null : (this.#session?.incarnation ?? null)),
       failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
     });
@@ -385,12 +388,13 @@ export class RunnerHost {
     return current.takesOverFrom === undefined || this.#session?.registered === 'yes';
   }
 
-  /** The runner treats preemption like cancellation; the state holds the reason. */
+  /** The runner treats preemption like cancellation, but with its usual grace period; the state holds the reason. */
   #stop(job: LiveJob): void {
     const attempt = attemptOf(job);
     this.#startQueue.stopped(job.id);
     this.#starter.stop(attempt);
-    this.#dependencies.supervisor.stop(attempt, 'cancelled');
+    const graceMs = job.preempt === undefined ? cancelGraceMsOf(job.spec) : undefined;
+    this.#dependencies.supervisor.stop(attempt, 'cancelled', graceMs);
   }
 
   #onEvent(event: RunnerEvent): void {

@@ -1,5 +1,7 @@
 import { type Isolation, isolationLabel, isolationOf, OFFERED } from '../../../src/jobs/isolation.ts';
+import { levelOfSpec } from '../../../src/jobs/spec-level.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { Assignment, OfferedIsolations } from '../../runner/protocol/ports.ts';
 
 /** Runner processes of this level can run jobs in other ways than as plain processes of their own user. */
@@ -46,6 +48,15 @@ export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Iso
 export interface Obstacle {
   readonly kind: 'probing' | 'outdated' | 'missing';
   readonly reason: string;
+}
+
+/**
+ * Holds back a job with fields of level 3 or higher that the runner process would ignore.
+ * @param level that of the runner process
+ */
+export function levelObstacle(spec: JobSpec, level: number): Obstacle | null {
+  if (level >= LATEST_LEVEL || levelOfSpec(spec) <= Math.max(level, ISOLATION_LEVEL)) return null;
+  return { kind: 'outdated', reason: 'the runner process of an earlier version does not know all fields of the job' };
 }
 
 /** Why jobs with the default isolation, which any runner may get, cannot run; null if they can. */

@@ -14,7 +14,7 @@ import { attemptName, runnerLayout, runnerRoot, type AttemptKey } from '../../pl
 import { renewal } from '../../runner/connection/lease.ts';
 import type { ExecRequest } from '../../runner/protocol/exec-messages.ts';
 import { encodeFrame } from '../../runner/protocol/frames.ts';
-import type { AttemptEvent } from '../../runner/protocol/messages.ts';
+import type { AttemptEvent, ToRunner } from '../../runner/protocol/messages.ts';
 import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { isAlive } from '../../runner/processes/process-identity.ts';
 import { killLeftBehind } from '../../runner/attempts/recover.ts';
@@ -77,7 +77,7 @@ class Supervisor implements RunnerSupervisor {
   readonly #listeners: ((event: RunnerEvent) => void)[] = [];
   /** Unconfirmed starts. They are sent again to the same runner process when the connection broke. */
   readonly #starts = new Map<string, Assignment>();
-  readonly #stops = new Map<string, { readonly key: AttemptKey; readonly why: 'cancelled' | 'lost' }>();
+  readonly #stops = new Map<string, Extract<ToRunner, { kind: 'stop' }>>();
   /** Attempts that the runner process was asked to start or holds, and whose end it has not reported. */
   readonly #live = new Set<string>();
   /** Set while a runner process of this program takes the place of an older one. */
@@ -126,10 +126,11 @@ class Supervisor implements RunnerSupervisor {
     if (this.#replacing === null) this.#link?.send({ kind: 'start', assignment });
   }
 
-  stop({ job, attempt }: AttemptKey, why: 'cancelled' | 'lost'): void {
+  stop({ job, attempt }: AttemptKey, why: 'cancelled' | 'lost', graceMs?: number): void {
     const key = { job, attempt };
-    this.#stops.set(attemptName(key), { key, why });
-    this.#link?.send({ kind: 'stop', key, why });
+    const message = { kind: 'stop', key, why, ...(graceMs !== undefined && { graceMs }) } as const;
+    this.#stops.set(attemptName(key), message);
+    this.#link?.send(message);
   }
 
   mayHaveStarted(attempt: AttemptKey): boolean {
@@ -240,7 +241,7 @@ class Supervisor implements RunnerSupervisor {
       link.send(renewal(ms === null ? null : Math.max(0, ms - (performance.now() - at))));
     }
     for (const assignment of this.#starts.values()) link.send({ kind: 'start', assignment });
-    for (const { key, why } of this.#stops.values()) link.send({ kind: 'stop', key, why });
+    for (const message of this.#stops.values()) link.send(message);
   }
 
   #onEvent(event: AttemptEvent): void {

@@ -1,3 +1,4 @@
+import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { quote } from '../../../../src/base/quote.ts';
 import { bundleOf, type WantedContainer } from './container-bundle.ts';
@@ -16,30 +17,37 @@ export interface Service {
 
 /** @param images of the services, in the order of the spec */
 export function servicesOf(specs: readonly ServiceSpec[], images: readonly ContainerImage[]): readonly Service[] {
+  const taken = new Set(specs.flatMap(aliasesOf).map((alias) => alias.toLowerCase()));
   return specs.flatMap((spec, index) => {
     const image = images[index];
     if (image === undefined) return [];
-    const hostNames = hostNamesOf(spec);
+    const name = `service-${index + 1}`;
+    const derived = namesOfImage(spec.image).filter((host) => !taken.has(host.toLowerCase()));
+    const hostNames = [...aliasesOf(spec), ...derived];
     const { entrypoint, command = [] } = spec;
-    const hostname = (hostNames[0] ?? '').slice(0, HOST_NAME_LENGTH);
+    const hostname = (hostNames[0] ?? name).slice(0, HOST_NAME_LENGTH);
     const env = { HOSTNAME: hostname, ...spec.env };
-    const container = { name: `service-${index + 1}`, image, hostname, entrypoint, command, env, user: undefined };
-    return [{ container: { ...container, cwd: null }, hostNames: [hostname, ...hostNames] }];
+    const container = { name, image, hostname, entrypoint, command, env, user: undefined };
+    return [{ container: { ...container, cwd: null }, hostNames: [...new Set([hostname, ...hostNames])] }];
   });
 }
 
 /**
- * Without an alias, the host names of a service are made of the name of its image, as GitLab does it: `postgres:16` is
- * `postgres`, and `team/db:1` is `team-db` and `team__db`.
+ * The host names that are made of the name of an image, as GitLab does it: `postgres:16` is `postgres`, and `team/db:1`
+ * is `team-db` and `team__db`.
  */
-export function hostNamesOf({ alias, image }: Pick<ServiceSpec, 'alias' | 'image'>): readonly string[] {
-  if (alias !== undefined) return [alias];
+function namesOfImage(image: string): readonly string[] {
   const parts = image
     .replace(/@.*$/, '')
     .replace(/:[^/]*$/, '')
     .replace(/:[0-9]+\//, '/')
     .split('/');
   return [...new Set([parts.join('-'), parts.join('__')])];
+}
+
+/** The contents of /etc/hosts. Each name has its own lines, because musl reads only 511 bytes of a line. */
+export function hostsFileOf(names: readonly string[]): string {
+  return [...new Set(['localhost', ...names])].map((name) => `127.0.0.1 ${name}\n::1 ${name}\n`).join('');
 }
 
 /** How long a job waits for a service that does not open its port, in tenths of a second. */

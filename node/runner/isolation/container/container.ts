@@ -18,7 +18,7 @@ import { commandVariables, type ContainerProcess, processConfig, type SharedPath
 import type { ContainerImage, ContainerImages } from '../../protocol/container-image.ts';
 import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
 import type { ContainerRuntime } from './container-runtime.ts';
-import { type Service, servicesOf, startWithServices } from './container-services.ts';
+import { hostsFileOf, type Service, servicesOf, startWithServices } from './container-services.ts';
 import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
 import type { Enclose, EnteringProcess, Preparation, WantedProcess } from '../../launch/enclosure.ts';
 import { type GpuDevice, type GpuPool } from './gpu-devices.ts';
@@ -230,8 +230,7 @@ function shareCommandLine(job: WantedContainer, { commandLine: source }: Assignm
 /** The containers of a job share its network, so all names lead to the loopback interface. */
 function networkFiles(folder: string, names: readonly string[]): readonly SharedPath[] {
   const [hosts, resolver] = [`${folder}/hosts`, `${folder}/resolv.conf`];
-  const all = ['localhost', ...new Set(names)].join(' ');
-  writeFileSync(hosts, `127.0.0.1 ${all}\n::1 ${all}\n`);
+  writeFileSync(hosts, hostsFileOf(names));
   const text = existsSync('/etc/resolv.conf') ? readFileSync('/etc/resolv.conf', 'utf8') : '';
   writeFileSync(resolver, resolverInside(text) ?? text);
   return [

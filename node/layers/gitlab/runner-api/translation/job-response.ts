@@ -1,4 +1,5 @@
 import { clusterImage } from '../../../../../src/content/images/image-name.ts';
+import { aliasesOf } from '../../../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
@@ -123,9 +124,9 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, format, featu
     variables: features['raw_variables'] === true ? set : set.map(escaped),
     steps: [{ name: 'script', script, timeout, when: 'on_success', allow_failure: false }],
     image: imageResponse(spec),
-    services: (spec.services ?? []).map(({ image, alias, entrypoint, command, env }) => ({
+    services: (spec.services ?? []).map(({ image, entrypoint, command, env, ...names }) => ({
       name: image,
-      ...(alias !== undefined && { alias }),
+      ...(aliasesOf(names).length > 0 && { alias: aliasesOf(names).join(',') }),
       ...(entrypoint && { entrypoint }),
       ...(command && { command }),
       ...(env && { variables: Object.entries(env).map(([key, value]) => variable(key, value)) }),
