@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { blake3 } from 'hash-wasm';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Fetch } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
 import {
   ContentAddressableStorage,
@@ -149,13 +149,23 @@ describe.each([
 });
 
 describe('a checksum that is not the name of the blob', () => {
-  it('is known only to the instance that has fetched the file', async () => {
+  it('is known only to the project that has fetched the file', async () => {
     const bytes = randomBytes(10);
     const qualifiers = await checksum('sha1', bytes);
-    const codeIn = async (instanceName: string, uri: string) =>
-      (await client.service(Fetch).fetchBlob({ instanceName, uris: [uri], qualifiers })).status?.code;
+    const node = cluster().node(0);
+    const { tokens } = await cluster().client(node);
+    const codeIn = async (project: string, uri: string) => {
+      const { token } = await tokens.create({
+        name: project,
+        grants: [{ projects: [project], scopes: ['blobs:write'] }],
+      });
+      const team = new GrpcClient((await node.requireFile()).grpc ?? '', token);
+      onTestFinished(() => team.close());
+      return (await team.service(Fetch).fetchBlob({ uris: [uri], qualifiers })).status?.code;
+    };
     expect(await codeIn('one', publish('/own', bytes))).toBe(status.OK);
     expect(await codeIn('two', at('/gone'))).toBe(status.NOT_FOUND);
+    expect(await codeIn('one', at('/gone'))).toBe(status.OK);
   });
 
   it('may be that of an empty file, with a timeout of zero', async () => {

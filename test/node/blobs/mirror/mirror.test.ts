@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Mirror } from '../../../../node/blobs/mirror/mirror.ts';
 import type { MirroredContent } from '../../../../node/blobs/api/registry-mirror.ts';
-import { Fault } from '../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 
@@ -76,4 +76,30 @@ it('a node that cannot reach a registry lets others fetch', async () => {
   const { provideAll, requests } = await mirrorAmong(SELF, ABLE);
   expect((await provideAll()).get(ABLE)).toHaveLength(BLOBS.length);
   expect(requests).toHaveLength(1);
+});
+
+it('waits for the whole layer if a member of an earlier version fetches it', async () => {
+  const stored = Promise.withResolvers<void>();
+  let refusals = 0;
+  const mirror = new Mirror(
+    {
+      self: SELF,
+      local: undefined as never,
+      cluster: { missing: async (names) => names, put: () => expect.unreachable() },
+      holders: { all: () => [ABLE], reachable: () => [ABLE] },
+      peers: {
+        mirror: () => stored.promise,
+        readArriving: async () => {
+          refusals += 1;
+          if (refusals === 2) stored.resolve();
+          throw new Rejection('invalidRequest', 'this member does not know the request');
+        },
+      },
+      clock: () => 0,
+      logger: pino({ level: 'silent' }),
+    },
+    { registries: [{ name: REGISTRY, origin: 'http://127.0.0.1:1' }], limits: { ...BLOB_LIMITS, mirrorHoldMs: 1 } },
+  );
+  const content: MirroredContent = { repository: { registry: REGISTRY, path: 'app' }, kind: 'blob', name: BLOBS[0]! };
+  expect([await mirror.beginFetch(content), refusals]).toEqual([null, 2]);
 });

@@ -56,7 +56,7 @@ describe('the artifacts of an earlier job', () => {
   });
 
   it('are requested again after the pause that the server asks for', async () => {
-    const server = await listen((_, answer) => answer.writeHead(429, { 'retry-after': 7 }).end());
+    const server = await listen((_, answer) => answer.writeHead(429, { 'retry-after': '7' }).end());
     await expect(fetchFrom(server.url)).rejects.toMatchObject({ pauseMs: 7000 });
   });
 
