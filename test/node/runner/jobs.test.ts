@@ -264,6 +264,48 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
     expect(existsSync(join(node.layout(key).outputs, 'clean'))).toBe(true);
   });
 
+  describe('with a grace period of their own', () => {
+    const HOUR_MS = 3_600_000;
+    const LOOP = 'echo up; while :; do sleep 0.01; done';
+    const STUBBORN = `trap 'echo term' TERM; ${LOOP}`;
+
+    async function cancel(script: string, timeoutMs: number | null = null): Promise<AttemptKey> {
+      const node = shared();
+      const key = node.start(sh(script), { timeoutMs });
+      const { stdout, outcome } = node.layout(key);
+      await until(() => existsSync(outcome) || (existsSync(stdout) && node.output(key) !== ''));
+      node.supervisor.stop(key, 'cancelled', HOUR_MS);
+      return key;
+    }
+
+    test('outlast the usual one, also when the stop is repeated', async () => {
+      const node = shared();
+      const key = await cancel(
+        `trap 'echo term; until [ -e go ]; do sleep 0.01; done; echo clean; exit 4' TERM; ${LOOP}`,
+      );
+      await until(() => node.output(key).includes('term'));
+      node.supervisor.stop(key, 'cancelled', HOUR_MS);
+      // The usual period has passed once a job that was stopped later is killed.
+      const other = await cancel(STUBBORN);
+      node.supervisor.stop(other, 'lost');
+      expect((await node.ended(other)).end.signal).toBe('SIGKILL');
+      writeFileSync(join(node.layout(key).work, 'go'), '');
+      expect((await node.ended(key)).end).toMatchObject({ outcome: 'cancelled', exitCode: 4 });
+      expect(node.output(key)).toBe('up\nterm\nclean\n');
+    });
+
+    test('end at their timeout', async () => {
+      const key = await cancel(STUBBORN, 300);
+      // On a slow machine, the timeout may come before the trap is set.
+      expect((await shared().ended(key)).end.signal).toMatch(/^SIG(KILL|TERM)$/);
+    });
+
+    test('get the usual one once their first process has ended', async () => {
+      const key = await cancel(`(${STUBBORN}) & wait`);
+      expect((await shared().ended(key)).end).toMatchObject({ outcome: 'cancelled', signal: 'SIGTERM' });
+    });
+  });
+
   test('keep their output when they open it again by name', async () => {
     const node = shared();
     const key = node.start(sh('echo first >&2; echo seen | tee /dev/stderr; echo last >&2; echo end > /dev/stdout'));

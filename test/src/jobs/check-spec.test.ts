@@ -21,6 +21,7 @@ describe('checkJobSpec', () => {
       timeout: '10m',
       queueTimeout: '1h',
       idleTimeout: '1s',
+      cancelGracePeriod: '1h',
       retention: '365d',
       notBefore: '2030-01-01T00:00:00Z',
       retry: {
@@ -68,6 +69,9 @@ describe('checkJobSpec', () => {
     [{ command: [], image: 'dir:/etc' }, 'image'],
     [{ command: [], image: { name: '/etc' } }, 'image.name'],
     [{ command: [], image: 'app', services: [{ image: 'app', alias: 'a b' }] }, 'services[0].alias'],
+    [{ command: [], image: 'app', services: [{ image: 'app', aliases: ['a_b', 'a,b'] }] }, 'services[0].aliases[1]'],
+    [{ command: [], image: 'app', services: [{ image: 'app', aliases: Array(17).fill('a') }] }, 'services[0].aliases'],
+    [{ command: ['x'], cancelGracePeriod: '61m' }, 'cancelGracePeriod'],
     [{ command: ['x'], retry: { max: 'many' } }, 'retry.max'],
   ])('refuses %j and reports the field %s', (input, field) => {
     expect(() => checkJobSpec(input)).toThrow(refusal('invalidRequest', field));

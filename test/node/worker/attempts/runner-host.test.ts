@@ -19,6 +19,7 @@ import {
   amounts,
   assign,
   assignSuccessor,
+  cancel,
   jobId,
   register,
   setQueue,
@@ -91,7 +92,8 @@ function setUp(
       return { incarnation: 'i1' as Incarnation, pid: 1, held, isolations: ['process'], missing: {} };
     },
     start: ({ job }: { readonly job: JobId }) => void asked.push(`start ${job}`),
-    stop: ({ job }: { readonly job: JobId }, why: string) => void asked.push(`${why} ${job}`),
+    stop: ({ job }: { readonly job: JobId }, why: string, graceMs?: number) =>
+      void asked.push(`${why} ${job}${graceMs === undefined ? '' : ` within ${graceMs}`}`),
     forget: () => undefined,
     renew: (ms: number | null) => void granted.push(ms),
     onEvent: (to: typeof listener) => (listener = to),
@@ -347,16 +349,19 @@ describe('RunnerHost', () => {
     expect(proposed.map(({ kind }) => kind)).toEqual(['registerRunner', 'registerRunner']);
   });
 
-  it('stops a preempted attempt, also when it finds it preempted after a restart', async () => {
+  it('stops a preempted attempt with the usual grace period, also when it finds it preempted after a restart', async () => {
     const cluster = TestReplica.founded();
     const incarnation = 'i1' as Incarnation;
-    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    cluster.system({ kind: 'raiseLevel', level: 3 }, register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
     cluster.local(
       setQueue('batch', { preemption: 'requeue' }),
-      submit(1, { spec: { queue: 'batch', priority: 1 }, placement: { runner: SELF, incarnation } }),
+      submit(1, {
+        spec: { queue: 'batch', priority: 1, cancelGracePeriod: '5m' },
+        placement: { runner: SELF, incarnation },
+      }),
       submit(2),
     );
-    const { host, asked } = setUp([SELF], [], { state: cluster.state });
+    const { host, asked } = setUp([SELF], [], { state: cluster.state, level: 3 });
     await host.start();
     await expect.poll(() => host.isRegistered).toBe(true);
     expect(asked).toEqual([`start ${jobId(1)}`]);
@@ -367,6 +372,24 @@ describe('RunnerHost', () => {
     expect(asked.slice(1)).toEqual([`cancelled ${jobId(1)}`]);
     host.reconcile([]);
     expect(asked.slice(2)).toEqual([`cancelled ${jobId(1)}`]);
+  });
+
+  it('gives a cancelled job its grace period, and does not start it in a runner process that would not', async () => {
+    const cluster = TestReplica.founded();
+    const incarnation = 'i1' as Incarnation;
+    cluster.system({ kind: 'raiseLevel', level: 3 }, register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    cluster.local(submit(1, { spec: { cancelGracePeriod: '5m' }, placement: { runner: SELF, incarnation } }));
+    const { host, asked, emit, runner } = setUp([SELF], [], { state: cluster.state, level: 2 });
+    await host.start();
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(asked).toEqual([]);
+    runner.level = 3;
+    emit({ kind: 'offers', isolations: ['process'], missing: {} });
+    expect(asked).toEqual([`start ${jobId(1)}`]);
+    cluster.local(cancel(1));
+    host.changed(cluster.last.events);
+    host.reconcile([]);
+    expect(asked.slice(1)).toEqual(Array(2).fill(`cancelled ${jobId(1)} within 300000`));
   });
 
   it('hands back successors from before the registration, because an earlier process may have done so', async () => {

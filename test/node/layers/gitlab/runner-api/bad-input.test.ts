@@ -157,4 +157,17 @@ describe('a runner', () => {
     expect((await report(job, { state: 'running' })).headers['job-status']).toBe('canceled');
     expect(core.replica.job(n).state).toBe('cancelled');
   });
+
+  it('is not instructed to kill a cancelled job during its cancelGracePeriod', async () => {
+    const { core, submit, requestJob, report } = await serveRunners();
+    core.replica.system({ kind: 'raiseLevel', level: 3 });
+    const n = submit({ cancelGracePeriod: '1h' });
+    const job = (await requestJob()) ?? expect.fail('there is a job');
+    await report(job, { state: 'running' });
+    core.replica.at = Date.now() - 61_000;
+    core.replica.state.cluster = { ...core.replica.state.cluster!, clock: core.replica.at };
+    core.replica.local(cancel(n));
+    expect((await report(job, { state: 'running' })).headers['job-status']).toBe('canceling');
+    expect(core.replica.job(n).state).toBe('running');
+  });
 });

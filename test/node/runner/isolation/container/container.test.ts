@@ -183,15 +183,16 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     const [db, cache] = [serving('data', 5432), serving('fast', 6379)];
     const services = [
       { image: 'postgres:16', ...db },
-      { image: 'x/redis', alias: 'cache' },
+      { image: 'x/redis', alias: 'cache', aliases: ['my_cache'] },
     ];
     const images = {
       job: imageOf(system),
       services: [imageOf(system, { ports: [5432] }), imageOf(system, { command: cache.command, ports: [9999, 6379] })],
     };
-    const command = ['sh', '-c', `${reading('postgres', 5432)}; ${reading('cache', 6379)}`];
+    const fromCache = ['cache', 'my_cache', 'x-redis'].map((name) => reading(name, 6379));
+    const command = ['sh', '-c', [reading('postgres', 5432), ...fromCache].join('; ')];
     const { end, lines, stderr } = await run({ command, services }, { isolation: 'image', images });
-    expect([end.reason, stderr, ...lines]).toEqual([null, '', 'data', 'fast']);
+    expect([end.reason, stderr, ...lines]).toEqual([null, '', 'data', 'fast', 'fast', 'fast']);
     await until(() => processesOf(['perl', ...db.command.slice(1), ''].join('\0')).length === 0);
   });
 

@@ -18,7 +18,7 @@ interface Response {
 
 function responseFor(spec: Partial<JobSpec>, features: object = { raw_variables: true }): Response {
   const replica = TestReplica.founded();
-  replica.system({ kind: 'raiseLevel', level: 2 }, register(R1, I1, amounts(), { 'isolation.image': 'yes' }));
+  replica.system({ kind: 'raiseLevel', level: 3 }, register(R1, I1, amounts(), { 'isolation.image': 'yes' }));
   replica.local(submit(1, { spec }));
   replica.system(assign(1, 1));
   const surroundings = {
@@ -87,10 +87,10 @@ describe('a job for a gitlab-runner', () => {
 
   it('has its image, services and timeout', () => {
     const image = { name: 'debian:12', entrypoint: [], user: 'me' };
-    const services = [{ image: 'postgres:16', alias: 'db', env: { A: '1' } }];
+    const services = [{ image: 'postgres:16', alias: 'db', aliases: ['main_db'], env: { A: '1' } }];
     expect(responseFor({ image, services, timeout: '90s' })).toMatchObject({
       image: { name: 'debian:12', entrypoint: [], executor_opts: { docker: { user: 'me' } } },
-      services: [{ name: 'postgres:16', alias: 'db', variables: [{ key: 'A', value: '1' }] }],
+      services: [{ name: 'postgres:16', alias: 'db,main_db', variables: [{ key: 'A', value: '1' }] }],
       runner_info: { timeout: 90 },
     });
   });

@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { hostsFileOf, servicesOf } from '../../../../../node/runner/isolation/container/container-services.ts';
+import type { ContainerImage } from '../../../../../node/runner/protocol/container-image.ts';
+
+type Specs = Parameters<typeof servicesOf>[0];
+
+it.each<[string, Specs, string[][]]>([
+  ['the names of its image', [{ image: 'team/db:1' }], [['team-db', 'team__db']]],
+  [
+    'its aliases before those',
+    [{ image: 'postgres:16', alias: 'db', aliases: ['main_db', 'db'] }],
+    [['db', 'main_db', 'postgres']],
+  ],
+  [
+    'its own alias if another has the same image',
+    [
+      { image: 'redis', alias: 'a' },
+      { image: 'redis', aliases: ['b'] },
+    ],
+    [
+      ['a', 'redis'],
+      ['b', 'redis'],
+    ],
+  ],
+  [
+    'no name of its image that is an alias of another',
+    [{ image: 'db' }, { image: 'postgres', aliases: ['DB'] }],
+    [['service-1'], ['DB', 'postgres']],
+  ],
+])('a service has %s', (_what, specs, names) => {
+  const services = servicesOf(
+    specs,
+    specs.map(() => ({}) as ContainerImage),
+  );
+  expect(services.map(({ hostNames }) => hostNames)).toEqual(names);
+  expect(services.map(({ container }) => container.hostname)).toEqual(names.map(([first]) => first));
+});
+
+it('writes each host name on lines of its own', () => {
+  expect(hostsFileOf(['db', 'db'])).toBe('127.0.0.1 localhost\n::1 localhost\n127.0.0.1 db\n::1 db\n');
+});
