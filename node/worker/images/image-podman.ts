@@ -1,5 +1,6 @@
 import { readFile, rename, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
 import {
   type Call,
@@ -20,6 +21,21 @@ const RUN_ROOT = 'run';
 /** Looking for it opens the storage. */
 const ABSENT_IMAGE = 'localhost/quorate-absent';
 
+const number = z.number().nullish();
+/** Podman reports only the first, and only if the image has Docker's format, which those of the cluster never have. */
+const unreported = z.object({
+  config: z.object({
+    Healthcheck: z
+      .object({ Test: z.array(z.string()).nullable().default(null) })
+      .nullable()
+      .default(null),
+    StopTimeout: number,
+    Memory: number,
+    MemorySwap: number,
+    CpuShares: number,
+  }),
+});
+
 /**
  * Podman with a storage of its own, so that nothing else removes what jobs use, and nothing is removed that others use.
  * Images in the default storage of the machine, such as those built there, can be used but are never changed.
@@ -32,6 +48,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const call: Call = (args, more) => callOwn([...shared, ...args], more);
   const leftoverLayers = new LeftoverLayers({ call }, { storage: own, temporary });
   await leftoverLayers.remove();
+  const roots = usual === null ? [own] : [own, usual];
 
   return {
     folders: [folder],
@@ -40,7 +57,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       if (found === null) return null;
       const layers = layersOf(found);
       if (layers === null) throw new Fault('diskFailed', `podman has no layers of ${name}`);
-      return imageFrom(found, layers);
+      return imageFrom({ ...found, Config: { ...(await unreportedFields(roots, found.Id)), ...found.Config } }, layers);
     },
     async pull(name, { credentials, signal }) {
       const full = nameInRegistry(name);
@@ -66,7 +83,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       });
     },
     remove: async (id) => void (await call(['image', 'rm', '--force', id])),
-    version: () => versionOf(usual === null ? [own] : [own, usual]),
+    version: () => versionOf(roots),
   };
 }
 
@@ -121,6 +138,19 @@ async function defaultStorage(options: EngineOptions): Promise<string | null> {
   // Layers for a mount program such as fuse-overlayfs mark removed files differently than the kernel does.
   const hasProgram = await readFile(join(root, 'overlay/.has-mount-program'), 'utf8').catch(() => '');
   return hasProgram.trim() === 'true' ? null : root;
+}
+
+/** From the config as the storage keeps it. They are only named to the user, so a storage of another layout has none. */
+async function unreportedFields(roots: readonly string[], id: string): Promise<object> {
+  for (const root of roots) {
+    try {
+      const text = await readFile(join(root, 'overlay-images', id, `=${btoa(`sha256:${id}`)}`), 'utf8');
+      return unreported.parse(JSON.parse(text)).config;
+    } catch {
+      // The image may be in the next storage.
+    }
+  }
+  return {};
 }
 
 /** Podman replaces this file whenever it adds, renames or removes an image. */

@@ -36,7 +36,7 @@ export interface ImageRegistry {
 }
 
 /** The bytes of an image with a layer for each of the folders. @param blobs gets its config and layers by digest */
-export function imageOf(folders: readonly string[], blobs: Map<string, Buffer>): Buffer {
+export function imageOf(folders: readonly string[], blobs: Map<string, Buffer>, fields: object = {}): Buffer {
   const add = (bytes: Buffer, mediaType: string) => {
     const digest = digestOf(bytes);
     blobs.set(digest, bytes);
@@ -47,7 +47,7 @@ export function imageOf(folders: readonly string[], blobs: Map<string, Buffer>):
   );
   const rootfs = { type: 'layers', diff_ids: layers.map(({ digest }) => digest) };
   const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
-  const config = add(Buffer.from(JSON.stringify({ architecture, os: 'linux', config: {}, rootfs })), CONFIG);
+  const config = add(Buffer.from(JSON.stringify({ architecture, os: 'linux', config: fields, rootfs })), CONFIG);
   return Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType: MANIFEST, config, layers }));
 }
 

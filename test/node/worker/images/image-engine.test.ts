@@ -114,6 +114,20 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
     }
   });
 
+  it('names the ignored fields that podman does not report', async () => {
+    const { engine, images, layer } = await setUp();
+    const blobs = new Map<string, Buffer>();
+    const fields = { Healthcheck: { Test: ['CMD', 'true'] }, StopTimeout: 30, Memory: 0, User: 'app' };
+    const cluster = clusterWith('team/app:1', imageOf([layer('a')], blobs, fields), blobs);
+    const image = cluster.find('team/app:1')!;
+    const where = { temporary: join(images, 'tmp'), signal: pull.signal };
+    await cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
+    expect(await engine.inspect(image.storedAs)).toMatchObject({
+      user: 'app',
+      ignored: ['Healthcheck', 'StopTimeout'],
+    });
+  });
+
   it('loads images of the registry of the cluster', async () => {
     const { engine, images, layer, stored } = await setUp();
     const blobs = new Map<string, Buffer>();
