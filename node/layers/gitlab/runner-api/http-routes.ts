@@ -84,7 +84,10 @@ export function httpRoutes(
       return await sendInputs(core, attemptOf(core, undefined, headers), id, signal());
     }),
     handle(upload, async ({ headers, params: { id }, raw }) => {
-      return await receiveOutputs(core, attemptOf(core, undefined, headers), id, raw, limits.archiveBytes);
+      const attempt = attemptOf(core, undefined, headers);
+      const answer = await receiveOutputs(core, attempt, id, raw, limits.archiveBytes);
+      context.intake.noteUpload(attempt);
+      return answer;
     }),
     handle(verify, async (input) => described(await runnerToken(core, input.body.token, input.headers), 200)),
     handle(register, async (input) => described(await runnerToken(core, input.body.token, input.headers), 201)),

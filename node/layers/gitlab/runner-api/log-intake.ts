@@ -26,6 +26,7 @@ const MAX_ATTEMPTS = 10_000;
  */
 export class LogIntake {
   readonly #received = createLru<string, Received>(MAX_ATTEMPTS);
+  readonly #uploads = createLru<string, true>(MAX_ATTEMPTS);
   readonly #locks = new KeyedLock(keyOf);
 
   get(attempt: ReportedAttempt): Received {
@@ -44,6 +45,15 @@ export class LogIntake {
     const received = { size: size + bytes.length, crc: crc32(bytes, crc), reading, tail };
     this.#received.set(keyOf(attempt), received);
     return received;
+  }
+
+  /** The state shows an upload only if files were kept. This is remembered also when the log is sent again. */
+  noteUpload(attempt: JobAttempt): void {
+    this.#uploads.set(keyOf(attempt), true);
+  }
+
+  hasUpload(attempt: JobAttempt): boolean {
+    return this.#uploads.has(keyOf(attempt));
   }
 
   forget(attempt: JobAttempt): void {

@@ -4,6 +4,7 @@ import type { JobAttempt } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { shortText } from '../../../../src/base/fields.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
+import { cancelGraceMsOf } from '../../../../src/jobs/plan.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Core } from '../../../server/service/core.ts';
 import { readBytes } from '../../../server/http/requests/body.ts';
@@ -32,7 +33,7 @@ export interface ReportContext {
 
 /** How often a runner sends new output. It accepts only whole seconds. */
 const UPDATE_SECONDS = '1';
-/** How long a cancelled job may take to end, and its `after_script`. Then the runner kills it. */
+/** How long a cancelled job may take to end, in addition to its `cancelGracePeriod`. Then the runner kills it. */
 const CANCEL_MS = 60_000;
 const RANGE = /^(\d{1,15})-(\d{1,15})$/;
 
@@ -69,17 +70,26 @@ export async function reportState(
       intake.forget(attempt);
       throw new RunnerAnswer(412, 'Precondition Failed: this node does not have the whole log', status);
     }
-    await endAttempt(core, job, { ...report, state }, received);
+    await endAttempt(context, job, { ...report, state }, received);
     intake.forget(attempt);
     return { kind: 'json', status: 200, body: {}, headers: status };
   });
 }
 
-async function endAttempt(core: Core, job: LiveJob, report: ReportedEnd, { reading, tail }: Received): Promise<void> {
+async function endAttempt(
+  { core, intake }: ReportContext,
+  job: LiveJob,
+  report: ReportedEnd,
+  { reading, tail }: Received,
+): Promise<void> {
   const key = keyOf(job);
   if (reading.format === 'plain') return await core.hosted.ended(key, toAttemptEnd(report, tail));
   const messages = await core.hosted.maskText(key, reading.messages.join('\n'));
-  const end = toFramedEnd(report, reading, { lastOutput: tail, messages });
+  const { current } = job;
+  const hasUploaded =
+    (current.state === 'running' && current.outputs !== undefined) ||
+    intake.hasUpload({ id: job.id, attempt: current.attempt });
+  const end = toFramedEnd(report, reading, { lastOutput: tail, messages, hasUploaded });
   await core.hosted.ended(key, end, cutsOf(reading, end));
 }
 
@@ -142,7 +152,7 @@ function expectLease(core: Core, { id }: LiveJob): void {
  */
 async function statusOf({ core, now }: ReportContext, job: LiveJob): Promise<Headers> {
   const { cancel } = job;
-  const isOverdue = cancel !== null && now() - cancel.at > CANCEL_MS;
+  const isOverdue = cancel !== null && now() - cancel.at > CANCEL_MS + (cancelGraceMsOf(job.spec) ?? 0);
   if (isOverdue) {
     const reason = 'its runner was asked to kill it';
     await core.hosted.ended(keyOf(job), { outcome: 'cancelled', exitCode: null, signal: null, reason, usage: null });

@@ -8,10 +8,22 @@ export interface ReportedEnd {
   readonly failure_reason?: string | undefined;
 }
 
+/** What a node knows about an attempt besides the report and the frames. */
+interface Evidence {
+  /** The end of the log. */
+  readonly lastOutput: string;
+  /** Those of the reading, masked. */
+  readonly messages: string;
+  /** An archive has arrived, even if none of its files was kept. */
+  readonly hasUploaded: boolean;
+}
+
 const NOTHING = { exitCode: null, signal: null, reason: null, usage: null } as const;
 
 /** The last line of the log when a runner is stopped. */
 const STOPPED = /aborted: (terminated|interrupt|quit)/;
+
+const NO_UPLOAD = 'its outputs may be missing: its runner uploaded nothing, and the end of its log is lost';
 
 /** @param lastOutput the end of the log */
 export function toAttemptEnd(
@@ -38,12 +50,11 @@ export function toAttemptEnd(
 
 /**
  * As `toAttemptEnd`, for logs that show how the command ended. This separates its failures from the runner's.
- * @param messages those of the reading, masked
  */
 export function toFramedEnd(
   report: ReportedEnd,
   { command, isOverLimit, lacksFiles }: FramedReading,
-  { lastOutput, messages }: { readonly lastOutput: string; readonly messages: string },
+  { lastOutput, messages, hasUploaded }: Evidence,
 ): AttemptEnd {
   const end = toAttemptEnd(report, lastOutput);
   const quoting = (what: string): string =>
@@ -52,18 +63,22 @@ export function toFramedEnd(
     return { ...end, reason: quoting(`its runner reports ${report.failure_reason}`) };
   }
   if (end.outcome !== 'succeeded' && end.outcome !== 'failed') return end;
+  // A runner that cannot upload says so only at the end of the log, and reports a success.
+  const endOfCutLog: AttemptEnd =
+    end.outcome === 'succeeded' && !hasUploaded ? { ...end, outcome: 'failed', reason: NO_UPLOAD } : end;
   switch (command.kind) {
     case 'notStarted':
-      if (isOverLimit) return end;
+      if (isOverLimit) return endOfCutLog;
       return { ...NOTHING, outcome: 'failed', reason: quoting('its runner did not start the command') };
     case 'begin':
-      return end;
+      return endOfCutLog;
     case 'exit': {
       const { code: exitCode } = command;
       const failed = { ...NOTHING, outcome: 'failed', exitCode } as const;
       if (lacksFiles) return { ...failed, reason: quoting('its outputs could not be kept') };
       if (exitCode !== 0) return failed;
-      return end.outcome === 'succeeded' ? end : { ...failed, reason: quoting('its runner failed after the command') };
+      if (end.outcome === 'failed') return { ...failed, reason: quoting('its runner failed after the command') };
+      return isOverLimit && command.hasFiles ? endOfCutLog : end;
     }
   }
 }

@@ -32,6 +32,10 @@ const READ_BYTES = 64 * 1024;
  * them is divided between frames.
  */
 const MARK_COPIES = 6;
+/** Two streams with fewer frames, and the messages of the runner, fit into half of its default `output_limit`. */
+const MANY_FRAMES = 1500;
+/** Processes may start others while they are killed. */
+const KILL_ROUNDS = 10;
 
 /** Null for a line that is not a frame. */
 export function readFrame(line: string): Frame | null {
@@ -53,10 +57,12 @@ function endMarkOf(name: string): Buffer {
 /**
  * A script for a POSIX shell that runs a command, writes its output as frames, and ends with its exit code. Each stream
  * ends with a mark, because a process that the command leaves behind keeps the pipe open. The encoders outlive SIGTERM,
- * so that the command can still write while it stops.
- * @param command runs in a subshell
+ * so that the command can still write while it stops. The processes of the command share their group with the runner's
+ * shell, so those that it leaves behind are found by a variable in their environment.
+ * @param command a subshell, to which redirections are appended. A second one around it would not outlive SIGTERM
  * @param before a failure ends the script
- * @param after runs also when the command was stopped; it sets `quorate_files=files` if there are files to upload
+ * @param after runs also when the command was stopped; it sets `quorate_files=files` if there are files to upload.
+ *   `$quorate_long` is not empty if the output was so long that the runner may drop the end of the log
  * @param name 12 hexadecimal digits that differ between jobs
  */
 export function framedScript(
@@ -78,8 +84,17 @@ quorate_frames() {
       echo "quorate:$1:$quorate_number:$quorate_part;"
       quorate_number=$((quorate_number + 1))
     done
-    case $quorate_text in '' | *${encodedMark}*) return ;; esac
+    case $quorate_text in '' | *${encodedMark}*) break ;; esac
   done >&3
+  [ $quorate_number -lt ${MANY_FRAMES} ] || printf + >&5
+}
+quorate_kill() {
+  quorate_round=0
+  while [ $((quorate_round += 1)) -le ${KILL_ROUNDS} ]; do
+    quorate_left=$(grep -lF "QUORATE_PROCESSES=${name}.$$." /proc/[0-9]*/environ | tr -cd '0-9\\n')
+    [ -n "$quorate_left" ] || break
+    kill -KILL $quorate_left
+  done 2>/dev/null
 }
 [ "$(echo | quorate_read)" = Cg== ] || { echo 'the commands dd, base64, tr and fold are required'; exit 1; }
 ${before}
@@ -88,14 +103,16 @@ trap : TERM
 printf '\\nquorate:begin:${name};\\n'
 quorate_code=$({ { {
   trap : TERM
-  (
-${command}
-  ) 2>&1 >&4 3>&- 4>&- 5>&-
+  export QUORATE_PROCESSES=${name}.$$.
+  ${command} 2>&1 >&4 3>&- 4>&- 5>&-
   echo $? >&5
   printf '${mark}' >&4
   printf '${mark}'
 } | quorate_frames stderr; } 4>&1 | quorate_frames stdout; } 5>&1)
+quorate_kill
 set -e
+case $quorate_code in *+*) quorate_long=yes ;; *) quorate_long= ;; esac
+quorate_code=$(printf %s "$quorate_code" | tr -cd 0-9)
 quorate_files=
 ${after}
 echo "quorate:exit:\${quorate_code:=137}:$quorate_files;"

@@ -6,7 +6,16 @@ import { LIMITS } from '../../../../../src/base/limits.ts';
 import type { LogFormat } from './frames.ts';
 import { uploadedPaths } from './output-paths.ts';
 import { reportToken } from './report-token.ts';
-import { commandOf, FOLDERS_FILE, framedLines, OUTPUTS_FOLDER, plainLines, variable, type Variable } from './script.ts';
+import {
+  canStart,
+  commandOf,
+  FOLDERS_FILE,
+  framedLines,
+  OUTPUTS_FOLDER,
+  plainLines,
+  variable,
+  type Variable,
+} from './script.ts';
 
 export interface JobSurroundings {
   /** The token of the attempt. */
@@ -39,7 +48,7 @@ const UNSUPPORTED: { readonly [Field in keyof JobSpec]?: (spec: JobSpec) => bool
   idleTimeout: ({ idleTimeout }) => idleTimeout !== undefined,
   baseEnv: ({ baseEnv }) => baseEnv === 'none',
   network: ({ network }) => network === 'none',
-  command: ({ command }) => command.length === 0,
+  command: (spec) => !canStart(spec),
 };
 
 /** Why a gitlab-runner cannot run the job; null: it can. */
@@ -75,15 +84,18 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, format, featu
   const timeout = features['cancel_gracefully'] === true ? seconds + TRANSFER_SECONDS : seconds;
   const reportsWith = reportToken(token, format);
   const command = commandOf(spec, [
+    ...Object.entries(spec.env ?? {}).map(([key, value]) => variable(key, value)),
+    // The runner would replace a secret also where a frame happens to contain it.
+    ...Object.entries(secrets).map(([key, value]) => variable(key, value, { masked: format === 'plain' })),
+  ]);
+  const set = [
     // With times, the runner keeps the lines of different sources apart.
     ...(format === 'framed' ? [variable('FF_USE_TIMESTAMPS', 'true', { public: true })] : []),
     variable('FF_ENABLE_JOB_CLEANUP', 'true', { public: true }),
     variable('CI', 'true', { public: true }),
     variable('CI_JOB_ID', String(number), { public: true }),
     variable('CI_SERVER_URL', url, { public: true }),
-    ...Object.entries(spec.env ?? {}).map(([key, value]) => variable(key, value)),
-    // The runner would replace a secret also where a frame happens to contain it.
-    ...Object.entries(secrets).map(([key, value]) => variable(key, value, { masked: format === 'plain' })),
+    ...command.variables,
     ...(timeout === seconds ? [] : [variable('RUNNER_SCRIPT_TIMEOUT', `${seconds}s`, { public: true })]),
     variable('QUORATE_JOB_ID', id, { public: true }),
     variable('QUORATE_ATTEMPT', String(current.attempt), { public: true }),
@@ -92,9 +104,7 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, format, featu
     variable('CI_JOB_TOKEN', token, { masked: true }),
     // Without a repository, runners stop at any other value.
     variable('GIT_STRATEGY', 'empty', { public: true }),
-  ]);
-  // The runner's own variable would be hidden.
-  const set = command.variables.filter(({ key }) => key !== 'CI_JOB_STATUS');
+  ];
   const framing = { name: id.slice(-12), stopping: features['image'] === true ? 'each' : 'group' } as const;
   const script = format === 'framed' ? framedLines(spec, command.line, framing) : plainLines(spec, command.line);
   return {

@@ -32,12 +32,13 @@ function form(file: Uint8Array, name = 'file') {
   return { body, headers: { 'content-type': 'multipart/form-data; boundary=b' } };
 }
 
-async function withJob(spec: object, limits?: { readonly archiveBytes: number }) {
+async function withJob(spec: object, limits?: { readonly archiveBytes: number }, runner: object = {}) {
   onTestFinished(() => rm(HOSTED_FOLDER, { recursive: true, force: true }));
   await mkdir(HOSTED_FOLDER, { recursive: true });
   const served = await serveRunners(limits);
+  served.core.replica.system({ kind: 'raiseLevel', level: 3 });
   const n = served.submit(spec);
-  const job = (await served.requestJob()) ?? expect.fail('there is a job');
+  const job = (await served.requestJob(runner)) ?? expect.fail('there is a job');
   const upload = (file: Uint8Array, name?: string, of: GivenJob = job) => {
     const { body, headers } = form(file, name);
     const path = `/api/v4/jobs/${job.id}/artifacts?artifact_format=zip&artifact_type=archive`;
@@ -65,6 +66,16 @@ describe('the outputs of a job at a gitlab-runner', () => {
     expect((await report(job, { state: 'success' })).status).toBe(200);
     expect(core.replica.job(n)).toMatchObject({ state: 'succeeded', past: [{ outputs: KEPT }] });
     expect(await readdir(join(HOSTED_FOLDER, 'hosted', 'files'))).toEqual([]);
+  });
+
+  it.each([KEPT, null])('let a job succeed whose log was cut, also if nothing is kept: %j', async (kept) => {
+    const { core, n, job, upload, restart, send, report } = await withJob({}, undefined, { info: { shell: 'bash' } });
+    core.hostedTrees.keep = async () => kept;
+    await upload(await zipWith((zip) => zip.addBuffer(Buffer.from('/builds/1\n'), '.quorate-folders')));
+    if (kept !== null) await restart();
+    await send(job, 0, "quorate:begin:0123456789ab;\nJob's log exceeded limit of 4194304 bytes.\n");
+    await report(job, { state: 'success' });
+    expect(core.replica.job(n)).toMatchObject({ state: 'succeeded', past: [{ cut: ['stdout', 'stderr'] }] });
   });
 
   it('keep their permissions, and their links into the folders of the job', async () => {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -115,6 +115,40 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     expect(await readFile(join(work, '.quorate-folders'), 'utf8')).toContain('/work.outputs\n');
   });
 
+  it.runIf(process.platform === 'linux')(
+    'kills the processes that the command leaves, also in a new session',
+    async () => {
+      const { ended, log } = await run(`sleep 1000 & echo $!; setsid sh -c 'sleep 1000 >/dev/null & echo $!' | cat`);
+      expect(await ended).toBe(0);
+      const commandOf = (pid: string): Promise<string> => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
+      const left = read(log()).stdout.trim().split('\n');
+      await expect.poll(() => Promise.all(left.map(commandOf)), { timeout: 10_000 }).toEqual(['', '']);
+    },
+  );
+
+  it.each([
+    [1000, []],
+    [1_000_000, ['.quorate-folders']],
+  ])('has something to upload only if its log may be cut: %i bytes', async (bytes, files) => {
+    const { ended, log, work } = await run(`head -c ${bytes} /dev/zero; exit 5`);
+    expect([await ended, await readdir(work)]).toEqual([5, files]);
+    expect(log()).toMatch(/\nquorate:exit:5:;\n$/);
+  });
+
+  it('gives variables that are settings of the runner only to the command', async () => {
+    const env = { GIT_STRATEGY: 'clone', CI_DEBUG_TRACE: 'a  "$b', http_proxy: 'http://proxy.invalid' };
+    const { job } = await givenJob({ command: ['sh', '-c', 'echo "$GIT_STRATEGY $CI_DEBUG_TRACE $http_proxy"'], env });
+    expect((job['variables'] as Variable[]).filter(({ key }) => key in env)).toMatchObject([{ value: 'empty' }]);
+    const { ended, log } = await start(shell, job);
+    expect([await ended, read(log()).stdout]).toEqual([0, `${Object.values(env).join(' ')}\n`]);
+  });
+
+  it('lets the runner read all folders', async () => {
+    const { ended, work } = await run('mkdir -p a/b; chmod 0 a/b a', { outputs: ['a'] });
+    expect([await ended, (await stat(join(work, 'a/b'))).mode & 0o777]).toEqual([0, 0o500]);
+    await chmod(join(work, 'a'), 0o700);
+  });
+
   it('does not start the command without its inputs', async () => {
     const { ended, log } = await run('true', { inputs: { folders: ['a'] } });
     expect(await ended).toBe(1);
@@ -160,6 +194,7 @@ describe('a log with frames', () => {
   const SUCCESS = { state: 'success' };
   const LIMIT = "\n\x1b[33;1mJob's log exceeded limit of 4194304 bytes.\n";
   const NO_UPLOAD = 'Missing gitlab-runner. Uploading artifacts is disabled.';
+  const UNCONFIRMED = { outcome: 'failed', reason: expect.stringMatching(/^its outputs may be missing/) as string };
   const cutBoth = (why: string) => ({ cut: ['stdout', 'stderr'], reason: `stdout cut ${why}; stderr cut ${why}` });
   it.each<[string, string, object, object]>([
     ['a success', framesOf('0:'), SUCCESS, { outcome: 'succeeded', exitCode: 0, reason: null }],
@@ -192,9 +227,14 @@ describe('a log with frames', () => {
     [
       'the limit of the runner',
       `${BEGIN}${frame('stdout', 0, 'a')}quorate:std${LIMIT}`,
-      SUCCESS,
-      { outcome: 'succeeded', ...cutBoth('at the output_limit of its gitlab-runner') },
+      FAILED,
+      { outcome: 'failed', exitCode: 1, ...cutBoth('at the output_limit of its gitlab-runner') },
     ],
+    ['no upload and a log that is cut before the command', LIMIT, SUCCESS, UNCONFIRMED],
+    ['no upload and a log that is cut in the output', BEGIN + LIMIT, SUCCESS, UNCONFIRMED],
+    ['no upload and a log that is cut after the command', framesOf('0:files') + LIMIT, SUCCESS, UNCONFIRMED],
+    ['no upload and a log without its end', BEGIN, SUCCESS, UNCONFIRMED],
+    ['a log that is cut after a command without files', framesOf('0:') + LIMIT, SUCCESS, { outcome: 'succeeded' }],
     [
       'a missing frame',
       framesOf('0:').replace('stdout:0', 'stdout:1'),
