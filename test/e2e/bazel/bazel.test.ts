@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { hash, randomUUID } from 'node:crypto';
 import { glob, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { BAZEL } from '../../support/workloads/bazel-installation.ts';
 import {
@@ -13,6 +13,7 @@ import {
   whyNoBazel,
 } from '../../support/workloads/bazel-workspace.ts';
 import { freePort } from '../../support/free-address.ts';
+import { startGrpcProxy } from '../../support/grpc-proxy.ts';
 import { copyCompiler, copyPrograms } from '../../support/host-system.ts';
 import { importImage } from '../../support/images/import-image.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
@@ -85,27 +86,25 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     expect(run).toMatchObject({ code: 3, stdout: expect.stringMatching(/sleeps +TIMEOUT/) });
   });
 
-  describe.runIf(BAZEL.hasModules)('with what Bazel 4 lacks', () => {
-    it('runs an action with 1,000 outputs, and counts only executed actions as cached', async () => {
-      const outs = 'outs = ["%d/file" % n for n in range(1000)]';
-      await bazel.write('wide/BUILD', `genrule(name = "wide", ${outs}, cmd = "touch $(OUTS)")`);
-      const flags = [...(await at(0)), '//wide', '//:parts_test'];
-      expect(await bazel.run('test', flags)).toMatchObject({ code: 0 });
-      expect(await readFile(bazel.built('wide/999/file'), 'utf8')).toBe('');
-      // After a restart of its server, Bazel reports the actions that are up to date as hits of its own cache.
-      await bazel.start('shutdown').done;
-      await rm(bazel.built('wide/999/file'));
-      const id = randomUUID();
-      const events = [
-        `--bes_backend=grpc://${(await cluster().node(0).requireFile()).grpc}`,
-        `--bes_header=Authorization=Bearer ${await cluster().adminToken()}`,
-        `--invocation_id=${id}`,
-      ];
-      const run = await bazel.run('test', [...events, ...flags]);
-      expect(processesOf(run)).toMatchObject({ 'action cache hit': expect.any(Number), 'remote cache hit': 1 });
-      const client = await cluster().client(cluster().node(0));
-      expect(await client.invocations.get(id)).toMatchObject({ state: 'succeeded', cacheHits: 1 });
-    });
+  it('runs an action with 1,000 outputs, and counts only executed actions as cached', async () => {
+    const outs = 'outs = ["%d/file" % n for n in range(1000)]';
+    await bazel.write('wide/BUILD', `genrule(name = "wide", ${outs}, cmd = "touch $(OUTS)")`);
+    const flags = [...(await at(0)), '//wide', '//:parts_test'];
+    expect(await bazel.run('test', flags)).toMatchObject({ code: 0 });
+    expect(await readFile(bazel.built('wide/999/file'), 'utf8')).toBe('');
+    // After a restart of its server, Bazel 9 reports the actions that are up to date as hits of its own cache.
+    if (BAZEL.hasModules) await bazel.start('shutdown').done;
+    await rm(bazel.built('wide/999/file'));
+    const id = randomUUID();
+    // Versions of Bazel before 5 send no token with events.
+    const target = { address: (await cluster().node(0).requireFile()).grpc ?? '', token: await cluster().adminToken() };
+    const proxy = await startGrpcProxy(() => target);
+    onTestFinished(() => proxy.close());
+    const run = await bazel.run('test', [`--bes_backend=grpc://${proxy.address}`, `--invocation_id=${id}`, ...flags]);
+    const upToDate = BAZEL.hasModules && { 'action cache hit': expect.any(Number) };
+    expect(processesOf(run)).toMatchObject({ ...upToDate, 'remote cache hit': 1 });
+    const client = await cluster().client(cluster().node(0));
+    expect(await client.invocations.get(id)).toMatchObject({ state: 'succeeded', cacheHits: 1 });
   });
 
   describe.skipIf(noContainers !== null)(
