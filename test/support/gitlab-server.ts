@@ -1,8 +1,9 @@
+import { spawn } from 'node:child_process';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { crc32 } from 'node:zlib';
+import { crc32, gunzipSync } from 'node:zlib';
 
 /** A job as the server knows it. */
 export interface ServedJob {
@@ -26,7 +27,11 @@ type Fields = Readonly<Record<string, unknown>>;
 export class GitlabServer {
   readonly jobs = new Map<number, ServedJob>();
   readonly waiting: ServedJob[] = [];
+  /** The folder of each git repository, by its path at the server, such as `group/demo`. Jobs can fetch them. */
+  readonly repositories = new Map<string, string>();
   requests = 0;
+  /** What the last runner that asked for a job supports. */
+  features: Fields = {};
   /** Replaces the answers to requests for jobs. */
   trouble: ((response: ServerResponse) => void) | null = null;
   url = '';
@@ -45,9 +50,14 @@ export class GitlabServer {
     return gitlab;
   }
 
+  /** The id that `add` will assign. */
+  get nextId(): number {
+    return 100 + this.jobs.size;
+  }
+
   /** Lets the next runner that asks have a job. */
   add(script: readonly string[], some: object = {}, refusals: number[] = []): ServedJob {
-    const id = 100 + this.jobs.size;
+    const id = this.nextId;
     const content = {
       id,
       token: `job-token-${id}`,
@@ -66,6 +76,8 @@ export class GitlabServer {
     const { pathname, search } = new URL(request.url ?? '', this.url);
     const body = await buffer(request);
     if (pathname === '/api/v4/jobs/request') return this.#giveJob(response, JSON.parse(body.toString()) as Fields);
+    const [, project] = /^\/(.+)\.git\/(?:info\/refs|git-upload-pack)$/.exec(pathname) ?? [];
+    if (project !== undefined) return this.#serveGit(project, request, response, body);
     const [, id, rest] = /^\/api\/v4\/jobs\/(\d+)(\/\w+)?$/.exec(pathname) ?? [];
     const job = this.jobs.get(Number(id));
     if (job === undefined) return void response.writeHead(404).end();
@@ -88,8 +100,32 @@ export class GitlabServer {
     takeReport(job, response, JSON.parse(body.toString()) as Fields);
   }
 
-  #giveJob(response: ServerResponse, { token }: Fields): void {
+  /** Git's smart HTTP protocol, for the token of a job that has not ended. */
+  #serveGit(project: string, { method, headers }: IncomingMessage, response: ServerResponse, body: Buffer): void {
+    const isAllowed = this.jobs
+      .values()
+      .some(
+        ({ id, end }) => end === null && headers.authorization === `Basic ${btoa(`gitlab-ci-token:job-token-${id}`)}`,
+      );
+    if (!isAllowed) return void response.writeHead(401, { 'www-authenticate': 'Basic realm="GitLab"' }).end();
+    const folder = this.repositories.get(project);
+    if (folder === undefined) return void response.writeHead(404).end();
+    const listsRefs = method === 'GET';
+    response.setHeader('content-type', `application/x-git-upload-pack-${listsRefs ? 'advertisement' : 'result'}`);
+    if (listsRefs) response.write('001e# service=git-upload-pack\n0000');
+    const git = spawn('git', ['upload-pack', '--stateless-rpc', ...(listsRefs ? ['--advertise-refs'] : []), folder], {
+      env: { ...process.env, GIT_PROTOCOL: String(headers['git-protocol'] ?? '') },
+      stdio: ['pipe', 'pipe', 'ignore'],
+    });
+    git.on('error', () => response.destroy());
+    git.stdin.on('error', () => response.destroy());
+    git.stdin.end(listsRefs ? undefined : headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body);
+    git.stdout.pipe(response);
+  }
+
+  #giveJob(response: ServerResponse, { token, info }: Fields): void {
     this.requests += 1;
+    this.features = (info as { readonly features?: Fields } | undefined)?.features ?? {};
     if (this.trouble !== null) return this.trouble(response);
     if (token !== 'glrt-token') return void response.writeHead(403).end();
     const job = this.waiting.shift();
