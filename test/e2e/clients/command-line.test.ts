@@ -1,4 +1,5 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,6 +10,7 @@ import { runQuorate, type CommandResult } from '../../support/command-line/comma
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 
 const EXECUTOR = join(import.meta.dirname, '../../../deploy/gitlab-runner/quorate-executor');
 
@@ -79,20 +81,26 @@ describe('the command line', () => {
     expect((await quorate(['top', '--once'])).stdout).toMatch(/leader[^]*RUNNER[^]*QUEUE/);
   });
 
-  it('runs the steps of a GitLab job, through the custom executor of gitlab-runner', async () => {
+  async function executorEnvironment(job: string) {
     const { http } = await cluster().node(0).requireFile();
     const { folder } = cluster();
-    const env = {
+    return {
       ...cleanEnvironment(),
       PATH: `${join(QUORATE, '..')}:${process.env['PATH']}`,
       QUORATE_URL: `http://${http}`,
       QUORATE_TOKEN: await cluster().adminToken(),
-      CUSTOM_ENV_CI_JOB_ID: '42',
+      CUSTOM_ENV_CI_JOB_ID: job,
+      CUSTOM_ENV_CI_JOB_TIMEOUT: '3600',
       CUSTOM_ENV_CI_SERVER_URL: 'https://gitlab.example',
       BUILD_FAILURE_EXIT_CODE: '11',
       SYSTEM_FAILURE_EXIT_CODE: '12',
       BUILD_EXIT_CODE_FILE: join(folder, 'exit-code'),
     };
+  }
+
+  it('runs the steps of a GitLab job, through the custom executor of gitlab-runner', async () => {
+    const { folder } = cluster();
+    const env = await executorEnvironment('42');
     const call = async (...args: readonly string[]) =>
       promisify(execFile)(EXECUTOR, args, { env }).catch((error: { readonly code: number }) => error);
     const step = async (script: string) => {
@@ -106,6 +114,24 @@ describe('the command line', () => {
     expect(await readFile(env.BUILD_EXIT_CODE_FILE, 'utf8')).toBe('7\n');
     await call('cleanup');
     expect(await step('true')).toMatchObject({ code: 12 });
+  });
+
+  it('ends the job of the custom executor when gitlab-runner is gone', async () => {
+    const env = await executorEnvironment('43');
+    const step = join(cluster().folder, 'endless-step');
+    await writeFile(step, 'echo started; sleep 1000');
+    const script = '"$0" config >/dev/null && "$0" run "$1" step_script; exit';
+    const runner = spawn('sh', ['-c', script, EXECUTOR, step], { env, stdio: ['ignore', 'pipe', 'ignore'] });
+    await once(runner.stdout, 'data');
+    const { id } = JSON.parse((await quorate(['jobs', '--label', 'gitlab-job=43', '--json'])).stdout) as JobView;
+    await waitUntil('a heartbeat', async () => (await quorate(['logs', id])).stdout || null);
+    runner.kill('SIGKILL');
+    await once(runner, 'close');
+    await quorate(['wait', id]);
+    expect(JSON.parse((await quorate(['status', id, '--json'])).stdout)).toMatchObject({
+      state: 'cancelled',
+      spec: { timeout: '4200s', idleTimeout: '5m' },
+    });
   });
 
   it('cancels a job whose output nobody reads any more', async () => {
