@@ -97,6 +97,9 @@ describe('a job for a gitlab-runner', () => {
 
   it.each<[string, Partial<JobSpec>, string | null]>([
     ['a plain command', {}, null],
+    ['a program that `exec` takes as an option', { command: ['-c'] }, 'command'],
+    ['a program that `env` takes as a variable', { command: ['/a=b/run'], env: { PATH: '/bin' } }, 'command'],
+    ['the same program without `env`', { command: ['/a=b/run'] }, null],
     ['an image of Docker Hub', { image: 'debian:12' }, null],
     ['an image of this cluster', { image: 'team/app' }, 'the image team/app'],
     ['caches and limits', { caches: [{ key: 'k', path: 'a' }], limits: { processes: 3 } }, 'caches, limits'],
