@@ -58,7 +58,8 @@ function endMarkOf(name: string): Buffer {
  * A script for a POSIX shell that runs a command, writes its output as frames, and ends with its exit code. Each stream
  * ends with a mark, because a process that the command leaves behind keeps the pipe open. The encoders outlive SIGTERM,
  * so that the command can still write while it stops. The processes of the command share their group with the runner's
- * shell, so those that it leaves behind are found by a variable in their environment.
+ * shell, so those that it leaves behind are found by a variable in their environment. With `-F`, the `grep` of BusyBox
+ * would see only the first variable.
  * @param command a subshell, to which redirections are appended. A second one around it would not outlive SIGTERM
  * @param before a failure ends the script
  * @param after runs also when the command was stopped; it sets `quorate_files=files` if there are files to upload.
@@ -91,7 +92,7 @@ quorate_frames() {
 quorate_kill() {
   quorate_round=0
   while [ $((quorate_round += 1)) -le ${KILL_ROUNDS} ]; do
-    quorate_left=$(grep -lF "QUORATE_PROCESSES=${name}.$$." /proc/[0-9]*/environ | tr -cd '0-9\\n')
+    quorate_left=$(grep -l "QUORATE_PROCESSES=${name}:$$:" /proc/[0-9]*/environ | tr -cd '0-9\\n')
     [ -n "$quorate_left" ] || break
     kill -KILL $quorate_left
   done 2>/dev/null
@@ -103,7 +104,7 @@ trap : TERM
 printf '\\nquorate:begin:${name};\\n'
 quorate_code=$({ { {
   trap : TERM
-  export QUORATE_PROCESSES=${name}.$$.
+  export QUORATE_PROCESSES=${name}:$$:
   ${command} 2>&1 >&4 3>&- 4>&- 5>&-
   echo $? >&5
   printf '${mark}' >&4
