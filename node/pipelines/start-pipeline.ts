@@ -5,7 +5,7 @@ import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { Plan } from './plan/plan.ts';
 import type { Project } from './project/open-project.ts';
-import { FOLDERS } from './run/job-script.ts';
+import { FOLDERS } from '../../src/gitlab/job/ci-job.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import { keep, LABELS, type RunRecord, storeRecord } from './run/record.ts';

@@ -91,6 +91,7 @@ function withinSafeRange(value: number, text: string): number {
   return value;
 }
 
-function quoted(text: string): string {
+/** User text for a message. */
+export function quoted(text: string): string {
   return JSON.stringify(text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text);
 }

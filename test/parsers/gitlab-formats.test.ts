@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { Readable } from 'node:stream';
 import { parseRemote } from '../../node/client/git-remote.ts';
-import { Variables as ServerVariables } from '../../node/layers/gitlab/connector/translation/variables.ts';
 import * as framed from '../../node/layers/gitlab/runner-api/translation/framed-log.ts';
 import { BEGINNING, readLog, readLogEnd } from '../../node/layers/gitlab/runner-api/translation/log-lines.ts';
 import { unzip, writeZip } from '../../node/layers/gitlab/zip.ts';
@@ -90,7 +89,7 @@ describeParsers([
   {
     name: 'variables of GitLab servers',
     samples: [REFERENCES],
-    parse: text((value) => new ServerVariables([]).expand(value)),
+    parse: text((value) => new Variables([], 'runner').expand(value)),
   },
   {
     name: 'variables files',

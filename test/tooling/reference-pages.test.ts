@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { expect, it } from 'vitest';
 import { errorsPage } from './reference-pages/errors-page.ts';
+import { gitlabJobsPage } from './reference-pages/gitlab-jobs-page.ts';
 import { limitsPage } from './reference-pages/limits-page.ts';
 import { metricsPage, registeredMetrics } from './reference-pages/metrics-page.ts';
 
@@ -11,6 +12,7 @@ const ROOT = join(import.meta.dirname, '../..');
 /** `scripts/reference-pages` runs this file with `--update`, which writes the pages. */
 it.each([
   ['errors.md', errorsPage],
+  ['gitlab-jobs.md', gitlabJobsPage],
   ['limits.md', async () => limitsPage(await readFile(join(ROOT, 'src/base/limits.ts'), 'utf8'))],
   ['metrics.md', metricsPage],
 ])('docs/%s is up to date; otherwise run scripts/reference-pages', async (name, makePage) => {

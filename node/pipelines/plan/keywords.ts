@@ -1,7 +1,8 @@
 // The shapes that GitLab's schema guarantees, for the keywords that planning reads.
 import type { Json } from '../config/config.ts';
+import type { KeptFiles } from '../../../src/gitlab/job/ci-job.ts';
 import type { Variable } from '../../../src/gitlab/job/variables.ts';
-import type { KeptFiles, Plan, PlannedJob } from './plan.ts';
+import type { Plan, PlannedJob } from './plan.ts';
 
 type OneOrMany<T> = T | readonly T[];
 type ByName<T> = Readonly<Record<string, T>>;
@@ -99,7 +100,7 @@ export interface EnvironmentKeyword {
 export interface ImageKeyword {
   readonly name: string;
   readonly entrypoint?: readonly string[];
-  readonly docker?: { readonly user?: string };
+  readonly docker?: { readonly user?: string; readonly platform?: string };
   readonly alias?: string;
   readonly command?: readonly string[];
   readonly variables?: VariablesKeyword;

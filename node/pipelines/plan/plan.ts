@@ -1,7 +1,8 @@
+import type { Cache, Image, KeptFiles, Service } from '../../../src/gitlab/job/ci-job.ts';
 import type { ConfigRoot, Json, JsonMap } from '../config/config.ts';
 import type { Position, Problem } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
-import type { GivenVariables, JobVariables, Variable } from '../../../src/gitlab/job/variables.ts';
+import type { GivenVariables, JobVariables } from '../../../src/gitlab/job/variables.ts';
 
 export interface PlanRequest {
   readonly root: ConfigRoot;
@@ -101,32 +102,4 @@ export interface TriggerJob extends AnyJob {
   /** Null: it passes as soon as the child exists. */
   readonly strategy: 'depend' | 'mirror' | null;
   readonly forward: { readonly yamlVariables: boolean; readonly pipelineVariables: boolean };
-}
-
-export interface Image {
-  readonly name: string;
-  readonly entrypoint: readonly string[] | null;
-  readonly user: string | null;
-}
-
-export interface Service extends Image {
-  readonly aliases: readonly string[];
-  readonly command: readonly string[] | null;
-  readonly variables: readonly Variable[];
-}
-
-export interface KeptFiles {
-  readonly paths: readonly string[];
-  readonly exclude: readonly string[];
-  readonly untracked: boolean;
-  readonly when: 'on_success' | 'on_failure' | 'always';
-}
-
-export interface Cache extends KeptFiles {
-  /** With the hash of `key:files`. */
-  readonly key: string;
-  readonly fallbackKeys: readonly string[];
-  /** `pull`, `push` or `pull-push`, once its variables are expanded. */
-  readonly policy: string;
-  readonly unprotect: boolean;
 }

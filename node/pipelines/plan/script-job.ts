@@ -1,3 +1,4 @@
+import { type Cache, type Image, type KeptFiles, selectsFiles, type Service } from '../../../src/gitlab/job/ci-job.ts';
 import type { Variables } from '../../../src/gitlab/job/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
 import type { Definition } from './definitions.ts';
@@ -11,7 +12,7 @@ import {
   needsOf,
   variablesOf,
 } from './keywords.ts';
-import type { Cache, Image, KeptFiles, PlannedJob, ScriptJob, Service } from './plan.ts';
+import type { PlannedJob, ScriptJob } from './plan.ts';
 import { unsupportedScript } from './support.ts';
 
 type ScriptFields = Omit<ScriptJob, Exclude<keyof PlannedJob, 'kind'>>;
@@ -57,7 +58,8 @@ export function publishedFolder({ name, keywords }: Definition): string | null {
 
 function imageOf(image: string | ImageKeyword): Image {
   if (typeof image === 'string') return imageOf({ name: image });
-  return { name: image.name, entrypoint: image.entrypoint ?? null, user: image.docker?.user ?? null };
+  const { user = null, platform } = image.docker ?? {};
+  return { name: image.name, entrypoint: image.entrypoint ?? null, user, ...(platform && { platform }) };
 }
 
 function serviceOf(service: string | ImageKeyword): Service {
@@ -104,8 +106,4 @@ function keptFilesOf({
   when = 'on_success',
 }: Partial<KeptFiles>): KeptFiles {
   return { paths, exclude, untracked, when };
-}
-
-function selectsFiles({ paths = [], untracked = false }: Partial<KeptFiles>): boolean {
-  return paths.length > 0 || untracked;
 }

@@ -23,9 +23,9 @@ const IGNORED: Readonly<Record<string, string>> = {
   'environment:kubernetes': 'there is no agent for Kubernetes',
   'only:kubernetes': 'it never matches',
   'except:kubernetes': 'it never matches',
-  'image:docker:platform': 'the platform of the node is used',
+  'image:pull_policy': 'the cluster decides when it looks for a newer image',
   'image:kubernetes': 'jobs do not run on Kubernetes',
-  'services:docker:platform': 'the platform of the node is used',
+  'services:pull_policy': 'the cluster decides when it looks for a newer image',
   'services:kubernetes': 'jobs do not run on Kubernetes',
 };
 

@@ -1,5 +1,5 @@
 import type { Planned, PlannedJob } from '../plan/plan.ts';
-import { variablesOfScript } from '../run/job-script.ts';
+import { variablesOfScript } from '../../../src/gitlab/job/runner-variables.ts';
 import type { PipelineRecord } from '../run/record.ts';
 import type { Status } from '../run/status.ts';
 import { Variables } from '../../../src/gitlab/job/variables.ts';
@@ -47,7 +47,7 @@ export function plannedViews({
     const { name, stage, reason, needs, when, allowFailure, environment, resourceGroup } = job;
     const variables = new Variables([
       ...Variables.ofJob(given, job),
-      ...(job.kind === 'script' ? variablesOfScript(job) : []),
+      ...(job.kind === 'script' ? variablesOfScript(Object.keys(job.idTokens)) : []),
     ]);
     const ofInstance =
       job.name === job.definition ? [] : job.predefined.filter(({ key }) => key.startsWith('CI_NODE_'));

@@ -4,7 +4,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { retryRequest } from '../../client/retry-request.ts';
 import { makeWhole } from '../../client/write-whole.ts';
 import { outputFolder } from '../run/job-outputs.ts';
-import { FOLDERS } from '../run/job-script.ts';
+import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
 import { allJobs, fullName, keyOf, type PipelineState } from '../run/pipeline-state.ts';
 import { slugOf } from '../../../src/gitlab/job/variables.ts';
 

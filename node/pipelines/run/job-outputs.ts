@@ -7,7 +7,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
 import type { Variable } from '../../../src/gitlab/job/variables.ts';
-import { FOLDERS } from './job-script.ts';
+import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
 
 /** A folder that the last attempt of a job has left; null: it has none. */
 export async function outputFolder(

@@ -4,12 +4,10 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { identifier } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/shorten.ts';
-import { SHELL } from '../../../src/gitlab/job-shell.ts';
-import type { JobCache } from '../../../src/jobs/caches.ts';
-import type { Cache, Image, PlannedJob, ScriptJob, Service } from '../plan/plan.ts';
-import { placeOf } from '../variables/private-variables.ts';
-import { slugOf, Variables, type GivenVariables, type Variable } from '../../../src/gitlab/job/variables.ts';
-import { FOLDERS, scriptOf, variablesOfScript } from './job-script.ts';
+import { type Cache, type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../../../src/gitlab/job/ci-job.ts';
+import { translateJob } from '../../../src/gitlab/translate-job.ts';
+import { type GivenVariables, slugOf, type Variable, Variables } from '../../../src/gitlab/job/variables.ts';
+import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { fullName } from './pipeline-state.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';
 
@@ -29,39 +27,73 @@ export interface Start<Job extends PlannedJob = PlannedJob> {
   readonly now: number;
 }
 
-/** @param tagRule `ignore`: any runner may run it @throws Rejection when the cluster cannot run such a job */
-export function scriptSpec(start: Start<ScriptJob>, tagRule: 'require' | 'ignore'): JobSpec {
+export interface Placement {
+  /** `ignore`: any runner may run it. */
+  readonly tags: 'require' | 'ignore';
+  /** The level that the cluster is assumed to have. */
+  readonly level: number;
+}
+
+/** @throws Rejection when the cluster cannot run such a job */
+export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSpec {
   const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
-  const { resources, constraints = [] } = run.settings.template;
-  const variables = variablesOf(start);
+  const ciJob = ciJobOf(start);
+  const variables = new Variables(ciJob.variables);
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
-  const caches = job.caches.map((cache) => ({ ...cache, policy: variables.expand(cache.policy) }));
-  const containers = containersOf(start, variables);
-  const notices = [
-    ...(tagRule === 'ignore'
-      ? [`WARNING: the tags are ignored, because no runner has all of them: ${tags.join(', ')}`]
-      : []),
-    ...serviceWarnings(job, containers, variables),
-  ];
-  const hasSources = !['none', 'empty'].includes(variables.expand('$GIT_STRATEGY'));
+  const isIgnored = placement.tags === 'ignore';
+  const warnings = isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : [];
+  const { resources, constraints = [] } = run.settings.template;
+  const required = [...constraints, ...(isIgnored ? [] : tags.map(constraintOf))];
+  const { spec, settings } = translateJob({ ...ciJob, warnings }, { constraints: required }, placement.level);
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
   return {
     ...commonFields(start),
     ...waitingFields(start),
-    ...containers,
-    command: ['sh', '-c', SHELL],
-    stdin: scriptOf(job, { variables, caches, dependencies: artifactsFrom.length, notices }),
-    commandLine: true,
-    secrets: [...new Set([...variables].filter((one) => one.private).map((one) => placeOf(one).secret))],
-    dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
-    inputs: { ...(hasSources && { rootDigest: run.sources }), outputsOf, writable: true },
-    outputs: [FOLDERS.artifacts, FOLDERS.reports],
-    caches: caches.map((cache, at) => cacheOf(cache, `${FOLDERS.caches}/${at}`, variables)),
+    ...spec,
     resources,
-    constraints: [...constraints, ...(tagRule === 'require' ? tags.map(constraintOf) : [])],
-    timeout: `${job.timeoutMs ?? DEFAULT_TIMEOUT_MS}ms`,
-    retry: retryOf(job),
+    commandLine: true,
+    dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
+    inputs: { ...(settings.needsSources && { rootDigest: run.sources }), outputsOf, writable: true },
+    retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),
+  };
+}
+
+/** What a server would send to a runner for the job. */
+function ciJobOf(start: Start<ScriptJob>): CiJob {
+  const { job, run, artifactsFrom } = start;
+  const { images, defaultImage, template } = run.settings;
+  const variables = variablesOf(start);
+  const hasImage = job.image !== null && variables.expand(job.image.name) !== '';
+  const image = hasImage
+    ? job.image
+    : defaultImage === null
+      ? null
+      : { entrypoint: null, user: null, ...job.image, name: defaultImage };
+  const report = { exclude: [], untracked: false, when: 'always' } as const;
+  return {
+    variables: [...variables],
+    unmasked: [],
+    identities: Object.fromEntries(Object.entries(job.idTokens).map(([key, [audience = '']]) => [key, audience])),
+    sources: { kind: 'uploaded' },
+    preGetSourcesScript: job.preGetSourcesScript,
+    postGetSourcesScript: [],
+    steps: [job.script],
+    afterScript: job.afterScript,
+    dependencies: artifactsFrom.map((_, at) => `${FOLDERS.dependencies}/${at}/${FOLDERS.artifacts}`),
+    artifacts: new Map([
+      ...Object.entries(job.reports).map(
+        ([kind, paths]) => [`${FOLDERS.reports}/${kind}`, { ...report, paths }] as const,
+      ),
+      ...(job.artifacts === null ? [] : [[FOLDERS.artifacts, job.artifacts] as const]),
+    ]),
+    caches: job.caches,
+    cacheName: (key, cache) => cacheName(key, cache, variables),
+    ...(images === 'ignore' ? { image: null, services: [] } : { image, services: job.services }),
+    findImage: (name) => ({ name }),
+    machine: template.isolation === 'sandbox' ? 'isolated' : 'shared',
+    timeoutMs: job.timeoutMs ?? DEFAULT_TIMEOUT_MS,
+    warnings: [],
   };
 }
 
@@ -105,12 +137,11 @@ export function numberOf({ predefined }: GivenVariables, name: string): string {
 function variablesOf({ given, job, dotenv }: Start<ScriptJob>): Variables {
   const own = {
     CI_JOB_ID: numberOf(given, job.name),
-    CI_JOB_TIMEOUT: String((job.timeoutMs ?? DEFAULT_TIMEOUT_MS) / 1000),
     ...(job.image && { CI_JOB_IMAGE: job.image.name }),
     ...(job.environment?.url && { CI_ENVIRONMENT_URL: job.environment.url }),
   };
   const predefined = [...job.predefined, ...Object.entries(own).map(([key, value]) => ({ key, value }))];
-  return new Variables([...Variables.ofJob(given, { ...job, predefined }, dotenv), ...variablesOfScript(job)]);
+  return Variables.ofJob(given, { ...job, predefined }, dotenv);
 }
 
 /** The label that `quorate token create --tag` gives to runners. */
@@ -118,93 +149,23 @@ function constraintOf(tag: string): string {
   return `${identifier.safeParse(tag).data ?? (slugOf(tag) || 'tag')} == yes`;
 }
 
-function containersOf(
-  { run: { settings }, job }: Start<ScriptJob>,
-  variables: Variables,
-): Pick<JobSpec, 'isolation' | 'image' | 'services'> {
-  if (settings.images === 'ignore') return {};
-  const name = publicText(job.image?.name ?? '', variables) || settings.defaultImage;
-  if (name === null) return {};
-  const user = job.image?.user ? { user: variables.expand(job.image.user) } : {};
-  const services = job.services.map((service) => serviceOf(service, variables));
-  return { isolation: undefined, image: { name, ...entrypointOf(job.image), ...user }, services };
+/** The cluster treats a fallback as the beginning of a key. With this ending it matches no longer key. */
+function cacheName(key: string, { unprotect }: Cache, variables: Variables): string {
+  const isProtected = !unprotect && variables.expand('$CI_COMMIT_REF_PROTECTED') === 'true';
+  return `${variables.expand('$CI_PROJECT_PATH')}: ${key} (${isProtected ? 'protected' : 'unprotected'})`;
 }
 
-function serviceOf(service: Service, ofJob: Variables): NonNullable<JobSpec['services']>[number] {
-  const variables = new Variables([...ofJob, ...service.variables]);
-  const env: Record<string, string> = {};
-  for (const variable of variables) {
-    const parts = variables.partsOf(variable);
-    if (!variable.file && parts.every((part) => typeof part === 'string')) env[variable.key] = parts.join('');
-  }
-  for (const { key, value, raw } of service.variables) {
-    // In `PASSWORD: $PASSWORD`, the reference means the variable of the job.
-    const others = service.variables.filter((other) => other.key !== key);
-    if (!raw) env[key] = publicText(value, new Variables([...ofJob, ...others]));
-  }
-  const [alias] = service.aliases;
-  return {
-    image: publicText(service.name, ofJob),
-    ...(alias !== undefined && { alias: ofJob.expand(alias) }),
-    ...entrypointOf(service),
-    ...(service.command !== null && { command: [...service.command] }),
-    env,
-  };
-}
-
-function serviceWarnings(job: ScriptJob, { image }: Pick<JobSpec, 'image'>, variables: Variables): readonly string[] {
-  if (job.services.length === 0) return [];
-  if (image === undefined) return ['WARNING: services are ignored without an image'];
-  const isPrivate = (key: string): boolean =>
-    variables.parts(`\${${key}}`).some((part) => typeof part !== 'string' && part.private);
-  const missing = job.variables.map(({ key }) => key).filter(isPrivate);
-  return missing.length === 0
-    ? []
-    : [`WARNING: services do not get variables with private values: ${missing.join(', ')}`];
-}
-
-/** GitLab's users write `[""]` for none. */
-function entrypointOf(image: Image | null): { readonly entrypoint?: string[] } {
-  return image?.entrypoint?.length ? { entrypoint: image.entrypoint.filter((part) => part !== '') } : {};
-}
-
-/** @throws Rejection `invalidRequest` */
-function publicText(text: string, variables: Variables): string {
-  for (const part of variables.parts(text)) {
-    if (typeof part === 'string' || !part.private) continue;
-    throw new Rejection('invalidRequest', `${part.key} is private, so images and services cannot use it`);
-  }
-  return variables.expand(text);
-}
-
-const CACHE_MODES = new Map<string, JobCache['mode']>([
-  ['pull', 'read'],
-  ['push', 'write'],
-  ['pull-push', 'both'],
-  ['', 'both'],
-]);
-const CACHE_ENDS = { on_success: 'succeeded', on_failure: 'failed', always: 'finished' } as const;
-
-function cacheOf(cache: Cache, path: string, variables: Variables): JobCache {
-  const mode = CACHE_MODES.get(cache.policy);
-  if (mode === undefined)
-    throw new Rejection('invalidRequest', `cache:policy is ${cache.policy}, not pull, push or pull-push`);
-  const isProtected = !cache.unprotect && variables.expand('$CI_COMMIT_REF_PROTECTED') === 'true';
-  // The cluster treats a fallback as the beginning of a key. With this ending it matches no longer key.
-  const nameOf = (key: string): string =>
-    `${variables.expand('$CI_PROJECT_PATH')}: ${key} (${isProtected ? 'protected' : 'unprotected'})`;
-  const fallbacks = [...cache.fallbackKeys, '$CACHE_FALLBACK_KEY'].map((key) => variables.expand(key));
-  const key = nameOf(variables.expand(cache.key) || 'default');
-  return { key, fallback: fallbacks.filter((one) => one !== '').map(nameOf), path, mode, on: CACHE_ENDS[cache.when] };
-}
-
-/** GitLab's other reasons are faults of the system, after which the cluster runs a job again in any case. */
-function retryOf({ retry: { max, when, exitCodes } }: ScriptJob): JobSpec['retry'] {
+/**
+ * GitLab's other reasons are faults of the system, after which the cluster runs a job again in any case.
+ * @param timeoutCodes the exit codes that mean a timeout
+ */
+function retryOf({ retry: { max, when, exitCodes } }: ScriptJob, timeoutCodes: readonly number[]): JobSpec['retry'] {
   const has = (reason: string): boolean => when.includes('always') || when.includes(reason);
+  const codes = [...exitCodes, ...(has('job_execution_timeout') ? timeoutCodes : [])];
   const on = [
-    ...(has('script_failure') || exitCodes.length > 0 ? (['failed'] as const) : []),
+    ...(has('script_failure') || codes.length > 0 ? (['failed'] as const) : []),
     ...(has('job_execution_timeout') ? (['timedOut'] as const) : []),
   ];
   if (max === 0 || on.length === 0) return undefined;
-  return { max, on, ...(!has('script_failure') && { exitCodes: [...exitCodes] }), backoff: { initial: '0s' } };
+  return { max, on, ...(!has('script_failure') && { exitCodes: codes }), backoff: { initial: '0s' } };
 }

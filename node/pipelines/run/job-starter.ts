@@ -10,8 +10,8 @@ import type { ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { planChild } from './child-pipeline.ts';
 import { outputFolder, readDotenv } from './job-outputs.ts';
-import { FOLDERS } from './job-script.ts';
-import { failureSpec, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
+import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
+import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { StoredRun } from './stored-run.ts';
@@ -67,12 +67,14 @@ export class JobStarter {
     }
   }
 
-  async #startScript(start: Start<ScriptJob>): Promise<void> {
+  /** A token may not be allowed to read the level of the cluster or its runners, so refusals show what is possible. */
+  async #startScript(start: Start<ScriptJob>, placement: Placement = { tags: 'require', level: 3 }): Promise<void> {
     try {
-      await this.#run.submit(start.path, scriptSpec(start, 'require'));
+      await this.#run.submit(start.path, scriptSpec(start, placement));
     } catch (error) {
-      if (!isInfeasible(error) || start.job.tags.length === 0) throw error;
-      await this.#run.submit(start.path, scriptSpec(start, 'ignore'));
+      if (needsUpgrade(error) && placement.level > 2) return await this.#startScript(start, { ...placement, level: 2 });
+      if (!isInfeasible(error) || start.job.tags.length === 0 || placement.tags === 'ignore') throw error;
+      await this.#startScript(start, { ...placement, tags: 'ignore' });
     }
   }
 
@@ -138,6 +140,11 @@ function recordFor(record: RunRecord, variables: Variables): RunRecord {
   return { ...record, sources: root ?? record.sources };
 }
 
+/** A node of version 0.2 refuses newer fields as unknown. */
+function needsUpgrade(error: unknown): error is Error {
+  return error instanceof ApiError && (error.code === 'needsUpgrade' || error.code === 'unknownField');
+}
+
 function isInfeasible(error: unknown): error is ApiError {
   return error instanceof ApiError && error.code === 'infeasible';
 }
@@ -146,6 +153,7 @@ function isInfeasible(error: unknown): error is ApiError {
 function reasonOf(error: unknown): string {
   if (isInfeasible(error)) return `${error.message}; see --no-images and --wait-for-runners`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
+  if (needsUpgrade(error)) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
 }

@@ -3,19 +3,16 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
+import { placeOf, storedAt } from '../../../src/gitlab/job/stored-values.ts';
 import type { Variable } from '../../../src/gitlab/job/variables.ts';
 
-/**
- * Anyone who may read a job can read its spec, so private variables reach it in secrets. The number of secrets is
- * limited, so the variables of one environment scope share them, each on lines of its own.
- */
+/** The number of secrets is limited, so the private variables of one environment scope share them. */
 
 /** The first line of each secret. The cluster refuses one without a line that is long enough to be masked. */
 const HEADING = 'private variables of a pipeline';
 const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 
 export interface Packed {
-  /** A private one has the value `SECRET:LINE:COUNT`. Lines count from 0. */
   readonly variables: readonly Variable[];
   readonly secrets: ReadonlyMap<string, string>;
 }
@@ -34,7 +31,10 @@ export function packPrivate(given: readonly Variable[]): Packed {
     const before = secrets.get(name) ?? HEADING;
     secrets.set(name, `${before}\n${value}`);
     lastOfScope.set(scope, name);
-    return { ...variable, stored: true, value: `${name}:${before.split('\n').length}:${value.split('\n').length}` };
+    return storedAt(variable, {
+      secret: name,
+      lines: { first: before.split('\n').length, count: value.split('\n').length },
+    });
   });
   return { variables, secrets };
 }
@@ -51,12 +51,6 @@ export function unpackPrivate(packed: readonly Variable[], known: readonly Varia
     const { key, scope } = variable;
     return known.findLast((one) => one.private && one.key === key && one.scope === scope) ?? variable;
   });
-}
-
-/** Where the value of a stored private variable is. `lines` is null if it is the whole secret. */
-export function placeOf({ value }: Variable): { readonly secret: string; readonly lines: string | null } {
-  const [secret = '', ...lines] = value.split(':');
-  return { secret, lines: lines.length === 0 ? null : lines.join(' ') };
 }
 
 /** Also deletes the secrets of abandoned pipelines that have expired. */

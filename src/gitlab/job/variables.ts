@@ -40,16 +40,25 @@ export interface JobVariables {
 /** A part of a value: text, or a variable whose value is known only where the job runs. */
 export type Part = string | Variable;
 
-const REFERENCE = /\$\$|\$\{([A-Za-z_]\w*)\}|\$([A-Za-z_]\w*)/g;
+/**
+ * What each of them replaces. A server also knows `%NAME%`. A runner gets the result, and removes what a shell would take
+ * for a reference, such as `$1` and `${NAME:-default}`.
+ */
+const REFERENCES = {
+  server: /\$\$|\$\{([A-Za-z_]\w*)\}|\$([A-Za-z_]\w*)|%([A-Za-z_]\w*)%/g,
+  runner: /\$\$|\$\{([^}$]*)\}|\$([A-Za-z_]\w*|[-\d*#@!?{])|%([A-Za-z_]\w*)%/g,
+};
 
 /** The variables of a job or a pipeline, with GitLab's expansion of nested references. */
 export class Variables {
   readonly #all: ReadonlyMap<string, Variable>;
   readonly #expanded = new Map<string, readonly Part[]>();
   readonly #expanding = new Set<string>();
+  readonly #pattern: RegExp;
 
   /** @param given of equal keys, the last one counts */
-  constructor(given: readonly Variable[]) {
+  constructor(given: readonly Variable[], rules: keyof typeof REFERENCES = 'server') {
+    this.#pattern = REFERENCES[rules];
     this.#all = new Map(given.map((one) => [one.key, one]));
   }
 
@@ -76,8 +85,8 @@ export class Variables {
     const parts: Part[] = [];
     let end = 0;
     let length = text.length;
-    for (const found of text.matchAll(REFERENCE)) {
-      const inner = this.#reference(found[1] ?? found[2], found[0]);
+    for (const found of text.matchAll(this.#pattern)) {
+      const inner = this.#reference(found[1] ?? found[2] ?? found[3], found[0]);
       for (const part of inner) length += typeof part === 'string' ? part.length : part.key.length;
       if (length > LIMITS.pipelineVariableLength) throw tooLong();
       for (const part of [text.slice(end, found.index), ...inner]) append(parts, part);
@@ -114,7 +123,7 @@ export class Variables {
 
   /** Like `expand`, but references to unknown variables stay, because a path may contain `$`. */
   expandKnown(text: string): string {
-    const escaped = text.replaceAll(REFERENCE, (written, braced?: string, bare?: string) =>
+    const escaped = text.replaceAll(this.#pattern, (written, braced?: string, bare?: string) =>
       this.#all.has(braced ?? bare ?? '') ? written : written.replaceAll('$', () => '$$'),
     );
     return this.expand(escaped);
@@ -125,7 +134,7 @@ export class Variables {
     const edges = new Map<string, readonly string[]>();
     for (const variable of this) {
       if (variable.raw || variable.private || !variable.value.includes('$')) continue;
-      const keys = [...variable.value.matchAll(REFERENCE)].flatMap((found) => found[1] ?? found[2] ?? []);
+      const keys = [...variable.value.matchAll(this.#pattern)].flatMap((found) => found[1] ?? found[2] ?? []);
       const others = keys.filter((key) => key !== variable.key);
       edges.set(variable.key, others);
     }
@@ -137,6 +146,7 @@ export class Variables {
     // A reference in a cycle stays as it is.
     if (this.#expanding.has(key)) return [written];
     const variable = this.#all.get(key);
+    if (written.startsWith('%') && (variable === undefined || variable.raw || variable.file)) return [written];
     if (variable === undefined) return [];
     return variable.file ? [variable] : this.partsOf(variable);
   }

@@ -4,70 +4,52 @@ import { createGzip } from 'node:zlib';
 import { type Digest, parseName } from '../../../../src/content/cas/digest.ts';
 import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { pathPattern } from '../../../../src/jobs/path-pattern.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import { writeZip, type ZipEntry } from '../zip.ts';
-import { FOLDERS } from './translation/script.ts';
+import { type EarlierSelection, earlierSelector } from './earlier-artifacts.ts';
+import type { PlannedArtifact } from './translation/job-spec.ts';
 
-/** An artifact that a job uploads to GitLab. The variables in its paths are already expanded. */
-export interface ArtifactPlan {
-  readonly name: string;
-  readonly type: string;
-  readonly format: string;
-  readonly paths: readonly string[];
-  readonly exclude: readonly string[];
-  readonly untracked: boolean;
-  readonly when: 'on_success' | 'on_failure' | 'always';
-  readonly expireIn: string;
-}
+export type ArtifactPlan = PlannedArtifact | (Omit<PlannedArtifact, 'folder'> & EarlierSelection);
 
 type Blobs = Pick<BlobStore, 'open'>;
 
 /** Equal files must produce equal archives: GitLab recognises a repeated upload by its hash. */
 const ZIP_TIME = { mtime: new Date(Date.UTC(1980, 0, 1)), forceDosTimestamp: true };
-const PROJECT = `${FOLDERS.project}/`;
-const UNTRACKED = `${FOLDERS.untracked}/`;
 
-/** The files and links of a job's outputs that belong to an artifact, relative to the project's folder. */
+/** What belongs to an artifact of a job's outputs, relative to the project's folder. */
 export async function entriesOf(blobs: Blobs, rootDigest: string, plan: ArtifactPlan): Promise<readonly TreeEntry[]> {
-  // The folder of the project itself, such as `.`, is an empty path.
-  const isWanted = plan.paths.includes('') ? () => true : matcherOf(plan.paths);
-  const isExcluded = matcherOf(plan.exclude);
+  const select = 'folder' in plan ? selectorOf(`${plan.folder}/`) : earlierSelector(plan);
+  const hasFolders = 'folder' in plan && plan.format === 'zip';
   const found = new Map<string, TreeEntry>();
   let bytes = 0;
   for await (const entry of walkTree(parseName(rootDigest), new TreeFolders((name) => readDirectory(blobs, name)))) {
-    if (entry.kind === 'directory') continue;
-    const isOwn = entry.path.startsWith(PROJECT);
-    const path = entry.path.slice(isOwn ? PROJECT.length : UNTRACKED.length);
-    const belongs = isOwn ? isWanted(path) : plan.untracked && entry.path.startsWith(UNTRACKED);
-    if (!belongs || isExcluded(path) || found.has(path)) continue;
+    const path = select(entry.path);
+    if (path === null || found.has(path) || (entry.kind === 'directory' && !hasFolders)) continue;
+    if (entry.kind === 'symlink' && plan.format !== 'zip') {
+      throw new Rejection('invalidRequest', `the report ${path} is a symbolic link`);
+    }
     bytes += entry.kind === 'file' ? entry.digest.size : 0;
     if (bytes > LIMITS.gitlabArtifactBytes) {
       throw new Rejection('tooLarge', `more than ${LIMITS.gitlabArtifactBytes} bytes (gitlabArtifactBytes)`);
     }
     found.set(path, { ...entry, path });
   }
+  if (plan.format === 'raw' && found.size > 1) {
+    throw new Rejection('invalidRequest', `a report of the type ${plan.type} must be one file, not ${found.size}`);
+  }
   return [...found.values()];
 }
 
-/** A pattern that matches a folder stands for all that is in it. */
-function matcherOf(patterns: readonly string[]): (path: string) => boolean {
-  const all = patterns.flatMap((pattern) => pathPattern(pattern) ?? []);
-  return (path) => {
-    for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1)) {
-      const part = path.slice(0, end);
-      if (all.some((matches) => matches(part))) return true;
-    }
-    return false;
-  };
+function selectorOf(prefix: string): (path: string) => string | null {
+  return (path) => (path.startsWith(prefix) ? path.slice(prefix.length) : null);
 }
 
 /** The body of the request that uploads an artifact, made while it is sent. */
 export function uploadOf(blobs: Blobs, plan: ArtifactPlan, entries: readonly TreeEntry[]) {
   const boundary = randomUUID();
-  const isZip = plan.format === 'zip' || plan.format === '';
+  const isZip = plan.format === 'zip';
   const extension = isZip ? 'zip' : plan.format === 'gzip' ? 'gz' : 'raw';
   const filename = `${plan.name.replaceAll(/[^\w.-]/g, '_') || 'artifacts'}.${extension}`;
   const content = isZip ? writeZip(zipEntriesOf(blobs, entries), ZIP_TIME) : filesOf(blobs, entries, plan.format);
@@ -89,7 +71,9 @@ function* zipEntriesOf(blobs: Blobs, entries: readonly TreeEntry[]): Generator<Z
     const { path } = entry;
     if (entry.kind === 'symlink') {
       yield { kind: 'symlink', path, size: Buffer.byteLength(entry.target), target: async () => entry.target };
-    } else if (entry.kind === 'file') {
+    } else if (entry.kind === 'directory') {
+      yield { kind: 'directory', path, size: 0 };
+    } else {
       const permissions = entry.mode ?? (entry.executable ? 0o755 : 0o644);
       yield { kind: 'file', path, size: entry.digest.size, permissions, open: () => readFile(blobs, entry.digest) };
     }

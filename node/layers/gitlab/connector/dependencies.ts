@@ -7,6 +7,7 @@ import { formatName } from '../../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry } from '../../../../src/content/cas/tree.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
+import { FOLDERS } from '../../../../src/gitlab/job/ci-job.ts';
 import { blobHash, digester } from '../../../blobs/bytes/blob-hash.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import type { HttpClient } from '../../../platform/http/http-client.ts';
@@ -15,7 +16,6 @@ import { openZip, type ZipEntry, type ZipReader } from '../zip.ts';
 import { DownloadBudget } from './download-budget.ts';
 import { GitlabUnavailable, gitlabUrl, httpClientFor, unavailableAfter } from './gitlab-client.ts';
 import type { Dependency, ReceivedJob } from './translation/received-job.ts';
-import { FOLDERS } from './translation/script.ts';
 
 export interface DownloadOptions {
   readonly server: Pick<GitlabConnection, 'url' | 'ca'>;

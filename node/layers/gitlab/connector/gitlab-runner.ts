@@ -33,7 +33,13 @@ const FEATURES = {
   variables: true,
   raw_variables: true,
   image: true,
+  image_executor_opts: true,
   services: true,
+  service_variables: true,
+  service_multiple_aliases: true,
+  service_executor_opts: true,
+  cache: true,
+  fallback_cache_keys: true,
   artifacts: true,
   artifacts_exclude: true,
   upload_multiple_artifacts: true,
@@ -45,6 +51,7 @@ const FEATURES = {
   trace_checksum: true,
   trace_size: true,
   cancelable: true,
+  cancel_gracefully: true,
 };
 
 /** The cluster stores less, but has to read the token of a job to refuse it. */

@@ -6,6 +6,7 @@ import type { JobId } from '../../../../src/base/ids.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
 import { type JobCalls, JobGone } from './job-calls.ts';
+import { maskTokens } from './mask-tokens.ts';
 import type { GitlabTimes } from './times.ts';
 import { inBatches, LogLost, type Trace } from './trace.ts';
 
@@ -15,6 +16,8 @@ const LOST_LOG = 'The log was lost with the machine that ran the job';
 export interface JobLogOptions {
   readonly trace: Trace;
   readonly calls: JobCalls;
+  /** Further prefixes of tokens. Null: no tokens are masked, because version 0.2 has sent the beginning of the log. */
+  readonly maskPrefixes: readonly string[] | null;
   readonly times: GitlabTimes;
   readonly signal: AbortSignal;
 }
@@ -67,10 +70,11 @@ export class JobLog {
   }
 
   async #sendAttempt(attempt: number): Promise<void> {
-    const { trace, calls } = this.#options;
+    const { trace, calls, maskPrefixes } = this.#options;
     try {
       const batches = { maxBytes: LOG_BATCH_BYTES, pauseMs: () => calls.intervalMs };
-      for await (const bytes of inBatches(this.#readLog(attempt), batches)) {
+      const log = maskPrefixes === null ? this.#readLog(attempt) : maskTokens(this.#readLog(attempt), maskPrefixes);
+      for await (const bytes of inBatches(log, batches)) {
         if (bytes.length > 0) await trace.write(bytes);
         else await calls.keepAlive();
       }

@@ -1,7 +1,9 @@
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName } from '../../../../src/gitlab/connection.ts';
+import { SCRIPT_TIMED_OUT } from '../../../../src/gitlab/job/ci-job.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
@@ -11,18 +13,20 @@ import { hasRoom } from './download-budget.ts';
 import { GitlabClient } from './gitlab-client.ts';
 import { JobCalls, JobGone, type JobHandle } from './job-calls.ts';
 import { JobLog, viewOf } from './job-log.ts';
-import { CANCELLED, refused, type Result, resultOf, withKnownReason } from './job-result.ts';
+import { CANCELLED, refused, type Result, resultOf, SCRIPT_TIMEOUT, withKnownReason } from './job-result.ts';
 import type { GitlabTimes } from './times.ts';
 import { Trace } from './trace.ts';
-import { artifactPath, toJobSpec } from './translation/job-spec.ts';
-import { jobHandle, receivedJob } from './translation/received-job.ts';
-import { Variables } from './translation/variables.ts';
+import { toJobSpec } from './translation/job-spec.ts';
+import { jobHandle, readJob } from './translation/received-job.ts';
 
 /** What is kept of a job once it is submitted. */
 interface JobFacts extends JobHandle {
   readonly artifacts: readonly ArtifactPlan[];
   /** The reasons for failures that the server knows. */
   readonly reasons: readonly string[];
+  /** The prefixes of tokens that the server names. Version 0.2 stored neither this field nor the next one. */
+  readonly maskPrefixes?: readonly string[];
+  readonly hasScriptTimeout?: boolean;
 }
 
 /** To send artifacts, or to get those of other jobs. */
@@ -38,8 +42,6 @@ export class JobReport {
   readonly #connection: GitlabConnection;
   readonly #job: GitlabJob;
   readonly #signal: AbortSignal;
-  /** Lines that follow the output of the job in its log. */
-  readonly #notes: string[] = [];
 
   constructor(
     context: WorkContext,
@@ -83,13 +85,20 @@ export class JobReport {
     await calls.update({ state: 'running' });
     const facts = this.#job.project === null ? await this.#submit(stored, calls) : (stored as JobFacts);
     const hasLog = 'artifacts' in facts;
-    const log = new JobLog(this.#context, this.#job, { trace, calls, times: this.#times, signal: this.#signal });
+    const maskPrefixes = (hasLog && facts.maskPrefixes) || null;
+    const log = new JobLog(this.#context, this.#job, {
+      trace,
+      calls,
+      maskPrefixes,
+      times: this.#times,
+      signal: this.#signal,
+    });
     const sendLog = async (): Promise<void> => (hasLog ? await log.send() : trace.restart(0));
     await sendLog();
     const result = hasLog ? await this.#resultOf(facts, calls) : facts;
-    this.#notes.push(result.message);
-    await trace.write(this.#lastLines());
-    const { message: _, ...update } = result;
+    const { message, ...update } = result;
+    const lastLine = Buffer.from(`${message}\n`);
+    await trace.write(lastLine);
     const giveUpAt = performance.now() + this.#times.giveUpMs;
     for (;;) {
       const sum = trace.sum;
@@ -100,20 +109,14 @@ export class JobReport {
       if (status === 202) continue;
       trace.reset();
       await sendLog();
-      await trace.write(this.#lastLines());
+      await trace.write(lastLine);
     }
   }
 
   /** @returns why the cluster cannot run the job, if that is so */
   async #submit(stored: unknown, calls: JobCalls): Promise<JobFacts | Result> {
-    const { sealer, blobs, folder } = this.#context;
+    const { sealer, blobs, folder, replica } = this.#context;
     const { job: id, connection, id: gitlabId } = this.#job;
-    const read = receivedJob.safeParse(stored);
-    if (!read.success) {
-      const [issue] = read.error.issues;
-      return refused(`the server describes the job in an unknown way (${issue?.path.join('.')}: ${issue?.message})`);
-    }
-    const job = read.data;
     const { ca } = this.#connection;
     const server = { url: this.#connection.url, ...(ca !== undefined && { ca }) };
     const options = {
@@ -126,30 +129,18 @@ export class JobReport {
       hasRoom: () => hasRoom(folder),
     };
     try {
-      const artifacts = calls.isCancelled
+      const job = readJob(stored);
+      const dependencies = calls.isCancelled
         ? null
         : await calls.repeat(() => fetchDependencies(job, options), ARTIFACT_TRIES);
       // That may have taken long.
-      if (artifacts !== null) await calls.update({ state: 'running' });
+      if (dependencies !== null) await calls.update({ state: 'running' });
       const reasons = job.features?.failure_reasons ?? [];
       if (calls.isCancelled) return withKnownReason(CANCELLED, reasons);
-      const { spec, secrets } = toJobSpec(job, id, this.#connection, artifacts);
-      const variables = new Variables(job.variables);
-      const facts: JobFacts = {
-        id: job.id,
-        token: job.token,
-        artifacts: job.artifacts.map((one) => ({
-          name: variables.shown(one.name),
-          type: one.artifact_type || 'archive',
-          format: one.artifact_format || 'zip',
-          paths: one.paths.map((path) => artifactPath(path, variables)),
-          exclude: one.exclude.map((path) => artifactPath(path, variables)),
-          untracked: one.untracked,
-          when: one.when ?? 'on_success',
-          expireIn: one.expire_in,
-        })),
-        reasons,
-      };
+      const target = { id, connection: this.#connection, dependencies, level: levelOf(replica.state) };
+      const { spec, secrets, ...plans } = toJobSpec(job, target);
+      const maskPrefixes = job.features?.token_mask_prefixes ?? [];
+      const facts: JobFacts = { id: job.id, token: job.token, ...plans, reasons, maskPrefixes };
       const { project = 'default' } = spec;
       await this.#propose({
         kind: 'submitGitlabJob',
@@ -165,17 +156,14 @@ export class JobReport {
     }
   }
 
-  async #resultOf({ artifacts, reasons }: JobFacts, calls: JobCalls): Promise<Result> {
+  async #resultOf({ artifacts, reasons, hasScriptTimeout }: JobFacts, calls: JobCalls): Promise<Result> {
     const job = await viewOf(this.#context.core, this.#job.job);
-    const result = resultOf(job);
+    const result = hasScriptTimeout && job.exitCode === SCRIPT_TIMED_OUT ? SCRIPT_TIMEOUT : resultOf(job);
     const left = job.attempts.at(-1)?.outputs?.rootDigest ?? null;
     const isWanted = ({ when }: ArtifactPlan): boolean =>
       when === 'always' || (when === 'on_success') === (result.state === 'success');
     let problem: string | null = null;
-    // The artifacts of a cancelled job are not uploaded.
-    for (const plan of job.state === 'cancelled' ? [] : artifacts.filter(isWanted)) {
-      problem ??= await this.#upload(plan, left, calls);
-    }
+    for (const plan of artifacts.filter(isWanted)) problem ??= await this.#upload(plan, left, calls);
     const final: Result =
       problem === null || result.state === 'failed'
         ? result
@@ -188,10 +176,8 @@ export class JobReport {
     const { blobs } = this.#context;
     try {
       const entries = left === null ? [] : await entriesOf(blobs, left, plan);
-      if (entries.length === 0) {
-        this.#notes.push(`No files match the artifact ${[...plan.paths, plan.name].find((text) => text !== '') ?? ''}`);
-        return null;
-      }
+      // The script has warned about each path without files.
+      if (entries.length === 0) return null;
       const query = {
         artifact_type: plan.type,
         artifact_format: plan.format,
@@ -212,10 +198,6 @@ export class JobReport {
     if (error instanceof Fault || error instanceof JobGone || this.#signal.aborted) throw error;
     if (!(error instanceof Rejection)) this.#context.logger.warn({ err: error }, 'a GitLab job cannot be handled');
     return (error as Error).message;
-  }
-
-  #lastLines(): Uint8Array {
-    return Buffer.from(`${this.#notes.join('\n')}\n`);
   }
 
   async #end(mode: 'cancel' | 'forget'): Promise<void> {

@@ -14,6 +14,12 @@ export const CANCELLED: Result = {
   message: 'Job failed: it was cancelled',
 };
 
+export const SCRIPT_TIMEOUT: Result = {
+  state: 'failed',
+  failure_reason: 'job_execution_timeout',
+  message: 'Job failed: its script ran longer than RUNNER_SCRIPT_TIMEOUT',
+};
+
 export function refused(why: string): Result {
   return { state: 'failed', failure_reason: 'runner_system_failure', message: `Job failed: ${why}` };
 }

@@ -31,7 +31,7 @@ async function specOf(job: object, project: readonly Variable[] = []) {
   return checkJobSpec(
     scriptSpec(
       { run, job: plan!.jobs[0] as ScriptJob, path: ['a'], given, artifactsFrom, dotenv: [], now: 0 },
-      'require',
+      { tags: 'require', level: 3 },
     ),
   );
 }
@@ -69,7 +69,7 @@ describe('the spec of a job', () => {
   it('warns about variables of the job that its services lack', async () => {
     const job = { image: 'a', services: ['b'], variables: { KEY: '$KEY', URL: 'a:$KEY', DB: 'c' } };
     const { stdin } = await specOf(job, [{ key: 'KEY', value: 'KEY', private: true }]);
-    expect(stdin).toContain("'WARNING: services do not get variables with private values: KEY, URL'");
+    expect(stdin).toContain("'WARNING: services do not get variables with private values: URL'");
   });
 
   it('lets a variable of a service refer to the variable that it overrides', async () => {
@@ -96,7 +96,9 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     [['out/sub/b.o', './out/', 'out/**'], ['out/**/*.o'], [FILES[2]]],
     [['$CI_PROJECT_DIR/[^b].{c,h}'], [], ['a.c']],
     [['.'], ['out/**'], FILES.slice(0, 2)],
-    [['../*', '/etc/passwd', '$UNSET', '$(touch x)*'], [], []],
+    [['${UNSET:-out}/../{a.{c,h},out/sub}'], ['out/sub'], ['a.c', FILES[4]]],
+    [['../build/out'], ['out/*den', '**/sub/**'], [FILES[3]]],
+    [['a.c', '../*', '/etc/passwd', '$UNSET', '$UNSET/', '$(touch x)*', '${A:-$(touch x)}x'], [], ['a.c']],
   ])('keeps %j without %j', async (paths, exclude, kept) => {
     const { path } = await projectFolder(Object.fromEntries(FILES.map((file) => [`build/${file}`, ''])));
     expect(run(path, await specOf({ artifacts: { paths, ...(exclude.length > 0 && { exclude }) } })).status).toBe(0);
@@ -109,6 +111,17 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     const kept = { paths: ['tmp'] };
     expect(run(path, await specOf({ script: 'mkfifo tmp/pipe', artifacts: kept, cache: kept })).status).toBe(0);
     expect(['artifacts', 'caches/0'].map((to) => readdirSync(join(path, to, 'tmp')))).toEqual([['log'], ['log']]);
+  });
+
+  it('stores no cache without files, and excludes nothing through a link', async () => {
+    const { path } = await projectFolder({ 'build/real/a': '' });
+    const job = {
+      script: 'ln -s "$PWD/real" link',
+      artifacts: { paths: ['link'], exclude: ['link/*'] },
+      cache: { paths: ['none'] },
+    };
+    expect(run(path, await specOf(job)).status).toBe(0);
+    expect(['build/real', 'caches'].map((folder) => readdirSync(join(path, folder)))).toEqual([['a'], []]);
   });
 
   it('puts artifacts over caches over sources, and never through a link', async () => {

@@ -1,93 +1,189 @@
-import { shorten } from '../../../../../src/base/shorten.ts';
-import type { GitlabConnection } from '../../../../../src/gitlab/connection.ts';
-import { SHELL } from '../../../../../src/gitlab/job-shell.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
+import { shorten } from '../../../../../src/base/shorten.ts';
 import { clusterImage } from '../../../../../src/content/images/image-name.ts';
+import type { GitlabConnection } from '../../../../../src/gitlab/connection.ts';
+import {
+  CA_FILE,
+  type CiJob,
+  FOLDERS,
+  type Image,
+  PASSWORD_FILE,
+  selectsFiles,
+  type Service,
+  type Sources,
+} from '../../../../../src/gitlab/job/ci-job.ts';
+import { withRunnerVariables } from '../../../../../src/gitlab/job/runner-variables.ts';
+import { translateJob } from '../../../../../src/gitlab/translate-job.ts';
 import { checkJobSpec } from '../../../../../src/jobs/check-spec.ts';
 import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../../../src/base/limits.ts';
-import { PrivateValues } from './private-values.ts';
-import type { ReceivedJob, Variable } from './received-job.ts';
-import { CA_FILE, FOLDERS, scriptOf } from './script.ts';
-import { Variables } from './variables.ts';
+import type { ReceivedImage, ReceivedJob, ReceivedVariable } from './received-job.ts';
+import { credentialsOf, registryOf } from './registry-credentials.ts';
+import { ServerVariables, variableOf } from './server-variables.ts';
 
 /** What GitLab's own runner assumes. */
 const DEFAULT_TIMEOUT_S = 2 * 60 * 60;
+
+export interface Target {
+  /** The id that the job will have in the cluster. */
+  readonly id: JobId;
+  readonly connection: Pick<GitlabConnection, 'name' | 'template' | 'ca'>;
+  /** The root digest of what it gets from other jobs; null: nothing. */
+  readonly dependencies: string | null;
+  /** Of the cluster. */
+  readonly level: number;
+}
+
+/** An artifact that a job uploads to GitLab. Its script copies the files to `folder` of its outputs. */
+export interface PlannedArtifact {
+  readonly folder: string;
+  readonly name: string;
+  readonly type: string;
+  readonly format: string;
+  readonly when: 'on_success' | 'on_failure' | 'always';
+  readonly expireIn: string;
+}
 
 export interface TranslatedJob {
   readonly spec: JobSpec;
   /** Secrets that only this job has. */
   readonly secrets: readonly { readonly name: string; readonly value: string }[];
+  readonly artifacts: readonly PlannedArtifact[];
+  readonly hasScriptTimeout: boolean;
 }
 
-/**
- * @param id that the job will have in the cluster
- * @param artifacts the root digest of what it gets from other jobs; null: nothing
- * @throws Rejection when the cluster cannot run such a job
- */
-export function toJobSpec(
-  job: ReceivedJob,
-  id: JobId,
-  { name: connection, template, ca }: Pick<GitlabConnection, 'name' | 'template' | 'ca'>,
-  artifacts: string | null,
-): TranslatedJob {
-  const variables = new Variables([...job.variables, ...(ca === undefined ? [] : [certificates(ca)])]);
-  const own = `GITLAB_JOB_${id.replaceAll('-', '_')}`;
-  const values = new PrivateValues(own);
-  const stdin = scriptOf(job, variables, values);
-  const { secret } = values;
-  if (secret !== null && Buffer.byteLength(secret) > LIMITS.gitlabVariablesBytes) {
-    const limit = `${LIMITS.gitlabVariablesBytes} bytes (gitlabVariablesBytes)`;
-    throw new Rejection('tooLarge', `the variables that are not public have more than ${limit}`);
-  }
-  const secrets = secret === null ? [] : [{ name: own, value: secret }];
-  const registries = new Map(
-    job.credentials
-      .filter(({ type }) => type === 'registry')
-      .map((one, i) => [one.url, { ...one, name: `${own}_${i}` }]),
+/** @throws Rejection when the cluster cannot run such a job */
+export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, level }: Target): TranslatedJob {
+  const { name, template, ca } = connection;
+  const secret = `GITLAB_JOB_${id.replaceAll('-', '_')}`;
+  const { sources, password } = sourcesOf(job);
+  const runner = {
+    identities: {},
+    image: job.image?.name ? imageOf(job.image) : null,
+    machine: template.isolation === 'process' ? 'shared' : 'isolated',
+    timeoutMs: Math.ceil(job.runner_info?.timeout ?? DEFAULT_TIMEOUT_S) * 1000,
+  } as const;
+  const files = [
+    ...(ca === undefined ? [] : [{ ...FILE, key: CA_FILE, value: ca }]),
+    ...(password === null ? [] : [{ ...FILE, key: PASSWORD_FILE, value: password, public: false, masked: true }]),
+  ];
+  const values = new ServerVariables([...job.variables, ...files], secret, (given) =>
+    withRunnerVariables(given, runner),
   );
-  const withCredentials = (image: string) => {
-    const registry = registries.get(image.slice(0, Math.max(image.indexOf('/'), 0)));
-    if (registry === undefined) return {};
-    const { name, username, password } = registry;
-    if (!secrets.some((one) => one.name === name)) secrets.push({ name, value: `${username}:${password}` });
-    return { credentials: name };
+  const value = values.secretValue();
+  const secrets = new Map(value === null ? [] : [[secret, value]]);
+  const { logins, warnings } = credentialsOf(job);
+  const artifacts = new Map(job.artifacts.filter(selectsFiles).map((one, at) => [`${FOLDERS.artifacts}/${at}`, one]));
+  const ciJob: CiJob = {
+    ...runner,
+    ...scriptsOf(job),
+    variables: values.variables,
+    unmasked: values.unmasked,
+    sources,
+    dependencies: dependencies === null ? [] : [FOLDERS.dependencies],
+    artifacts,
+    caches: job.cache.map((cache) => ({ ...cache, fallbackKeys: cache.fallback_keys, exclude: [], unprotect: false })),
+    // Authors of pipelines can set every variable, but not the id of their project. The server marks protected keys.
+    cacheName: (key) => `${name} ${job.job_info?.project_id ?? 0}: ${key} (server)`,
+    services: job.services.map((service) => serviceOf(service, values)),
+    findImage(written) {
+      const image = imageFor(template.project ?? DEFAULT_NAME, written);
+      const registry = registryOf(image);
+      const login = clusterImage(image) === null ? logins.get(registry) : undefined;
+      if (login === undefined) return { name: image };
+      const credentials = `${secret}_${[...logins.keys()].indexOf(registry)}`;
+      secrets.set(credentials, login);
+      return { name: image, credentials };
+    },
+    warnings: [...job.warnings, ...warnings],
   };
-  const { project = DEFAULT_NAME } = template;
-  const image = imageFor(project, variables.shown(job.image?.name ?? ''));
-  const spec = checkJobSpec({
-    ...template,
-    ...(image === ''
-      ? { isolation: template.isolation ?? 'sandbox' }
-      : { isolation: undefined, image: { name: image, ...entrypointOf(job.image), ...withCredentials(image) } }),
-    ...(job.services.length > 0 && {
-      services: job.services.map(({ name, alias, command, variables: env, ...service }) => {
-        const from = imageFor(project, variables.shown(name));
-        return {
-          image: from,
-          ...(alias !== '' && { alias }),
-          ...entrypointOf(service),
-          ...(command.length > 0 && { command }),
-          env: serviceEnv(from, env, variables),
-          ...withCredentials(from),
-        };
-      }),
+  const { spec, settings, names } = translateJob(ciJob, { isolation: 'sandbox', ...template }, level);
+  return {
+    spec: checkJobSpec({
+      ...spec,
+      name: shorten(job.job_info?.name || 'job'),
+      labels: { gitlab: name, 'gitlab.job': String(job.id) },
+      ...(dependencies !== null && { inputs: { rootDigest: dependencies, writable: true } }),
+      infeasible: 'refuse',
     }),
-    command: ['sh', '-c', SHELL],
-    stdin,
-    name: shorten(job.job_info?.name || 'job'),
-    labels: { gitlab: connection, 'gitlab.job': String(job.id) },
-    ...(secret !== null && { secrets: [own] }),
-    ...(artifacts !== null && { inputs: { rootDigest: artifacts } }),
-    outputs: job.artifacts.flatMap(({ paths }) =>
-      paths.map((path) => `${FOLDERS.project}/${artifactPath(path, variables)}`.replace(/\/$/, '')),
-    ),
-    timeout: `${Math.ceil(job.runner_info?.timeout ?? DEFAULT_TIMEOUT_S)}s`,
-    infeasible: 'refuse',
-  });
-  return { spec, secrets };
+    secrets: Array.from(secrets, ([key, text]) => ({ name: key, value: text })),
+    artifacts: Array.from(artifacts, ([folder, one]) => ({
+      folder,
+      name: names.expand(one.name),
+      type: one.artifact_type || 'archive',
+      format: one.artifact_format || 'zip',
+      when: one.when,
+      expireIn: names.expand(one.expire_in),
+    })),
+    hasScriptTimeout: settings.scriptTimeoutMs !== null,
+  };
+}
+
+const FILE = { public: true, masked: false, file: true, raw: true } as const satisfies Partial<ReceivedVariable>;
+
+function scriptsOf({
+  steps,
+  hooks,
+}: ReceivedJob): Pick<CiJob, 'steps' | 'afterScript' | 'preGetSourcesScript' | 'postGetSourcesScript'> {
+  const main = steps.filter(({ name }) => name !== 'after_script');
+  const empty = main.find(({ script }) => script.length === 0);
+  if (main.length === 0 || empty !== undefined) {
+    throw new Rejection('invalidRequest', `${empty ? `the step ${shorten(empty.name)}` : 'the job'} has no commands`);
+  }
+  const scriptOf = (name: string): readonly string[] =>
+    [...steps, ...hooks].find((one) => one.name === name)?.script ?? [];
+  return {
+    steps: main.map(({ script }) => script),
+    afterScript: scriptOf('after_script'),
+    preGetSourcesScript: scriptOf('pre_get_sources_script'),
+    postGetSourcesScript: scriptOf('post_get_sources_script'),
+  };
+}
+
+/** The password is taken out of the URL, which everybody may read who may read the job. */
+function sourcesOf({ git_info: git }: ReceivedJob): { readonly sources: Sources; readonly password: string | null } {
+  if (!git?.repo_url) return { sources: { kind: 'none' }, password: null };
+  const url = URL.parse(git.repo_url);
+  if (url === null) throw new Rejection('invalidRequest', 'git_info.repo_url is not a URL');
+  const [user, password] = [decodeURIComponent(url.username), decodeURIComponent(url.password)];
+  if (password !== '') Object.assign(url, { username: '', password: '' });
+  const { ref, sha, depth } = git;
+  const sources = {
+    kind: 'repository',
+    url: url.href,
+    user: password === '' ? null : user,
+    refspecs: git.refspecs.length > 0 ? git.refspecs : [`+refs/heads/${ref}:refs/remotes/origin/${ref}`],
+    objectFormat: git.repo_object_format || 'sha1',
+    ref,
+    sha,
+    depth,
+  } as const;
+  return { sources, password: password || null };
+}
+
+function imageOf({ name, entrypoint, executor_opts: options }: ReceivedImage): Image {
+  return {
+    name,
+    entrypoint,
+    user: String(options?.docker?.user ?? '') || null,
+    platform: options?.docker?.platform ?? '',
+  };
+}
+
+/** The variables of a service are written in the configuration, so they are public although the server does not say so. */
+function serviceOf(service: ReceivedJob['services'][number], values: ServerVariables): Service {
+  return {
+    ...imageOf(service),
+    // `checkFields` has warned about it.
+    user: null,
+    aliases: service.alias.match(/[^\s,]+/g) ?? [],
+    command: service.command.length > 0 ? service.command : null,
+    variables: service.variables.map((one) => ({
+      ...variableOf(one),
+      ...((one.masked || values.isPrivate(one.value)) && { private: true }),
+    })),
+  };
 }
 
 /**
@@ -97,47 +193,4 @@ export function toJobSpec(
 function imageFor(project: string, image: string): string {
   const own = clusterImage(image);
   return own === null || own.repository.project === project ? image : `docker.io/${image}`;
-}
-
-/** GitLab's own runner sets it, too. */
-function certificates(ca: string): Variable {
-  return { key: CA_FILE, value: ca, public: true, masked: false, file: true, raw: true };
-}
-
-/**
- * Anyone who may read the job can read this. @param own the variables that only this service has: it would not work
- * without them, so private ones are refused instead of being left out
- */
-function serviceEnv(image: string, own: readonly Variable[], variables: Variables): Readonly<Record<string, string>> {
-  const env: Record<string, string> = {};
-  for (const one of variables) {
-    const value = variables.publicValueOf(one);
-    if (value !== null) env[one.key] = value;
-  }
-  for (const one of own) {
-    const value = variables.publicValueOf(one);
-    if (value === null) {
-      throw new Rejection(
-        'invalidRequest',
-        `${one.key} of the service ${image}: services cannot have private variables`,
-      );
-    }
-    env[one.key] = value;
-  }
-  return env;
-}
-
-/** A pattern relative to the folder of the project. */
-export function artifactPath(path: string, variables: Variables): string {
-  return variables
-    .shown(path)
-    .split('/')
-    .filter((part) => part !== '' && part !== '.')
-    .join('/');
-}
-
-/** GitLab's users write `[""]` for none. */
-function entrypointOf(image: { readonly entrypoint: readonly string[] } | null | undefined) {
-  const { entrypoint = [] } = image ?? {};
-  return entrypoint.length === 0 ? {} : { entrypoint: entrypoint.filter((part) => part !== '') };
 }

@@ -1,7 +1,9 @@
 import { z } from 'zod';
+import { Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
+import { checkFields } from './field-support.ts';
 
-/** What a GitLab server sends to describe a job. Fields that are not used here are ignored. */
+/** What a GitLab server sends to describe a job. `JOB_FIELDS` also has the fields that are not used here. */
 
 const text = z
   .string()
@@ -24,18 +26,16 @@ function listOf<Item extends z.ZodType>(item: Item) {
 }
 
 const variable = z.object({ key: z.string(), value: text, public: flag, masked: flag, file: flag, raw: flag });
-export type Variable = z.output<typeof variable>;
+export type ReceivedVariable = z.output<typeof variable>;
 
-const step = z.object({
-  name: text,
-  script: texts,
-  when: z.enum(['on_success', 'on_failure', 'always']).catch('on_success'),
-  allow_failure: flag,
-});
-export type Step = z.output<typeof step>;
+const when = text.transform((value) => value || 'on_success').pipe(z.enum(['on_success', 'on_failure', 'always']));
+
+const step = z.object({ name: text, script: texts });
+const hook = z.object({ name: z.enum(['pre_get_sources_script', 'post_get_sources_script']), script: texts });
 
 const gitInfo = z.object({
   repo_url: text,
+  repo_object_format: text,
   ref: text,
   sha: text,
   refspecs: texts,
@@ -44,18 +44,19 @@ const gitInfo = z.object({
     .nullish()
     .transform((value) => value ?? 0),
 });
-export type GitInfo = z.output<typeof gitInfo>;
 
 const artifact = z.object({
   name: text,
   untracked: flag,
   paths: texts,
   exclude: texts,
-  when: z.enum(['on_success', 'on_failure', 'always']).nullish().catch('on_success'),
+  when,
   expire_in: text,
   artifact_type: text,
-  artifact_format: text,
+  artifact_format: text.pipe(z.enum(['', 'zip', 'gzip', 'raw'])),
 });
+
+const cache = z.object({ key: text, paths: texts, untracked: flag, policy: text, when, fallback_keys: texts });
 
 const dependency = z.object({
   id: z.int().positive(),
@@ -65,13 +66,15 @@ const dependency = z.object({
 });
 export type Dependency = z.output<typeof dependency>;
 
-const service = z.object({
-  name: z.string(),
-  alias: text,
+const docker = z.object({ user: z.union([z.string(), z.int()]).nullish(), platform: text });
+const image = z.object({
+  name: text,
   entrypoint: texts,
-  command: texts,
-  variables: listOf(variable),
+  executor_opts: z.object({ docker: docker.nullish() }).nullish(),
 });
+export type ReceivedImage = z.output<typeof image>;
+
+const service = z.object({ ...image.shape, alias: text, command: texts, variables: listOf(variable) });
 
 /** What is needed to report on a job, also on one that cannot be read otherwise. */
 export const jobHandle = z.object({
@@ -79,18 +82,30 @@ export const jobHandle = z.object({
   token: z.string().min(1).max(LIMITS.gitlabTokenLength),
 });
 
-export const receivedJob = z.object({
+export const jobSchema = z.object({
   ...jobHandle.shape,
-  job_info: z.object({ name: text }).nullish(),
+  job_info: z.object({ name: text, project_id: z.int().nullish() }).nullish(),
   git_info: gitInfo.nullish(),
   runner_info: z.object({ timeout: z.number().positive().nullish() }).nullish(),
   variables: listOf(variable),
   steps: listOf(step),
-  image: z.object({ name: text, entrypoint: texts }).nullish(),
+  hooks: listOf(hook),
+  image: image.nullish(),
   services: listOf(service),
   artifacts: listOf(artifact),
+  cache: listOf(cache),
   dependencies: listOf(dependency),
   credentials: listOf(z.object({ type: text, url: text, username: text, password: text })),
-  features: z.object({ failure_reasons: texts }).nullish(),
+  features: z.object({ failure_reasons: texts, token_mask_prefixes: texts }).nullish(),
 });
-export type ReceivedJob = z.output<typeof receivedJob>;
+export type ReceivedJob = z.output<typeof jobSchema> & { readonly warnings: readonly string[] };
+
+/** @throws Rejection `invalidRequest` */
+export function readJob(description: unknown): ReceivedJob {
+  const warnings = checkFields(description);
+  const read = jobSchema.safeParse(description);
+  if (read.success) return { ...read.data, warnings };
+  const [issue] = read.error.issues;
+  const where = `${issue?.path.join('.')}: ${issue?.message}`;
+  throw new Rejection('invalidRequest', `the server describes the job in an unknown way (${where})`);
+}

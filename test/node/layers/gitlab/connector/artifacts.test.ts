@@ -9,7 +9,7 @@ import { blobHash, digester } from '../../../../../node/blobs/bytes/blob-hash.ts
 import type { BlobStore } from '../../../../../node/blobs/api/blob-store.ts';
 import { type ArtifactPlan, entriesOf, uploadOf } from '../../../../../node/layers/gitlab/connector/artifacts.ts';
 import { type DownloadOptions, fetchDependencies } from '../../../../../node/layers/gitlab/connector/dependencies.ts';
-import { receivedJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';
+import { readJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';
 import { type Digest, formatName, parseName } from '../../../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry, TreeFolders, walkTree } from '../../../../../src/content/cas/tree.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
@@ -84,7 +84,14 @@ async function fileOf(upload: ReturnType<typeof uploadOf>): Promise<Buffer> {
   return body.subarray(body.indexOf('\r\n\r\n') + 4, body.lastIndexOf('\r\n--'));
 }
 
-it('an artifact contains the files that match its patterns, and untracked files on request', async () => {
+it('an artifact is one folder of the outputs, and a raw one is one file', async () => {
+  const { blobs, root } = await outputs({ 'artifacts/1/a/b': '', 'artifacts/1/c': '', 'artifacts/10/d': '' });
+  const plan = { name: '', type: 'sast', format: 'zip', when: 'always', expireIn: '', folder: 'artifacts/1' } as const;
+  expect((await entriesOf(blobs, root, plan)).map(({ path }) => path).toSorted()).toEqual(['a', 'a/b', 'c']);
+  await expect(entriesOf(blobs, root, { ...plan, format: 'raw' })).rejects.toThrow('must be one file, not 2');
+});
+
+it('an artifact of version 0.2 has the files that match its patterns, and untracked files on request', async () => {
   const { blobs, root } = await outputs(LEFT);
   const pathsOf = async (plan: ArtifactPlan) => (await entriesOf(blobs, root, plan)).map(({ path }) => path).toSorted();
   expect(await pathsOf(PLAN)).toEqual(['dist/a', 'dist/link', 'junit.xml']);
@@ -122,7 +129,7 @@ it('a dependent job receives the contents of an archive, and equal files produce
   const store = new Blobs();
   const fetchFor = async (token: string, ids = [1], some: Partial<DownloadOptions> = {}) => {
     const dependencies = ids.map((id) => ({ id, name: 'first', token, artifacts_file: { filename: 'x' } }));
-    return await fetchDependencies(receivedJob.parse({ id: 2, token: 'x', dependencies }), {
+    return await fetchDependencies(readJob({ id: 2, token: 'x', dependencies }), {
       server: { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` },
       blobs: store,
       folder: folder.path,

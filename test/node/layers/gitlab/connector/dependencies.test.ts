@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fetchDependencies } from '../../../../../node/layers/gitlab/connector/dependencies.ts';
 import { GitlabUnavailable } from '../../../../../node/layers/gitlab/connector/gitlab-client.ts';
-import { receivedJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';
+import { readJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';
 import { VERSION } from '../../../../../node/platform/version.ts';
 import { tempFolder } from '../../../server/storage/temp-folder.ts';
 
@@ -23,7 +23,7 @@ async function listen(answer: RequestListener) {
 
 async function fetchFrom(url: string): Promise<string | null> {
   const dependencies = [{ id: 1, name: 'first', token: 'secret', artifacts_file: { filename: 'x' } }];
-  return await fetchDependencies(receivedJob.parse({ id: 2, token: 'x', dependencies }), {
+  return await fetchDependencies(readJob({ id: 2, token: 'x', dependencies }), {
     server: { url },
     blobs: { put: async () => ({ size: 0, existed: false, copies: 1 }) },
     folder: await tempFolder(),

@@ -327,13 +327,13 @@ it('resends the result until the server has accepted it', async () => {
 it('fails a job that the cluster cannot run, with the reason in its log', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
-  const odd = gitlab.add(['true'], { services: [{ name: 'postgres:17' }] });
+  const odd = gitlab.add(['true'], { image: { name: 'Not An Image' } });
   const malformed = gitlab.add(['true'], { steps: 7 });
   const file = { name: 'x', token: 'none', artifacts_file: { filename: 'x' } };
   const incomplete = gitlab.add(['true'], { dependencies: [{ ...file, id: odd.id }] });
   cluster.lead();
   expect(await reported(odd)).toMatchObject({ state: 'failed', failure_reason: 'runner_system_failure' });
-  expect(odd.log.toString()).toContain('only jobs with an image can have them');
+  expect(odd.log.toString()).toContain('must be the name of an image');
   await reported(malformed);
   expect(malformed.log.toString()).toContain('steps');
   await reported(incomplete);

@@ -1,8 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { receivedJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';
+import { JOB_FIELDS } from '../../../../../node/layers/gitlab/connector/translation/field-support.ts';
+import { jobSchema, readJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';
 import { toJobSpec } from '../../../../../node/layers/gitlab/connector/translation/job-spec.ts';
 import { jobId } from '../../../../src/builders.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
@@ -14,8 +15,8 @@ function variable(key: string, value: string, some: object = {}) {
 }
 
 function translate(some: object) {
-  const job = receivedJob.parse({ id: 1, token: 'job-token', steps: [], ...some });
-  return toJobSpec(job, jobId(1), CONNECTION, null);
+  const job = readJob({ id: 1, token: 'job-token', steps: [step([':'])], ...some });
+  return toJobSpec(job, { id: jobId(1), connection: CONNECTION, dependencies: `sha256:${'0'.repeat(64)}`, level: 3 });
 }
 
 function step(script: readonly string[], some: object = {}) {
@@ -34,11 +35,10 @@ async function run(some: object, shell?: string, artifacts: Readonly<Record<stri
   const cwd = await newFolder();
   mkdirSync(join(cwd, 'dependencies'));
   for (const [name, text] of Object.entries(artifacts)) {
-    writeFileSync(join(cwd, 'dependencies', name), text, { mode: 0o444 });
+    writeFileSync(join(cwd, 'dependencies', name), text);
   }
   const env = {
     PATH: process.env['PATH'],
-    QUORATE_OUTPUTS: join(cwd, 'left'),
     ...Object.fromEntries(secrets.map(({ name, value }) => [name, value])),
   };
   const [program = '', ...args] = shell === undefined ? spec.command : [shell, '-s'];
@@ -58,12 +58,17 @@ describe.each([undefined, 'sh'])('the script of a job in the shell %s', (shell) 
     ];
     const { status, lines } = await run({ steps }, shell);
     expect(status).toBe(1);
-    expect(lines).toEqual(['a=1', 'after failed unset', 'after_script failed, which does not change the result', '']);
+    expect(lines).toEqual([
+      'a=1',
+      'after failed unset',
+      'WARNING: after_script failed, which does not change the result',
+      '',
+    ]);
   });
 
   it('returns the exit code, also after a syntax error, and hides its internals from the commands', async () => {
     expect(await run({ steps: [step(['cat', 'exit 7'])] }, shell)).toMatchObject({ status: 7, lines: [''] });
-    const broken = [step(['if']), step(['echo after'], { when: 'always' })];
+    const broken = [step(['if']), step(['echo after'], { name: 'after_script' })];
     expect((await run({ steps: broken }, shell)).lines).toContain('after');
   });
 
@@ -75,13 +80,41 @@ describe.each([undefined, 'sh'])('the script of a job in the shell %s', (shell) 
       variable('RAW', '$B', { raw: true }),
       variable('CONFIG', 'line 1\nline 2\n', { file: true, public: false }),
       variable('AT', '$CONFIG:$CI_PROJECT_DIR/x'),
-      variable('bad-name', 'x'),
+      variable('MIXED', 'hidden-1:$CONFIG:$$', { public: false }),
+      variable('SHELLY', 'a$1${B:-x}b %RAW% 5%'),
     ];
-    const steps = [step(['printf "[%s]" "$B" "$RAW" "$(cat "$CONFIG")" "${AT##*/}"; env | grep -c GITLAB_JOB || :'])];
+    const steps = [
+      step([
+        'printf "[%s]" "$B" "$RAW" "$(cat "$CONFIG")" "${AT##*/}" "${MIXED%%/*}${MIXED##*/}" "$SHELLY"; env | grep -c GITLAB_JOB || :',
+      ]),
+    ];
     const { lines, spec, secrets } = await run({ variables, steps }, shell);
-    expect(lines.join('\n')).toBe("[it's $1 a\n\n b x][$B][line 1\nline 2][x]0\n");
-    expect(JSON.stringify(spec)).not.toContain('line 1');
+    expect(lines.join('\n')).toBe("[it's $1 a\n\n b x][$B][line 1\nline 2][x][hidden-1:CONFIG:$][ab %RAW% 5%]0\n");
+    expect(JSON.stringify(spec)).not.toMatch(/line 1|hidden-1/);
     expect(secrets.map(({ value }) => value)).toEqual([expect.stringContaining('\u0001line 1')]);
+  });
+
+  it('ends a script that exceeds RUNNER_SCRIPT_TIMEOUT with all its processes, and runs after_script', async () => {
+    const steps = [
+      step(['sh -c "sleep 600; :" | cat', 'echo never']),
+      step(['echo $CI_JOB_STATUS'], { name: 'after_script' }),
+    ];
+    const { status, lines } = await run({ steps, variables: [variable('RUNNER_SCRIPT_TIMEOUT', '1s')] }, shell);
+    expect([status, lines.at(-2), lines.includes('never')]).toEqual([124, 'timedout', false]);
+  });
+
+  it('names what it ignores', async () => {
+    const variables = [variable('GIT_CHECKOUT', 'maybe'), variable('FF_NEW', '1'), variable('FF_OFF', 'false')];
+    const { lines } = await run(
+      { variables, future: [1], empty: [], steps: [{ ...step([':']), shell: 'zsh' }] },
+      shell,
+    );
+    expect(lines.map((line) => /^WARNING: (\S+) is ignored/.exec(line)?.[1]).slice(0, -1)).toEqual([
+      'steps.shell',
+      'future',
+      'GIT_CHECKOUT',
+      'FF_NEW',
+    ]);
   });
 
   it('fetches the commit, and adds the artifacts of other jobs', async () => {
@@ -104,11 +137,12 @@ describe.each([undefined, 'sh'])('the script of a job in the shell %s', (shell) 
     expect(lines).toEqual(['Fetching main', 'hello', 'made', sha, '']);
     const untracked = {
       git_info: info,
-      steps: [step(['mkdir x', 'echo new >"x/a b"'])],
+      steps: [step(['mkdir x', 'echo new >"x/a b"', `touch 'x/q"\\\tä'`])],
       artifacts: [{ untracked: true }],
     };
     const { cwd } = await run(untracked, shell);
-    expect(readFileSync(join(cwd, 'left/untracked/x/a b'), 'utf8')).toBe('new\n');
+    expect(readFileSync(join(cwd, 'artifacts/0/x/a b'), 'utf8')).toBe('new\n');
+    expect(readdirSync(join(cwd, 'artifacts/0/x'))).toEqual(['a b', 'q"\\\tä']);
     const failed = await run({ git_info: { ...info, sha: 'none' }, steps: [step(['echo never'])] }, shell);
     expect(failed.status).not.toBe(0);
     expect(failed.lines).not.toContain('never');
@@ -122,11 +156,13 @@ it('lets git and the commands verify the server with the certificates of the con
     variable('PATH', `${folder}:${process.env['PATH']}`),
     variable('GIT_SUBMODULE_STRATEGY', 'normal'),
   ];
-  const git = { repo_url: 'https://ci:token@gitlab.example/a/b.git', ref: 'main', sha: 'x' };
+  const git = { repo_url: 'https://ci:s3cr3t@gitlab.example/a/b.git', ref: 'main', sha: 'x' };
   const { lines, cwd } = await run({ variables, git_info: git, steps: [step(['cat "$CI_SERVER_TLS_CA_FILE"'])] });
   const file = join(cwd, 'build.files/CI_SERVER_TLS_CA_FILE');
-  expect(lines).toContain(`git config http.https://gitlab.example.sslCAInfo ${file}`);
-  expect(lines).toContain(`git -c http.https://gitlab.example.sslCAInfo=${file} submodule update --init`);
+  const config = join(cwd, 'build.files/.gitconfig');
+  expect(lines).toContain(`git config -f ${config} --add http.https://gitlab.example.sslCAInfo ${file}`);
+  expect(lines).toContain(`git -c include.path=${config} submodule update --init --`);
+  expect(lines.join()).not.toContain('s3cr3t');
   expect(lines).toContain('certificate');
 });
 
@@ -135,18 +171,16 @@ describe('the spec of a job', () => {
     const { spec, secrets } = translate({
       variables: [variable('TAG', '1'), variable('HIDDEN', 'x', { public: false })],
       image: { name: 'registry.example/app:$TAG', entrypoint: [''] },
-      services: [{ name: 'postgres:17', alias: 'db', variables: [variable('POSTGRES_DB', 'x$TAG')] }],
+      services: [{ name: 'postgres:17', alias: 'db, pg', variables: [{ key: 'POSTGRES_DB', value: 'x$TAG' }] }],
       credentials: [{ type: 'registry', url: 'registry.example', username: 'u', password: 'secret' }],
       runner_info: { timeout: 90 },
-      artifacts: [{ paths: ['dist/', '$CI_PROJECT_DIR/a.txt', '.'], untracked: false }],
     });
     const credentials = secrets.find(({ value }) => value === 'u:secret')?.name;
     expect(spec).toMatchObject({
       project: 'team-a',
-      timeout: '90s',
+      timeout: '90000ms',
       image: { name: 'registry.example/app:1', entrypoint: [], credentials },
-      services: [{ image: 'postgres:17', alias: 'db', env: { TAG: '1', POSTGRES_DB: 'x1' } }],
-      outputs: ['build/dist', 'build/a.txt', 'build'],
+      services: [{ image: 'postgres:17', alias: 'db', aliases: ['pg'], env: { TAG: '1', POSTGRES_DB: 'x1' } }],
     });
     expect(spec.isolation).toBeUndefined();
     expect(translate({}).spec.isolation).toBe('sandbox');
@@ -178,16 +212,68 @@ describe('the spec of a job', () => {
       services: [{ env: { A: 'b', VISIBLE: 'yes' } }],
     });
     expect(JSON.stringify(withService(variable('A', 'b')))).not.toContain('word-1');
-    const refused = /PASSWORD of the service postgres:17: services cannot have private variables/;
+    const refused = /is private, so images and services cannot use it/;
     for (const value of ['$PASSWORD', 'x$DATABASE']) {
       expect(() => withService(variable('POSTGRES_PASSWORD', value))).toThrow(refused);
     }
-    expect(() => translate({ variables, image: { name: 'a/$PASSWORD' } })).toThrow(/must not have masked variables/);
-    expect(() => translate({ variables, artifacts: [{ paths: ['$DATABASE'] }] })).toThrow(/masked variables/);
+    expect(() => translate({ variables, image: { name: 'a/$PASSWORD' } })).toThrow(refused);
+    const named = translate({
+      variables,
+      artifacts: [{ name: '$DATABASE', paths: ['$DATABASE'] }],
+      cache: [{ key: '$PASSWORD', paths: ['a'] }],
+    });
+    expect(JSON.stringify([named.spec, named.artifacts])).not.toContain('word-1');
   });
 
-  it('is refused with the reason if the cluster cannot run the job', () => {
-    expect(() => translate({ services: [{ name: 'postgres:17' }] })).toThrow(/only jobs with an image/);
+  it('pulls images with DOCKER_AUTH_CONFIG, on machines of their platform', () => {
+    const auths = { 'https://index.docker.io/v1/': { auth: btoa('me:hub-password') } };
+    const { spec, secrets } = translate({
+      variables: [variable('DOCKER_AUTH_CONFIG', JSON.stringify({ auths }), { public: false })],
+      image: { name: 'me/app', executor_opts: { docker: { user: 1234, platform: 'linux/arm64/v8' } } },
+      services: [{ name: 'other.example/db' }],
+    });
+    const credentials = secrets.find(({ value }) => value === 'me:hub-password')!.name;
+    expect(spec).toMatchObject({ image: { credentials, user: '1234' }, constraints: ['arch == arm64'] });
+    expect(spec.services![0]).not.toHaveProperty('credentials');
+  });
+
+  it('has caches that no variable can move to another project or to protected refs', () => {
+    const variables = [variable('CI_PROJECT_PATH', 'other'), variable('CACHE_FALLBACK_KEY', 'a-protected')];
+    const cache = [{ key: 'a-$CI_PROJECT_PATH', paths: ['x'], fallback_keys: ['b'], policy: 'pull' }];
+    expect(translate({ variables, cache, job_info: { project_id: 7 } }).spec.caches).toMatchObject([
+      { key: 'gitlab 7: a-other (server)', fallback: ['gitlab 7: b (server)'], mode: 'read' },
+    ]);
+  });
+
+  it.each([
+    [{ run: '[{"name":"a"}]' }, 'run is not supported'],
+    [{ secrets: { A: { vault: {} } } }, 'secrets is not supported'],
+    [{ steps: [] }, 'the job has no commands'],
+    [{ steps: [{ name: 'new', script: null }] }, 'the step new has no commands'],
+    [{ hooks: [{ name: 'new', script: [':'] }] }, 'hooks.0.name'],
+    [{ artifacts: [{ paths: ['a'], when: 'new' }] }, 'artifacts.0.when'],
+    [{ variables: [variable('bad-name', 'x')] }, '"bad-name"'],
+    [{ variables: [variable('GIT_CLONE_PATH', '$CI_BUILDS_DIR/../a')] }, 'GIT_CLONE_PATH'],
+    [{ image: { name: 'a', executor_opts: { docker: { platform: 'windows/amd64' } } } }, 'windows/amd64'],
+  ])('is refused with %j', (some, reason) => {
+    expect(() => translate(some)).toThrow(reason);
+  });
+
+  it('is read from exactly the fields that count as supported', () => {
+    type Schema = { def: Partial<Record<'innerType' | 'in' | 'element', Schema>>; shape?: Record<string, Schema> };
+    const pathsOf = (schema: Schema, path: string): string[] => {
+      const inner = schema.def.innerType ?? schema.def.in ?? schema.def.element;
+      if (inner) return pathsOf(inner, path);
+      if (!schema.shape || path in JOB_FIELDS) return [path];
+      return Object.entries(schema.shape).flatMap(([key, one]) => pathsOf(one, path ? `${path}.${key}` : key));
+    };
+    const supported = Object.keys(JOB_FIELDS).filter((path) => JOB_FIELDS[path]!.state === 'supported');
+    expect(pathsOf(jobSchema as Schema, '').toSorted()).toEqual(
+      [...supported, 'services.executor_opts.docker.user'].toSorted(),
+    );
+  });
+
+  it('is refused if its private variables are too large', () => {
     const variables = [variable('BIG', 'x'.repeat(100_000), { public: false })];
     expect(() => translate({ variables })).toThrow(/gitlabVariablesBytes/);
   });

@@ -1,0 +1,129 @@
+/**
+ * What the script of a job uses for its files. Many images have neither find nor tar, so these functions need only a
+ * POSIX shell with cp, mv, rm, rmdir and mkdir. That shell has no local variables: recursion passes arguments.
+ */
+
+/** `_each FOLDER COMMAND…` runs the command with the name of each entry as its last argument. */
+const EACH = `_exists() { [ -e "$1" ] || [ -L "$1" ]; }
+_is_folder() { [ -d "$1" ] && [ ! -L "$1" ]; }
+_each() {
+  _folder=$1
+  shift
+  for _entry in "$_folder"/* "$_folder"/.[!.]* "$_folder"/..?*; do
+    if _exists "$_entry"; then "$@" "\${_entry##*/}" || return; fi
+  done
+}`;
+
+/** `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. */
+const MERGE = `_merge() {
+  if _is_folder "$1"; then _each "$1" _merge_entry "$1" "$2"; fi
+}
+_merge_entry() {
+  if _is_folder "$1/$3" && _is_folder "$2/$3"; then _merge "$1/$3" "$2/$3"; return; fi
+  if _exists "$2/$3"; then rm -rf "$2/$3"; fi
+  mv -f "$1/$3" "$2/$3"
+}`;
+
+/**
+ * `_braces COMMAND PATTERN` runs the command for each alternative of the pattern. `_relative PATTERN` sets `_path` to
+ * the pattern within the project, with a slash after each name, and fails if it is empty or leads out of the project.
+ */
+const PATTERNS = `_braces() {
+  _head=\${2%%\\}*}
+  case $2 in *\\}*) ;; *) _head= ;; esac
+  case $_head in
+    *\\{*) _alternatives "$1" "\${_head%\\{*}" "\${_head##*\\{}," "\${2#*\\}}" ;;
+    *) "$1" "$2" ;;
+  esac
+}
+_alternatives() {
+  [ "$3" ] || return 0
+  _braces "$1" "$2\${3%%,*}$4" && _alternatives "$1" "$2" "\${3#*,}" "$4"
+}
+_relative() {
+  case $1 in '') return 1 ;; /*) _rest=$1/ ;; *) _rest=$_project/$1/ ;; esac
+  _path=/
+  while [ "$_rest" ]; do
+    _name=\${_rest%%/*} _rest=\${_rest#*/}
+    case $_name in '' | .) ;; ..) _path=\${_path%/*/}/ ;; *) _path=$_path$_name/ ;; esac
+  done
+  case $_path in "$_project"/*) _path=\${_path#"$_project"/} ;; *) return 1 ;; esac
+}`;
+
+/**
+ * `_match COMMAND FOLDER PATTERN/` runs the command for each path that matches, also if it begins with a dot, and for
+ * the contents of a folder before the folder. Wildcards do not follow links, and nothing is dropped through a link.
+ */
+const MATCH = `_match() {
+  if [ -z "$3" ]; then _found=1; "$1" "$2"; return; fi
+  if [ ! -d "$2" ] || { [ "$1" = _drop ] && [ -L "$2" ]; }; then return 0; fi
+  case \${3%%/*} in
+    '**') _each "$2" _match_below "$@" && _match "$1" "$2" "\${3#*/}" ;;
+    *[*?[\\\\]*) _each "$2" _match_name "$@" ;;
+    *) if _exists "$2/\${3%%/*}"; then _match "$1" "$2/\${3%%/*}" "\${3#*/}"; fi ;;
+  esac
+}
+_match_below() {
+  if _is_folder "$2/$4"; then _match "$1" "$2/$4" "$3"; elif [ "$3" = '**/' ]; then "$1" "$2/$4"; fi
+}
+_match_name() {
+  [ -z "\${3#*/}" ] || [ ! -L "$2/$4" ] || return 0
+  case $4 in \${3%%/*}) _match "$1" "$2/$4" "\${3#*/}" ;; esac
+}`;
+
+/**
+ * `_keep_pattern PATTERN` copies the files and folders that match to the same paths below `$_to`. `_unquote` reads a
+ * name that git has quoted, because a shell cannot read names that end with NUL.
+ */
+const KEEP = `_keep_pattern() {
+  _found=
+  _braces _keep_matches "$1" || return
+  [ "$_found" ] || printf 'WARNING: %s: no matching files in the project\\n' "$1"
+}
+_keep_matches() {
+  _relative "$1" || return 0
+  case /$_path in */'**'/) _path=\${_path%??}/ ;; esac
+  _match _keep . "$_path"
+}
+_keep() {
+  if _exists "$_to/$1"; then
+    if _is_folder "$1"; then _each "$1" _keep_entry "$1"; fi
+    return
+  fi
+  [ -d "$_to/\${1%/*}" ] || mkdir -p "$_to/\${1%/*}"
+  cp -RPpl "$1" "$_to/$1" 2>/dev/null || { rm -rf "$_to/$1" && cp -RPp "$1" "$_to/$1"; }
+}
+_keep_entry() { _keep "$1/$2"; }
+_keep_untracked() {
+  git -c core.quotePath=false ls-files --others | while IFS= read -r _file; do
+    case $_file in \\"*) _unquote "$_file" ;; esac
+    _keep "./\${_file%/}" || exit
+  done
+}
+_unquote() {
+  _rest=\${1#?} _file=
+  while [ "$_rest" != '"' ]; do
+    case $_rest in
+      \\\\[0-7]*) _tail=\${_rest#????} ;;
+      \\\\*) _tail=\${_rest#??} ;;
+      *) _tail=\${_rest#?} ;;
+    esac
+    _name=\${_rest%"$_tail"} _rest=$_tail
+    case $_name in '\\"') _name='"' ;; \\\\*) _name=$(printf "$_name."); _name=\${_name%.} ;; esac
+    _file=$_file$_name
+  done
+}`;
+
+/**
+ * `_drop_pattern PATTERN` removes the files and empty folders that match. `_drop_special` removes pipes and sockets,
+ * which the cluster cannot store, if there is a find. `_drop_unless KEPT NAME` removes an entry with another name.
+ */
+const DROP = `_drop_pattern() { _braces _drop_matches "$1"; }
+_drop_matches() { ! _relative "$1" || _match _drop . "$_path"; }
+_drop() {
+  if _is_folder "$1"; then rmdir "$1" 2>/dev/null || :; else rm -f "$1"; fi
+}
+_drop_special() { find . '(' -type p -o -type s ')' -exec rm -f {} + 2>/dev/null || :; }
+_drop_unless() { [ "$2" = "$1" ] || rm -rf "./$2"; }`;
+
+export const FILE_FUNCTIONS = [EACH, MERGE, PATTERNS, MATCH, KEEP, DROP].join('\n');

@@ -1,0 +1,129 @@
+import { quote } from '../../../base/quote.ts';
+import type { PlannedCache } from '../caches.ts';
+import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../ci-job.ts';
+import type { Settings } from '../settings.ts';
+import type { Variables } from '../variables.ts';
+import { defineVariables } from './define-variables.ts';
+import { FILE_FUNCTIONS } from './file-functions.ts';
+import { getSources } from './get-sources.ts';
+import { keepFiles } from './keep-files.ts';
+import { printWarning, RUN_STEP, shownCommands, wholeScript } from './shell.ts';
+import { TIMER_FUNCTIONS } from './timer-functions.ts';
+
+export interface ScriptContents {
+  readonly variables: Variables;
+  readonly names: Variables;
+  readonly settings: Settings;
+  readonly caches: readonly PlannedCache[];
+  readonly warnings: readonly string[];
+}
+
+/**
+ * The shell script with the stages of gitlab-runner. Its output is one stream, so that every reader of the log gets the
+ * same bytes. `_exit` is the result so far.
+ */
+export function jobScript(job: CiJob, contents: ScriptContents): string {
+  const { variables, names, settings, caches, warnings } = contents;
+  const stored = caches.filter(({ spec }) => spec.mode !== 'read');
+  return wholeScript([
+    'exec 2>&1',
+    setUp(settings),
+    RUN_STEP,
+    FILE_FUNCTIONS,
+    TIMER_FUNCTIONS,
+    ...warnings.map(printWarning),
+    ...Object.entries(job.identities).map(([key, audience]) => identityToken(key, names.expand(audience))),
+    defineVariables(variables, Object.keys(job.identities)),
+    ...prepare(job, contents),
+    'if _continues; then',
+    ...runSteps(job, settings),
+    ...runAfterScript(job, settings),
+    'fi',
+    // A cache never makes a job fail, and an incomplete one is not stored.
+    ...stored.map(({ spec, files }) => `${keepFiles(spec.path, files)} || rm -rf ${spec.path}`),
+    ...Array.from(job.artifacts, ([folder, files]) => `${keepFiles(folder, files)} || _fail 1`),
+    'return "$_exit"',
+  ]);
+}
+
+/** The cluster cancels a job with TERM, but a user may send any of these signals. */
+function setUp({ clonePath }: Settings): string {
+  const builds = clonePath === null ? '$PWD' : `$PWD/${FOLDERS.builds}`;
+  const project = clonePath ?? FOLDERS.project;
+  return `_root=$PWD _tools=$PATH _exit=0 _began=$(date +%s 2>/dev/null)
+_files=$_root/${FOLDERS.files} _project="${builds}"${project === '' ? '' : quote(`/${project}`)}
+export CI_BUILDS_DIR="${builds}" CI_PROJECT_DIR="$_project" CI_JOB_STATUS=running
+export RUNNER_TEMP_PROJECT_DIR="$_files" GITLAB_ENV="$_files/gitlab_runner_env"
+export CI_JOB_STARTED_AT="$(date -u +%Y-%m-%dT%H:%M:%SZ 2>/dev/null)"
+_uname=$(uname -sm 2>/dev/null)
+case $_uname in Linux*) _system=linux/ ;; Darwin*) _system=darwin/ ;; *) _system= ;; esac
+case $_uname in *x86_64) _arch=amd64 ;; *aarch64) _arch=arm64 ;; *) _arch=\${_uname#* } ;; esac
+export CI_RUNNER_EXECUTABLE_ARCH="$_system$_arch"
+mkdir -p "$_project" && mkdir -p -m 700 "$_files" && : >"$GITLAB_ENV" || return
+_fail() { [ "$_exit" != 0 ] || _exit=$1; }
+_continues() { [ "$_exit" = 0 ]; }
+trap 'CI_JOB_STATUS=canceled; _fail 1' TERM INT QUIT HUP USR1 USR2 WINCH`;
+}
+
+function identityToken(key: string, audience: string): string {
+  return `_value=$(quorate identity-token --audience ${quote(audience)}) || return\nexport ${quote(key)}="$_value"`;
+}
+
+/** Artifacts replace the files of caches, and these replace those of the repository. */
+function prepare(job: CiJob, { names, settings, caches }: ScriptContents): readonly string[] {
+  return [
+    ...getSources(job, settings, names),
+    ...caches.map(({ spec: { path } }) => `! _continues || _merge ${path} "$_project"\nrm -rf ${path}`),
+    ...job.dependencies.map((folder) => `! _continues || _merge ${quote(folder)} "$_project" || _fail 1`),
+  ];
+}
+
+function runSteps({ steps }: CiJob, settings: Settings): readonly string[] {
+  const commands = steps.map((step) => `if _continues; then\n${runStep(step, settings)}\n_fail "$_code"\nfi`);
+  const { scriptTimeoutMs: timeoutMs } = settings;
+  const timed =
+    timeoutMs === null
+      ? commands
+      : [
+          `command -v sleep >/dev/null || { echo 'RUNNER_SCRIPT_TIMEOUT needs the program sleep'; _fail 1; }`,
+          startTimer(timeoutMs),
+          ...commands,
+          `if ! _stop_timer; then
+  echo 'ERROR: the script ran longer than RUNNER_SCRIPT_TIMEOUT'
+  _exit=${SCRIPT_TIMED_OUT} CI_JOB_STATUS=timedout
+fi`,
+        ];
+  return [
+    ...timed,
+    `if [ "$CI_JOB_STATUS" = running ]; then
+  if _continues; then CI_JOB_STATUS=success; else CI_JOB_STATUS=failed; fi
+fi`,
+  ];
+}
+
+/** The cluster also sends TERM at the timeout of the job, after which gitlab-runner runs nothing. */
+function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: Settings): readonly string[] {
+  if (afterScript.length === 0) return [];
+  const lastSecond = Math.floor(timeoutMs / 1000) - 1;
+  const onFailure = settings.ignoresAfterScriptErrors
+    ? printWarning('after_script failed, which does not change the result')
+    : '_fail "$_code"';
+  return [
+    `if [ "$CI_JOB_STATUS" = canceled ] && [ "$_began" ] && [ $(($(date +%s) - _began)) -ge ${lastSecond} ]; then
+  return "$_exit"
+fi`,
+    startTimer(settings.afterScriptTimeoutMs),
+    runStep(afterScript, settings),
+    `_stop_timer || { echo 'after_script ran longer than RUNNER_AFTER_SCRIPT_TIMEOUT'; _code=${SCRIPT_TIMED_OUT}; }`,
+    `[ "$_code" = 0 ] || ${onFailure}`,
+  ];
+}
+
+function runStep(commands: readonly string[], settings: Settings): string {
+  const lines = [...(settings.traces ? ['set -x'] : []), ...shownCommands(commands, settings)];
+  return `_run "$_project" ${quote(lines.join('\n'))}`;
+}
+
+function startTimer(ms: number): string {
+  return `_start_timer ${Math.ceil(ms / 1000)}`;
+}

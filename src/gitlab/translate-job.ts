@@ -1,0 +1,60 @@
+import { LIMITS } from '../base/limits.ts';
+import type { JobSpec } from '../jobs/spec.ts';
+import { planCaches } from './job/caches.ts';
+import { type CiJob, FOLDERS } from './job/ci-job.ts';
+import { containersOf } from './job/containers.ts';
+import { withRunnerVariables } from './job/runner-variables.ts';
+import { jobScript } from './job/script/job-script.ts';
+import { SHELL } from './job/script/shell.ts';
+import { readSettings, type Settings } from './job/settings.ts';
+import { placeOf } from './job/stored-values.ts';
+import type { Variables } from './job/variables.ts';
+
+export interface Translation {
+  /** The caller adds the inputs, and where the job belongs. Fields that the cluster's level lacks are left out. */
+  readonly spec: JobSpec;
+  readonly settings: Settings;
+  /** Expands texts that everybody may read who may read the job. */
+  readonly names: Variables;
+}
+
+/** From this level of the cluster on, a cancelled job can get more time than a few seconds. */
+const CANCEL_GRACE_LEVEL = 3;
+/** For keeping the artifacts after `after_script`. */
+const ARCHIVE_MS = 60_000;
+
+/**
+ * The job of the cluster that does what gitlab-runner does.
+ * @param template what the spec has in common with those of other jobs
+ * @throws Rejection when the cluster cannot run such a job
+ */
+export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, level: number): Translation {
+  const variables = withRunnerVariables(job.variables, job);
+  const names = withRunnerVariables([...job.variables, ...job.unmasked], job);
+  const settings = readSettings(names, job.sources.kind);
+  const containers = containersOf(job, { variables, names });
+  // GitLab ends the keys of protected refs like this, and other jobs must not read their caches.
+  const isProtected = /-protected[. ]*$/.test(settings.cacheFallbackKey.slice(-LIMITS.nameLength));
+  const caches = planCaches(job, names, isProtected ? '' : settings.cacheFallbackKey);
+  const warnings = [
+    ...job.warnings,
+    ...settings.warnings,
+    ...containers.warnings,
+    ...(isProtected ? ['CACHE_FALLBACK_KEY is ignored: it must not end with -protected'] : []),
+  ];
+  const secrets = [...variables].filter((one) => one.private).map((one) => placeOf(one).secret);
+  const graceMs = Math.min(settings.afterScriptTimeoutMs + ARCHIVE_MS, LIMITS.cancelGraceMaxMs);
+  const spec: JobSpec = {
+    ...template,
+    ...containers.fields,
+    command: ['sh', '-c', SHELL],
+    stdin: jobScript(job, { variables, names, settings, caches, warnings }),
+    secrets: [...new Set([...(template.secrets ?? []), ...secrets])],
+    outputs: [FOLDERS.artifacts, FOLDERS.reports],
+    caches: [...(template.caches ?? []), ...caches.map((cache) => cache.spec)],
+    constraints: [...(template.constraints ?? []), ...containers.constraints],
+    timeout: `${job.timeoutMs}ms`,
+    ...(job.afterScript.length > 0 && level >= CANCEL_GRACE_LEVEL && { cancelGracePeriod: `${graceMs}ms` }),
+  };
+  return { spec, settings, names };
+}

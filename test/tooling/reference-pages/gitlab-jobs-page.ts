@@ -1,0 +1,57 @@
+import { JOB_FIELDS } from '../../../node/layers/gitlab/connector/translation/field-support.ts';
+import { RUNNER_VERSION, SET_VARIABLES, UNSET_VARIABLES } from '../../../src/gitlab/job/runner-variables.ts';
+import { READ_VARIABLES, type Support } from '../../../src/gitlab/job/support.ts';
+import { markdownTable } from './markdown-table.ts';
+
+export function gitlabJobsPage(): string {
+  const read = rowsOf(READ_VARIABLES, ({ state, inPipelines = state }) => [state, inPipelines]);
+  return `# Compatibility with gitlab-runner
+
+Jobs of [GitLab servers](../guides/gitlab-server.md) and of [\`quorate pipeline\`](../guides/pipelines.md) run the same script, which follows gitlab-runner ${RUNNER_VERSION}. This page is generated from the tables that the code uses. For the keywords of \`.gitlab-ci.yml\`, see [compatibility with GitLab CI](pipeline-compatibility.md).
+
+| state | meaning |
+| - | - |
+| supported | It works as with gitlab-runner, except for what the note says |
+| no effect | The result of the job is the same without it |
+| warning | It is ignored, and the log of the job names it |
+| refused | The job fails without running, and its log names it |
+
+A name that ends with \`*\` stands for all others that begin like it.
+
+## The stages of a job
+
+1. The hook \`pre_get_sources_script\` runs, and the project's folder gets the sources.
+2. The files of caches replace those of the sources, and the artifacts of earlier jobs replace both. They have the mode 0644 or 0755, or 0600 or 0700 if they were private, and the current time.
+3. \`before_script\` and \`script\` run in one shell with \`errexit\` and \`pipefail\`: bash if it exists, otherwise sh. PowerShell is not supported.
+4. \`after_script\` runs in another shell, also after a failure or a cancellation, but not after the timeout of the job. After a cancellation it has five seconds below [level](../operations/upgrading.md#levels) 3 of the cluster.
+5. Caches and artifacts are kept. Their paths are expanded now, with the variables of the job, of its image and of \`GITLAB_ENV\`. Wildcards also match names that begin with a dot. A path that is empty or outside of the project selects nothing, with a warning. Pipes and sockets are left out; without \`find\` in the image they fail the job.
+
+The entrypoint of an image does not get the variables of the job. Services need an \`image\` and [share its ports](../guides/isolation.md#services). None is privileged, so Docker in Docker does not work.
+
+## Variables that a runner reads
+
+${markdownTable(['variable', 'jobs of servers', 'pipelines', 'note'], read)}
+
+## Variables that a runner sets
+
+${markdownTable(
+  ['variable', 'note'],
+  rowsOf(SET_VARIABLES, () => []),
+)}
+
+Not set: ${UNSET_VARIABLES.map((name) => `\`${name}\``).join(', ')}. \`CI_SERVER_TLS_CA_FILE\` is set for a server that was connected with \`--ca\`.
+
+## Fields of a server's job
+
+A field that is not listed gets a warning. An unknown value of \`when\`, \`policy\`, \`artifact_format\` or of the name of a hook is refused, and so is a step without commands.
+
+${markdownTable(
+  ['field', 'state', 'note'],
+  rowsOf(JOB_FIELDS, ({ state }) => [state]),
+)}
+`;
+}
+
+function rowsOf(table: Readonly<Record<string, Support>>, states: (support: Support) => readonly string[]): string[][] {
+  return Object.entries(table).map(([name, support]) => [`\`${name}\``, ...states(support), support.note ?? '']);
+}
