@@ -1,6 +1,7 @@
 import { basename, posix } from 'node:path';
 import type { Remote } from '../../client/git-remote.ts';
 import { slugOf } from '../../../src/gitlab/job/variables.ts';
+import { askGit } from '../../client/git.ts';
 import type { Checkout } from './checkout.ts';
 
 /** What GitLab would know about the push or merge request, found in git or given by the user. */
@@ -77,6 +78,8 @@ async function refVariables(checkout: Checkout, given: Values): Promise<Values> 
 
 /** Such as `refs/heads/main`. Checking out a tag detaches HEAD, so a detached HEAD stands for its tag if it has one. */
 async function findFullRef(checkout: Checkout): Promise<string | null> {
+  // A subfolder or a branch without commits must not count as the protected default branch.
+  if (checkout.commit === null) return await askGit(checkout.folder, ['symbolic-ref', 'HEAD']);
   const ref = checkout.ref ?? 'HEAD';
   const full = await checkout.query('rev-parse', '--verify', '--symbolic-full-name', '--end-of-options', ref);
   if (full !== 'HEAD') return full;
@@ -85,18 +88,14 @@ async function findFullRef(checkout: Checkout): Promise<string | null> {
   );
 }
 
-async function findDefaultBranch(checkout: Checkout): Promise<string> {
-  const remote = await checkout.query('symbolic-ref', '--short', 'refs/remotes/origin/HEAD');
+/** The first branch that is pushed to an empty project becomes its default branch. */
+async function findDefaultBranch({ folder }: Checkout): Promise<string> {
+  const remote = await askGit(folder, ['symbolic-ref', '--short', 'refs/remotes/origin/HEAD']);
   if (remote !== null) return remote.replace('origin/', '');
-  return (
-    (await checkout.query(
-      'for-each-ref',
-      '--count=1',
-      '--format=%(refname:lstrip=2)',
-      'refs/heads/main',
-      'refs/heads/master',
-    )) ?? 'main'
-  );
+  const firstOf = (...refs: readonly string[]): Promise<string | null> =>
+    askGit(folder, ['for-each-ref', '--count=1', '--format=%(refname:lstrip=2)', ...refs]);
+  if ((await firstOf()) === null) return (await askGit(folder, ['symbolic-ref', '--short', 'HEAD'])) ?? 'main';
+  return (await firstOf('refs/heads/main', 'refs/heads/master')) ?? 'main';
 }
 
 async function commitVariables(checkout: Checkout, given: Values): Promise<Values> {

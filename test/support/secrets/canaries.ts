@@ -13,8 +13,6 @@ const HOLDS_SECRETS =
   /\/data\/(?:admin\.token|join\.token|cluster\.key|runner\/(?:removed|attempts\/[^/]+\/(?:work|tmp))\/.*)$/;
 /** Reserved space, and the copy of the program for jobs. */
 const LARGE_AND_CONSTANT = /\/data\/(?:reserve$|runner\/command-line\/)/;
-/** In jobs of a GitLab server, git gets the URL of the repository with the job's token, as under gitlab-runner. */
-const GIT_REMOTE = /^[^\0]*git(?:-remote-http|\0remote)/;
 
 /** Secrets that a test has planted, and where they were seen. It shares no code with the masking that it checks. */
 export class Canaries {
@@ -59,7 +57,7 @@ export class Canaries {
   async seeProcesses(): Promise<void> {
     for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
       const line = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-      if (this.#commandLines.has(line) || GIT_REMOTE.test(line)) continue;
+      if (this.#commandLines.has(line)) continue;
       this.see(`the arguments of ${line.replaceAll('\0', ' ').slice(0, 200)}`, line);
       this.#commandLines.add(line);
     }

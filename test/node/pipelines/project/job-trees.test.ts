@@ -196,3 +196,14 @@ describe('submodules', () => {
     await expect(partial.run('true', strategy('recursive'))).rejects.toThrow('lib/one/inner is not checked out');
   });
 });
+
+it('a subfolder of a repository is on its branch, and not on the protected default branch', async () => {
+  const { path, git, commit } = await repository({ 'sub/.gitlab-ci.yml': 'a: {script: x}' });
+  commit();
+  git('checkout', '-q', '-b', 'topic');
+  const { predefined } = (await prepare({ directory: join(path, 'sub') })).request.variables;
+  expect(Object.fromEntries(predefined.map(({ key, value }) => [key, value]))).toMatchObject({
+    CI_COMMIT_BRANCH: 'topic',
+    CI_COMMIT_REF_PROTECTED: 'false',
+  });
+});
