@@ -6,19 +6,27 @@ import { placeOf, UNMASKED_LINE } from '../stored-values.ts';
 import type { Part, Variable, Variables } from '../variables.ts';
 
 /**
- * `_take SKIP COUNT` skips lines of `_rest`, and moves the next ones to `_value`. It writes no file, as a here-document
- * might.
+ * `_lines_of TEXT` prints each line after a dot, so that empty ones survive the splitting into arguments. `_take COUNT
+ * LINE…` joins the first of them in `_value`. A here-document might write a file, and cutting lines off a text with
+ * patterns takes quadratic time.
  */
 const TAKE = `_newline='
 '
-_take() {
-  _value= _line=0
-  while [ "$_line" -lt $(($1 + $2)) ]; do
-    _next=\${_rest%%"$_newline"*} _rest=\${_rest#*"$_newline"}
-    if [ "$_line" -ge "$1" ]; then _value=$_value\${_next#${quote(UNMASKED_LINE)}}$_newline; fi
-    _line=$((_line + 1))
+_lines_of() {
+  LC_ALL=C
+  printf '%s\\n' "$1" | while IFS= read -r _line; do
+    case $_line in ${quote(UNMASKED_LINE)}*) _line=\${_line#?} ;; esac
+    printf '.%s\\n' "$_line"
   done
-  _value=\${_value%?}
+}
+_take() {
+  _count=$1 _value=
+  shift
+  for _line; do
+    _value=$_value\${_line#.} _count=$((_count - 1))
+    [ "$_count" != 0 ] || break
+    _value=$_value$_newline
+  done
 }`;
 
 /** Steps can set variables for later stages by appending lines of KEY=VALUE to this file. */
@@ -56,12 +64,12 @@ function readPrivate(variables: readonly Variable[]): readonly string[] {
   });
   const inOrder = packed.toSorted((a, b) => a.first - b.first);
   return [...Map.groupBy(inOrder, ({ secret }) => secret)].flatMap(([secret, values]) => [
-    `_rest=$${secret}$_newline`,
+    `_ifs=$IFS IFS=$_newline; set -f; set -- $(_lines_of "$${secret}"); set +f; IFS=$_ifs`,
     ...values.map(({ variable, first, count }, at) => {
-      const previous = values[at - 1] ?? { first: 0, count: 0 };
-      return `_take ${first - previous.first - previous.count} ${count}\n${assign(variable, '"$_value"')}`;
+      const skipped = first - (values[at - 1]?.first ?? 0);
+      return `shift ${skipped}; _take ${count} "$@"\n${assign(variable, '"$_value"')}`;
     }),
-    `unset _value _next _rest ${secret}`,
+    `unset _value _line ${secret}`,
   ]);
 }
 

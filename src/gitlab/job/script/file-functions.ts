@@ -3,6 +3,9 @@
  * POSIX shell with cp, mv, rm, rmdir and mkdir. That shell has no local variables: recursion passes arguments.
  */
 
+/** So many paths fit into the arguments of a program on every system. */
+const FILES_PER_COPY = 100;
+
 /** `_each FOLDER COMMAND…` runs the command with the name of each entry as its last argument. */
 const EACH = `_exists() { [ -e "$1" ] || [ -L "$1" ]; }
 _is_folder() { [ -d "$1" ] && [ ! -L "$1" ]; }
@@ -73,11 +76,12 @@ _match_name() {
 
 /**
  * `_keep_pattern PATTERN` copies the files and folders that match to the same paths below `$_to`. `_unquote` reads a
- * name that git has quoted, because a shell cannot read names that end with NUL.
+ * name that git has quoted, because a shell cannot read names that end with NUL. Starting cp takes most of the time, so
+ * `_keep` collects entries of one folder in numbered variables, and `_flush` copies them.
  */
 const KEEP = `_keep_pattern() {
   _found=
-  _braces _keep_matches "$1" || return
+  _braces _keep_matches "$1" && _flush || return
   [ "$_found" ] || printf 'WARNING: %s: no matching files in the project\\n' "$1"
 }
 _keep_matches() {
@@ -86,19 +90,33 @@ _keep_matches() {
   _match _keep . "$_path"
 }
 _keep() {
+  if [ "\${1%/*}" != "$_parent" ] || [ "$_count" = ${FILES_PER_COPY} ]; then _flush || return; fi
   if _exists "$_to/$1"; then
     if _is_folder "$1"; then _each "$1" _keep_entry "$1"; fi
     return
   fi
-  [ -d "$_to/\${1%/*}" ] || mkdir -p "$_to/\${1%/*}"
-  cp -RPpl "$1" "$_to/$1" 2>/dev/null || { rm -rf "$_to/$1" && cp -RPp "$1" "$_to/$1"; }
+  _parent=\${1%/*} _count=$((_count + 1))
+  eval "_kept$_count=\\$1"
+  _batch="$_batch \\"\\$_kept$_count\\""
 }
 _keep_entry() { _keep "$1/$2"; }
+_flush() {
+  eval "set -- $_batch"
+  _batch= _count=0
+  [ $# != 0 ] || return 0
+  if _has_link "$_parent"; then printf 'WARNING: %s: left out, because a link above it is kept\\n' "$@"; return; fi
+  [ -d "$_to/$_parent" ] || mkdir -p "$_to/$_parent" || return
+  cp -RPpl "$@" "$_to/$_parent/" 2>/dev/null || { (cd "$_to" && rm -rf "$@") && cp -RPp "$@" "$_to/$_parent/"; }
+}
+_has_link() { [ "$1" != . ] && { [ -L "$_to/$1" ] || _has_link "\${1%/*}"; }; }
 _keep_untracked() {
-  git -c core.quotePath=false ls-files --others | while IFS= read -r _file; do
-    case $_file in \\"*) _unquote "$_file" ;; esac
-    _keep "./\${_file%/}" || exit
-  done
+  git -c core.quotePath=false ls-files --others | {
+    while IFS= read -r _file; do
+      case $_file in \\"*) _unquote "$_file" ;; esac
+      _keep "./\${_file%/}" || exit
+    done
+    _flush
+  }
 }
 _unquote() {
   _rest=\${1#?} _file=

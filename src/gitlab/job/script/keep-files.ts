@@ -15,14 +15,16 @@ export function keepFiles(folder: string, { paths, exclude, untracked, when }: K
   return [
     `${SKIPS[when]} || (`,
     '_variables',
-    `PATH=$_tools _to="$_root"/${quote(folder)}`,
+    `PATH=$_tools _to="$_files/.kept"/${quote(folder)} _final="$_root"/${quote(folder)} _batch= _count=0 _parent=`,
     'mkdir -p "$_to" && cd "$_project" || exit',
     ...paths.map((path) => `_keep_pattern ${wordOf(path)} || exit`),
     ...(untracked ? ['_keep_untracked || exit'] : []),
     'cd "$_to" || exit',
     '_drop_special',
     ...exclude.map((path) => `_drop_pattern ${wordOf(path)} || exit`),
-    'rmdir "$_to" 2>/dev/null || :',
+    // Only a complete selection becomes an output: after a failure or a signal, it may still have excluded files.
+    'cd "$_root" && rm -rf "$_final" && mkdir -p "${_final%/*}" || exit',
+    'rmdir "$_to" 2>/dev/null || mv "$_to" "$_final"',
     ')',
   ].join('\n');
 }

@@ -1,0 +1,112 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { CiJob, KeptFiles } from '../../../src/gitlab/job/ci-job.ts';
+import { storedAt, UNMASKED_LINE } from '../../../src/gitlab/job/stored-values.ts';
+import { translateJob } from '../../../src/gitlab/translate-job.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
+
+const JOB: CiJob = {
+  variables: [],
+  unmasked: [],
+  identities: {},
+  sources: { kind: 'none' },
+  preGetSourcesScript: [],
+  postGetSourcesScript: [],
+  steps: [[':']],
+  afterScript: [],
+  dependencies: [],
+  artifacts: new Map(),
+  caches: [],
+  cacheName: (key) => key,
+  image: null,
+  services: [],
+  findImage: (name) => ({ name }),
+  machine: 'shared',
+  timeoutMs: 3_600_000,
+  warnings: [],
+};
+
+/** It only ends a script that hangs. */
+const HANGS_MS = 20_000;
+const SHELLS = ['bash', 'dash', 'busybox'].filter((shell) => spawnSync(shell, ['--help']).error === undefined);
+
+function keeping(script: string, some: Partial<KeptFiles>): Partial<CiJob> {
+  const files = { paths: [], exclude: [], untracked: false, when: 'always', ...some } as const;
+  return { steps: [[script]], artifacts: new Map([['artifacts', files]]) };
+}
+
+describe.each(SHELLS)('the script of a job in %s', (shell) => {
+  /** @param cp commands that run before each `cp` */
+  async function run(some: Partial<CiJob>, { secret = '', cp = '' } = {}) {
+    const folder = await makeTempFolder('gitlab');
+    onTestFinished(() => folder.remove());
+    const cwd = folder.path;
+    const [own, applets] = [join(cwd, 'own'), join(cwd, 'applets')];
+    for (const path of [own, applets]) mkdirSync(path);
+    if (shell === 'busybox') execFileSync(shell, ['--install', '-s', applets]);
+    if (cp !== '') writeFileSync(join(own, 'cp'), `#!/bin/sh\n${cp}\nexec /bin/cp "$@"`, { mode: 0o755 });
+    const { status, stdout } = spawnSync(shell === 'busybox' ? 'sh' : shell, ['-s'], {
+      cwd,
+      env: { PATH: `${own}:${applets}:${process.env['PATH']}`, LANG: 'C.UTF-8', SECRET: secret },
+      input: translateJob({ ...JOB, ...some }, {}, 3).spec.stdin,
+      encoding: 'utf8',
+      timeout: HANGS_MS,
+      killSignal: 'SIGKILL',
+    });
+    const kept = join(cwd, 'artifacts');
+    const files = existsSync(kept) ? readdirSync(kept, { recursive: true, encoding: 'utf8' }).toSorted() : [];
+    return { status, stdout, files, read: (path: string) => readFileSync(join(cwd, path), 'utf8') };
+  }
+
+  it('does not wait for the timers of its steps', async () => {
+    const variables = ['RUNNER_SCRIPT_TIMEOUT', 'RUNNER_AFTER_SCRIPT_TIMEOUT'].map((key) => ({ key, value: '30s' }));
+    const { status, read } = await run({ variables, afterScript: ['echo $CI_JOB_STATUS >status'] });
+    expect([status, read('build/status')]).toEqual([0, 'success\n']);
+  });
+
+  it('ends a step at its timeout', async () => {
+    const variables = [{ key: 'RUNNER_SCRIPT_TIMEOUT', value: '1s' }];
+    expect(await run({ variables, steps: [['sleep 30']] })).toMatchObject({ status: 124 });
+  });
+
+  it('gets private values exactly, also long ones', async () => {
+    const values = { A: `\n* é\\n \n\n'$(x)"\n`, SKIPPED: 'a\nb', B: 'x'.repeat(90_000), C: '.', D: '' };
+    const lines: string[] = [];
+    const stored = Object.entries(values).map(([key, value]) => {
+      const own = value.split('\n').map((line) => (key === 'C' ? UNMASKED_LINE + line : line));
+      const first = lines.push(...own) - own.length;
+      return storedAt({ key, value: '' }, { secret: 'SECRET', lines: { first, count: own.length } });
+    });
+    const variables = stored.filter(({ key }) => key !== 'SKIPPED');
+    const steps = [['printf "%s|" "$A" "$B" "$C" "$D" "${SECRET-unset}" $# /de[v] $(echo a b) >out']];
+    const { read } = await run({ variables, steps }, { secret: lines.join('\n') });
+    expect(read('build/out')).toBe(`${values.A}|${values.B}|.||unset|0|/dev|a|b|`);
+  });
+
+  it('keeps a link, and names the files that are selected through it', async () => {
+    const job = keeping('mkdir real; touch real/a; ln -s real link', { paths: ['link', 'link/*'] });
+    const stdout = expect.stringContaining('WARNING: ./link/a: left out');
+    expect(await run(job)).toMatchObject({ status: 0, files: ['link'], stdout });
+  });
+
+  it('keeps untracked files with any name', async () => {
+    const job = keeping(`git init -q; mkdir d; touch -- 'd/$(a) "b' d/c -e 'f\ng'`, { untracked: true });
+    expect(await run(job)).toMatchObject({ status: 0, files: ['-e', 'd', 'd/$(a) "b', 'd/c', 'f\ng'] });
+  });
+
+  // BusyBox may be built to prefer its own cp.
+  describe.skipIf(shell === 'busybox')('with another cp', () => {
+    it('publishes no excluded file if copying fails', async () => {
+      const job = keeping('mkdir out; touch out/key bad', { paths: ['out', 'bad'], exclude: ['out/key'] });
+      expect(await run(job, { cp: 'case $2 in ./bad) exit 1 ;; esac' })).toMatchObject({ status: 1, files: [] });
+    });
+
+    it('copies many files with few processes, also without hard links', async () => {
+      const job = keeping('mkdir d; cd d; touch $(seq 250)', { paths: ['**/[0-9]*'] });
+      const { status, files, read } = await run(job, { cp: '[ "$1" = -RPp ] || exit 1; echo >>../calls' });
+      expect([status, files.length, read('calls').length]).toEqual([0, 251, 3]);
+    });
+  });
+});
