@@ -74,11 +74,15 @@ function serviceWarnings({ services }: CiJob, variables: Variables): readonly st
   const missing = [...variables].filter(
     (one) => !one.private && variables.partsOf(one).some((part) => typeof part !== 'string' && part.private),
   );
-  const keys = missing.map(({ key }) => key).join(', ');
   return [
-    ...(missing.length > 0 ? [`services do not get variables with private values: ${keys}`] : []),
+    ...withheldWarnings(missing.map(({ key }) => key)),
     ...(services.some(({ user }) => user) ? ['services:docker:user is ignored: the user of the image is used'] : []),
   ];
+}
+
+/** @param keys of public variables that services do not get */
+export function withheldWarnings(keys: readonly string[]): readonly string[] {
+  return keys.length > 0 ? [`services do not get variables with private values: ${keys.join(', ')}`] : [];
 }
 
 /** Nothing is emulated, so the job needs a machine of that architecture. */

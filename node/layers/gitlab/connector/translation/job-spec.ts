@@ -13,6 +13,7 @@ import {
   type Service,
   type Sources,
 } from '../../../../../src/gitlab/job/ci-job.ts';
+import { withheldWarnings } from '../../../../../src/gitlab/job/containers.ts';
 import { withRunnerVariables } from '../../../../../src/gitlab/job/runner-variables.ts';
 import { translateJob } from '../../../../../src/gitlab/translate-job.ts';
 import { checkJobSpec } from '../../../../../src/jobs/check-spec.ts';
@@ -96,7 +97,7 @@ export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, leve
       secrets.set(credentials, login);
       return { name: image, credentials };
     },
-    warnings: [...job.warnings, ...warnings],
+    warnings: [...job.warnings, ...warnings, ...(job.services.length > 0 ? withheldWarnings(values.madePrivate) : [])],
   };
   const { spec, settings, names } = translateJob(ciJob, { isolation: 'sandbox', ...template }, level);
   return {

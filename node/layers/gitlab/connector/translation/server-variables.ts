@@ -15,6 +15,8 @@ export class ServerVariables {
   readonly variables: Variable[] = [];
   /** The private ones that GitLab would show in a log, with their values. */
   readonly unmasked: Variable[] = [];
+  /** The keys of those that GitLab calls public, but that contain a private value. */
+  readonly madePrivate: readonly string[];
   readonly #secret: string;
   readonly #lines: string[] = [];
   readonly #private: readonly string[];
@@ -30,10 +32,12 @@ export class ServerVariables {
     this.#private = hidden.map(({ value }) => value);
     this.#masked = hidden.filter(({ masked }) => masked).map(({ value }) => value);
     const readable = complete(received.map(variableOf));
-    for (const one of new Map(received.map((last) => [last.key, last])).values()) {
+    const latest = [...new Map(received.map((last) => [last.key, last])).values()];
+    // GitLab has replaced references, but still calls a variable public that has a private value now.
+    this.madePrivate = latest.filter((one) => isPublic(one) && this.isPrivate(one.value)).map(({ key }) => key);
+    for (const one of latest) {
       const variable = variableOf(one);
-      // GitLab has replaced references, but still calls a variable public that has a private value now.
-      if (isPublic(one) && !this.isPrivate(one.value)) this.variables.push(variable);
+      if (isPublic(one) && !this.madePrivate.includes(one.key)) this.variables.push(variable);
       else this.#addPrivate(variable, readable.partsOf(variable), one);
     }
   }

@@ -212,6 +212,9 @@ describe('the spec of a job', () => {
       services: [{ env: { A: 'b', VISIBLE: 'yes' } }],
     });
     expect(JSON.stringify(withService(variable('A', 'b')))).not.toContain('word-1');
+    expect(withService(variable('A', 'b')).stdin).toContain(
+      'services do not get variables with private values: DATABASE',
+    );
     const refused = /is private, so images and services cannot use it/;
     for (const value of ['$PASSWORD', 'x$DATABASE']) {
       expect(() => withService(variable('POSTGRES_PASSWORD', value))).toThrow(refused);
