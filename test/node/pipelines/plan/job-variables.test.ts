@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { job, jobsOf, planOne, valuesOf } from './planning.ts';
+import { valuesOf } from '../../../support/variable-lists.ts';
+import { job, jobsOf, planOne } from './planning.ts';
 
 test('merges global, workflow, job, matrix and rule variables', async () => {
   const [a, b] = await jobsOf({

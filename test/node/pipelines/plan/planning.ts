@@ -5,6 +5,7 @@ import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import type { PlannedJob, PlanRequest } from '../../../../node/pipelines/plan/plan.ts';
 import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { variableList } from '../../../support/variable-lists.ts';
 
 export type Texts = Readonly<Record<string, string>>;
 /** YAML, or what it parses to. */
@@ -20,14 +21,6 @@ export interface Situation {
 }
 
 export const BRANCH = { CI_PIPELINE_SOURCE: 'push', CI_COMMIT_BRANCH: 'main', CI_PROJECT_PATH: 'group/demo' };
-
-export function variableList(values: Texts): Variable[] {
-  return Object.entries(values).map(([key, value]) => ({ key, value }));
-}
-
-export function valuesOf(variables: Iterable<Variable>): Texts {
-  return Object.fromEntries([...variables].map(({ key, value }) => [key, value]));
-}
 
 export function job(keywords: object = {}): object {
   return { script: 'make', ...keywords };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseExpression } from '../../../../node/pipelines/variables/expression.ts';
 import { Variables } from '../../../../src/gitlab/job/variables.ts';
-import { variableList } from '../plan/planning.ts';
+import { variableList } from '../../../support/variable-lists.ts';
 
 const variables = new Variables(variableList({ REF: 'fix/Login', EMPTY: '', PATTERN: '/^FIX/i', NESTED: '$REF' }));
 

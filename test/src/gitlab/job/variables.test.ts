@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { inScope, slugOf, Variables } from '../../../../src/gitlab/job/variables.ts';
-import { valuesOf, variableList } from '../../../node/pipelines/plan/planning.ts';
+import { valuesOf, variableList } from '../../../support/variable-lists.ts';
 
 const secret = { key: 'SECRET', value: 'hidden', private: true } as const;
 const file = { key: 'FILE', value: 'has $B', file: true } as const;

@@ -1,0 +1,11 @@
+import type { Variable } from '../../src/gitlab/job/variables.ts';
+
+type Texts = Readonly<Record<string, string>>;
+
+export function variableList(values: Texts): Variable[] {
+  return Object.entries(values).map(([key, value]) => ({ key, value }));
+}
+
+export function valuesOf(variables: Iterable<Variable>): Texts {
+  return Object.fromEntries([...variables].map(({ key, value }) => [key, value]));
+}
