@@ -3,6 +3,7 @@ import { findCluster, splitAddresses } from '../../../src/client/http/find-clust
 import { plainValue } from '../../../src/base/plain-value.ts';
 import { shownAddress } from '../../../src/client/http/transport.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
+import { createLightFetch } from './light-fetch.ts';
 import { findLogin } from './logins.ts';
 import type { ConnectionOptions } from './options.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -24,7 +25,7 @@ export function connect({ env, stderr }: CommandContext, options: ConnectionOpti
     const given = options.token === undefined ? findCluster({ process: { env } }).token : plainValue(options.token);
     const token = given ?? findLogin(env, urls) ?? '';
     if (!/^[\x21-\x7e]*$/.test(token)) throw new UsageError('the token contains invalid characters');
-    return new QuorateClient({ urls, token: token === '' ? null : token, onWarning });
+    return new QuorateClient({ urls, token: token === '' ? null : token, onWarning, fetch: createLightFetch(env) });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     throw new UsageError(

@@ -1,7 +1,7 @@
 import type { Bytes, Endpoints } from '../../api/endpoints/table.ts';
 import { ApiError, UnreachableError } from './client-error.ts';
 import { failureOf } from './network-failure.ts';
-import { readChunks, readJson, readNothing } from './read-body.ts';
+import { type FetchedResponse, readChunks, readJson, readNothing } from './read-body.ts';
 import type { ApiRequest, Transport } from './transport.ts';
 
 export interface CallOptions {
@@ -128,7 +128,7 @@ export class Calls {
     return this.#readWhole(response, sent.signal);
   }
 
-  async *#readWhole(response: Response, signal: AbortSignal | undefined): Bytes {
+  async *#readWhole(response: FetchedResponse, signal: AbortSignal | undefined): Bytes {
     try {
       yield* readChunks(response);
     } catch (error) {
@@ -203,7 +203,7 @@ export function labelsIn(labels: Readonly<Record<string, string>> = {}): readonl
   return Object.entries(labels).map(([name, value]) => `${name}=${value}`);
 }
 
-async function readAnswer<Value>(response: Response): Promise<Value> {
+async function readAnswer<Value>(response: FetchedResponse): Promise<Value> {
   if (response.status !== 204) return await readJson<Value>(response);
   await readNothing(response);
   return undefined as Value;

@@ -1,7 +1,16 @@
 import { ProtocolError } from './client-error.ts';
 
+/** What the client uses of a `Response`. */
+export interface FetchedResponse extends Pick<
+  Response,
+  'url' | 'ok' | 'status' | 'statusText' | 'text' | 'arrayBuffer'
+> {
+  readonly headers: Pick<Headers, 'get'>;
+  readonly body: ReadableStream<Uint8Array> | null;
+}
+
 /** @throws ProtocolError when it is not JSON */
-export async function readJson<Value>(response: Response): Promise<Value> {
+export async function readJson<Value>(response: FetchedResponse): Promise<Value> {
   const text = await response.text();
   try {
     return JSON.parse(text) as Value;
@@ -11,12 +20,12 @@ export async function readJson<Value>(response: Response): Promise<Value> {
 }
 
 /** Reads and drops an answer without content, so that its connection can be used again. */
-export async function readNothing(response: Response): Promise<void> {
+export async function readNothing(response: FetchedResponse): Promise<void> {
   await response.arrayBuffer();
 }
 
 /** The bytes as they arrive. Leaving the loop ends the request. */
-export async function* readChunks(response: Response): AsyncGenerator<Uint8Array, void> {
+export async function* readChunks(response: FetchedResponse): AsyncGenerator<Uint8Array, void> {
   if (response.body === null) return;
   const reader = response.body.getReader();
   let ended = false;

@@ -4,13 +4,26 @@ import { backoffMs, withJitter } from '../../base/backoff.ts';
 import { unreachable } from '../../base/errors.ts';
 import { ApiError, type FailedAddress, OutcomeUnknownError, ProtocolError, UnreachableError } from './client-error.ts';
 import { failureOf, type NetworkFailure } from './network-failure.ts';
+import type { FetchedResponse } from './read-body.ts';
+
+/** What the client uses of `fetch`. */
+export type Fetch = (url: string, init: FetchInit) => Promise<FetchedResponse>;
+
+export interface FetchInit {
+  readonly method: string;
+  readonly headers: Record<string, string>;
+  readonly signal: AbortSignal;
+  readonly redirect: 'error';
+  readonly body?: RequestBody;
+  readonly duplex?: 'half';
+}
 
 export interface TransportOptions {
   /** `https://HOST:PORT` or `http://HOST:PORT` of one or more nodes, tried in turn. */
   readonly urls: readonly string[];
   readonly token?: string | null;
   /** For tests and for other runtimes. */
-  readonly fetch?: typeof fetch;
+  readonly fetch?: Fetch;
   /** How long a node may take until its answer begins, in addition to what the request asks it to wait. */
   readonly answerTimeoutMs?: number;
   /** How long a request is repeated while nodes answer that they cannot serve it now. */
@@ -48,7 +61,7 @@ const PROBLEM_MAX_CHARACTERS = 64 * 1024;
 export class Transport {
   readonly #urls: readonly string[];
   readonly #token: string | null;
-  readonly #fetch: typeof fetch;
+  readonly #fetch: Fetch;
   readonly #options: Required<Pick<TransportOptions, 'answerTimeoutMs' | 'busyMs' | 'unreachableMs'>>;
   #current = 0;
 
@@ -74,7 +87,7 @@ export class Transport {
    * Returns what `read` makes of the first answer with status 2xx. A connection that breaks meanwhile counts as lost.
    * @throws ApiError, UnreachableError, OutcomeUnknownError, ProtocolError, or the signal's reason
    */
-  async send<Value>(request: ApiRequest, read: (response: Response) => Promise<Value> | Value): Promise<Value> {
+  async send<Value>(request: ApiRequest, read: (response: FetchedResponse) => Promise<Value> | Value): Promise<Value> {
     const startedAt = performance.now();
     const failed = new Map<string, FailedAddress>();
     let busy: ApiError | null = null;
@@ -101,7 +114,7 @@ export class Transport {
   async #try<Value>(
     url: string,
     request: ApiRequest,
-    read: (response: Response) => Promise<Value> | Value,
+    read: (response: FetchedResponse) => Promise<Value> | Value,
   ): Promise<Attempt<Value>> {
     request.signal?.throwIfAborted();
     const deadline = new AbortController();
@@ -184,7 +197,7 @@ const CODES_BY_STATUS: Readonly<Record<number, string>> = {
 };
 
 /** Reads the problem that a node reports. A proxy may answer with anything. */
-async function readProblem(response: Response, method: ApiRequest['method']): Promise<Problem> {
+async function readProblem(response: FetchedResponse, method: ApiRequest['method']): Promise<Problem> {
   const { status } = response;
   const text = (await response.text().catch(() => '')).slice(0, PROBLEM_MAX_CHARACTERS);
   const problem = parseProblem(text);

@@ -1,0 +1,108 @@
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { FetchedResponse } from '../../../src/client/http/read-body.ts';
+import type { Fetch } from '../../../src/client/http/transport.ts';
+
+/** An `import` would also load Node's client for `fetch`. */
+const http = process.getBuiltinModule('node:http');
+
+/** A larger body may be refused before it is sent completely, and `fetch` still reads that answer. */
+const BODY_CHARACTERS_MAX = 16 * 1024;
+const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
+/** Those of `fetch`. */
+const TIMEOUTS: Timeouts = { connectMs: 10_000, stallMs: 300_000 };
+
+export interface Timeouts {
+  readonly connectMs: number;
+  /** How long a reader may wait for the next bytes of a body. */
+  readonly stallMs: number;
+}
+
+/**
+ * Loading `fetch` takes a third of the time of a short command, so small requests without TLS and proxy use `node:http`.
+ * They fail with the codes of `fetch`, and refuse redirects.
+ */
+export function createLightFetch(env: Readonly<Record<string, string | undefined>>, timeouts = TIMEOUTS): Fetch {
+  const hasProxy = Boolean(env['http_proxy']) || Boolean(env['HTTP_PROXY']);
+  return async (url, init) => {
+    const { method, headers, signal, body = '' } = init;
+    const isSmall = typeof body === 'string' && body.length <= BODY_CHARACTERS_MAX;
+    if (hasProxy || !isSmall || !url.startsWith('http:')) return await fetch(url, init);
+    signal.throwIfAborted();
+    const length = body === '' ? {} : { 'content-length': Buffer.byteLength(body) };
+    const request = http.request(url, { method, headers: { ...headers, ...length } });
+    limitConnecting(request, timeouts.connectMs);
+    const message = await send(request, body, signal);
+    return responseOf(url, message, chunksOf(message, signal, timeouts.stallMs));
+  };
+}
+
+function limitConnecting(request: ClientRequest, connectMs: number): void {
+  request.once('socket', (socket) => {
+    if (!socket.connecting) return;
+    const timer = setTimeout(() => request.destroy(timeoutError('UND_ERR_CONNECT_TIMEOUT')), connectMs);
+    socket.once('connect', () => clearTimeout(timer)).once('close', () => clearTimeout(timer));
+  });
+}
+
+function send(request: ClientRequest, body: string, signal: AbortSignal): Promise<IncomingMessage> {
+  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
+  const fail = (reason: unknown): void => {
+    reject(reason);
+    request.destroy();
+  };
+  const abort = (): void => fail(signal.reason);
+  signal.addEventListener('abort', abort);
+  request.on('error', reject);
+  request.once('close', () => {
+    signal.removeEventListener('abort', abort);
+    reject(new Error('the connection was closed'));
+  });
+  request.once('response', (message) => {
+    if (REDIRECTS.has(message.statusCode ?? 0)) return fail(new Error('unexpected redirect'));
+    // The connection is free only after its end was read, and nobody reads the body of this answer.
+    if (request.method === 'HEAD') message.resume();
+    resolve(message);
+  });
+  request.end(body);
+  return promise;
+}
+
+/** Reads only on demand, so that a slow reader does not count as a stalled response. */
+function chunksOf(message: IncomingMessage, signal: AbortSignal, stallMs: number): ReadableStream<Chunk> {
+  const chunks: AsyncIterator<Buffer, undefined> = message[Symbol.asyncIterator]();
+  const pull = async (controller: ReadableStreamDefaultController<Chunk>): Promise<void> => {
+    const timer = setTimeout(() => message.destroy(timeoutError('UND_ERR_BODY_TIMEOUT')), stallMs);
+    try {
+      const { done, value } = await chunks.next();
+      signal.throwIfAborted();
+      if (done) controller.close();
+      else controller.enqueue(new Uint8Array(value));
+    } catch (error) {
+      controller.error(signal.aborted ? signal.reason : error);
+    } finally {
+      clearTimeout(timer);
+    }
+  };
+  return new ReadableStream({ pull, cancel: () => void message.destroy() }, { highWaterMark: 0 });
+}
+
+type Chunk = Uint8Array<ArrayBuffer>;
+
+function responseOf(url: string, message: IncomingMessage, body: ReadableStream<Chunk>): FetchedResponse {
+  const { statusCode: status = 0, statusMessage: statusText = '' } = message;
+  const bytes = async (): Promise<Chunk> => new Uint8Array(Buffer.concat(await Array.fromAsync(body)));
+  return {
+    url,
+    status,
+    statusText,
+    ok: status >= 200 && status < 300,
+    headers: { get: (name) => message.headersDistinct[name.toLowerCase()]?.join(', ') ?? null },
+    body,
+    arrayBuffer: async () => (await bytes()).buffer,
+    text: async () => new TextDecoder().decode(await bytes()),
+  };
+}
+
+function timeoutError(code: string): Error {
+  return Object.assign(new Error('timed out'), { code });
+}
