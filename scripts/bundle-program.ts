@@ -38,6 +38,9 @@ export async function bundleProgram(folder: string): Promise<void> {
   await bundle.write({
     dir: modules,
     format: 'es',
+    // Node decodes a file faster if it has only ASCII, and keeps it in half the memory.
+    charset: 'ascii',
+    comments: { legal: true, annotation: false, jsdoc: false },
     // Packages in the older module format find their files by it.
     banner: 'var __dirname = import.meta.dirname;',
     // All files lie in one folder, so that each finds the others under the same relative path.

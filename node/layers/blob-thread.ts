@@ -1,3 +1,4 @@
+import { flushCompileCache } from 'node:module';
 import { runBlobThread } from '../blobs/blob-thread.ts';
 import { layerServices } from './layers.ts';
 
@@ -5,5 +6,7 @@ import { layerServices } from './layers.ts';
 runBlobThread(async (dependencies, port, options) => {
   // Loaded later, so that the blob store opens without waiting for gRPC.
   const { startGrpcEdge } = await import('./grpc/start-edge.ts');
-  return await startGrpcEdge({ ...dependencies, layerServices }, port, options);
+  const edge = await startGrpcEdge({ ...dependencies, layerServices }, port, options);
+  flushCompileCache();
+  return edge;
 });

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { realpathSync, rmSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { pino } from 'pino';
@@ -53,6 +54,7 @@ async function main(): Promise<void> {
 
   const { runner, server, close } = await startRunner(logger, layout, own, options);
   logger.info({ incarnation: own.incarnation, inherited }, 'the runner process has started');
+  flushCompileCache();
   void removeDeadSockets().catch((err: unknown) =>
     logger.warn({ err }, 'sockets of dead runner processes could not be removed'),
   );

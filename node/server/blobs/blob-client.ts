@@ -1,3 +1,4 @@
+import { getCompileCacheDir } from 'node:module';
 import { type MessagePort, type Transferable, Worker } from 'node:worker_threads';
 import type { Logger, Level } from 'pino';
 import type {
@@ -73,7 +74,10 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     const opened = Promise.withResolvers<void>();
     const child = logger.child({ part: 'blobs' });
     const workerData: BlobThreadData = { ...data, logLevel: child.level };
-    const worker = new Worker(entry, { workerData, name: 'blobs' });
+    // A thread uses the cache of compiled code only if its environment names it.
+    const cache = getCompileCacheDir();
+    const env = { ...(cache !== undefined && { NODE_COMPILE_CACHE: cache }), ...process.env };
+    const worker = new Worker(entry, { workerData, env, name: 'blobs' });
     const client = new BlobClient(worker, child, opened);
     await opened.promise.catch(async (error: unknown) => {
       await worker.terminate();

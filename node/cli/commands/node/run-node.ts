@@ -1,3 +1,4 @@
+import { flushCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
@@ -69,6 +70,8 @@ export async function runNode(
     const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
     const { startNodeWithLayers } = await import('../../../layers/start-node.ts');
     const node = await startNodeWithLayers(config, logger);
+    // Node would write the cache only at the exit, which a node that is killed never reaches.
+    flushCompileCache();
     await context.print({ value: upView(node, config), text: welcome(node) });
     const signal = await Promise.race([stopping.promise, node.stopped.then(() => null)]);
     if (signal === null) return EXIT.done;
