@@ -6,7 +6,7 @@ import type { Fetch } from '../../../src/client/http/transport.ts';
 const http = process.getBuiltinModule('node:http');
 
 /** A larger body may be refused before it is sent completely, and `fetch` still reads that answer. */
-const BODY_CHARACTERS_MAX = 16 * 1024;
+const BODY_BYTES_MAX = 16 * 1024;
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 /** Those of `fetch`. */
 const TIMEOUTS: Timeouts = { connectMs: 10_000, stallMs: 300_000 };
@@ -25,7 +25,8 @@ export function createLightFetch(env: Readonly<Record<string, string | undefined
   const hasProxy = Boolean(env['http_proxy']) || Boolean(env['HTTP_PROXY']);
   return async (url, init) => {
     const { method, headers, signal, body = '' } = init;
-    const isSmall = typeof body === 'string' && body.length <= BODY_CHARACTERS_MAX;
+    const isSmall =
+      (typeof body === 'string' || body instanceof Uint8Array) && Buffer.byteLength(body) <= BODY_BYTES_MAX;
     if (hasProxy || !isSmall || !url.startsWith('http:')) return await fetch(url, init);
     signal.throwIfAborted();
     const length = body === '' ? {} : { 'content-length': Buffer.byteLength(body) };
@@ -44,7 +45,7 @@ function limitConnecting(request: ClientRequest, connectMs: number): void {
   });
 }
 
-function send(request: ClientRequest, body: string, signal: AbortSignal): Promise<IncomingMessage> {
+function send(request: ClientRequest, body: string | Uint8Array, signal: AbortSignal): Promise<IncomingMessage> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   const fail = (reason: unknown): void => {
     reject(reason);

@@ -25,12 +25,16 @@ describe.each<[string, Fetch]>([
   ['fetch', fetch],
   ['the light fetch', createLightFetch({})],
 ])('%s', (_name, send) => {
-  it.each(['POST', 'DELETE'])('sends the body of %s, and reads the answer', async (method) => {
+  it.each([
+    ['POST', 'é€'],
+    ['DELETE', 'é€'],
+    ['PUT', new TextEncoder().encode('aé€').subarray(1)],
+  ])('sends the body of %s, and reads the answer', async (method, body) => {
     const url = await serve((request, response) => {
       const headers = { 'x-seen': `${request.method} ${request.url} ${request.headers.accept}` };
-      void text(request).then((body) => response.writeHead(409, headers).end(body));
+      void text(request).then((sent) => response.writeHead(409, headers).end(sent));
     });
-    const response = await send(url, init({ method, headers: { accept: 'a/b' }, body: 'é€' }));
+    const response = await send(url, init({ method, headers: { accept: 'a/b' }, body }));
     expect(response).toMatchObject({ url, ok: false, status: 409, statusText: 'Conflict' });
     expect([response.headers.get('X-Seen'), response.headers.get('x-none')]).toEqual([`${method} /path a/b`, null]);
     expect(await response.text()).toBe('é€');
