@@ -7,7 +7,13 @@ import { makeTempFolder, type TempFolder } from '../temp-folder.ts';
 import { BAZEL } from './bazel-installation.ts';
 
 /** Its server keeps to this, and ends soon when nobody ends it. */
-const STARTUP = ['--nohome_rc', '--max_idle_secs=15', '--host_jvm_args=-Xmx1g'];
+const STARTUP = [
+  '--nohome_rc',
+  '--max_idle_secs=15',
+  '--host_jvm_args=-Xmx1g',
+  // A server lives too briefly to gain from Java's optimizing compiler.
+  '--host_jvm_args=-XX:TieredStopAtLevel=1',
+];
 const BUILD = [
   '--symlink_prefix=built-',
   '--incompatible_strict_action_env',
