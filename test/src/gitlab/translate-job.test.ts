@@ -66,6 +66,12 @@ describe.each(SHELLS)('the script of a job in %s', (shell) => {
     expect([status, read('build/status')]).toEqual([0, 'success\n']);
   });
 
+  it('fails if git cannot list the untracked files of a repository', async () => {
+    const { status, stdout } = await run(keeping('touch .git', { untracked: true }));
+    expect([status, stdout.includes('ERROR: untracked')]).toEqual([1, true]);
+    expect(await run(keeping('touch a', { untracked: true }))).toMatchObject({ status: 0, files: [] });
+  });
+
   it('ends a step at its timeout', async () => {
     const variables = [{ key: 'RUNNER_SCRIPT_TIMEOUT', value: '1s' }];
     expect(await run({ variables, steps: [['sleep 30']] })).toMatchObject({ status: 124 });

@@ -110,13 +110,18 @@ _flush() {
 }
 _has_link() { [ "$1" != . ] && { [ -L "$_to/$1" ] || _has_link "\${1%/*}"; }; }
 _keep_untracked() {
-  git -c core.quotePath=false ls-files --others | {
+  if [ ! -e .git ]; then echo 'WARNING: untracked: the project has no repository'; return; fi
+  if ! git -c core.quotePath=false ls-files --others >"$_files/.untracked"; then
+    echo 'ERROR: untracked: git cannot list the files. Use an image that has git, or name the files in paths'
+    return 1
+  fi
+  (
     while IFS= read -r _file; do
       case $_file in \\"*) _unquote "$_file" ;; esac
       _keep "./\${_file%/}" || exit
     done
     _flush
-  }
+  ) <"$_files/.untracked"
 }
 _unquote() {
   _rest=\${1#?} _file=
