@@ -5,7 +5,8 @@ const KILL_AFTER_S = 10;
  * `_start_timer SECONDS` ends all processes below the script after that time. `_stop_timer` fails if that has happened.
  * Steps stay in the foreground and in the process group of the job, so that they get its signals. Most images have no
  * `ps`, so parents are read from /proc where it exists. The timer closes its output with `exec`: for a redirected
- * function, dash and BusyBox keep a copy of the pipe, and `_start_timer` would wait for its end.
+ * function, dash and BusyBox keep a copy of the pipe, and `_start_timer` would wait for its end. The step may end before the
+ * timer has signalled all its processes, so `_stop_timer` repeats the signal.
  */
 export const TIMER_FUNCTIONS = `_parents() {
   if [ ! -d /proc/self ]; then ps -A -o pid= -o ppid=; return; fi
@@ -31,12 +32,16 @@ _expire() {
   exec >/dev/null 2>&1
   _self=$(exec sh -c 'echo $PPID')
   sleep "$1" || return
-  : >"$_files/.expired"
-  kill -TERM $(_below $$)
+  _late=$(_below $$)
+  echo "$_late" >"$_files/.expired"
+  kill -TERM $_late
   sleep ${KILL_AFTER_S} && kill -KILL $(_below $$)
 }
 _start_timer() { _timer=$(_expire "$1" & echo $!); }
 _stop_timer() {
   kill -STOP "$_timer" 2>/dev/null && kill -KILL $(_below "$_timer") "$_timer" 2>/dev/null
-  [ ! -e "$_files/.expired" ] || { rm -f "$_files/.expired"; false; }
+  [ -e "$_files/.expired" ] || return 0
+  read -r _late <"$_files/.expired" && kill -TERM $_late 2>/dev/null
+  rm -f "$_files/.expired"
+  return 1
 }`;
