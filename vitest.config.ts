@@ -12,7 +12,7 @@ const shared = { isolate: false, setupFiles: ['test/support/setup.ts'], env };
 
 const unit = {
   ...shared,
-  include: ['test/{raft,src,node,parsers,tooling,sim,support,releases}/**/*.test.ts'],
+  include: ['test/{raft,src,node,parsers,tooling,sim,support,releases,differential}/**/*.test.ts'],
   maxWorkers: '100%',
   testTimeout: 30_000,
   hookTimeout: 30_000,
@@ -26,6 +26,7 @@ const slow = [
   'test/node/blobs/{cluster,crash}.test.ts',
   'test/node/server/{blobs,logs,p2p}/**',
   'test/node/server/storage/*{crash,damage,model}*',
+  'test/differential/**',
   'test/sim/**',
   'test/releases/**',
   'test/**/{mutants,histories,promises}.test.ts',

@@ -49,7 +49,7 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
   const folder = await realpath(directory);
   const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
   const [framework, identity] = await Promise.all([
-    detectFramework({ command, folder, name, list, split }),
+    detectFramework({ command, folder, name, list, split, env: { ...dependencies.env, ...settings.workers.env } }),
     identifySuite(folder, dependencies.env, settings),
   ]);
   const targets = {
@@ -95,6 +95,7 @@ async function execute(
   const { setup, device } = settings.workers;
   const [startedAt, began] = [new Date().toISOString(), performance.now()];
   const now = (): number => Math.round(performance.now() - began);
+  for (const text of framework.notices ?? []) dependencies.onEvent({ kind: 'notice', text });
   const site = await openSite(run, cleanup, signal);
   const scheduler = await new Dispatcher({
     site,

@@ -21,4 +21,4 @@ export {
 } from './strategies.ts';
 export type { PreventiveOptions, Repetition, Sorting, Strategies } from './strategies.ts';
 export { qualifiedName } from './test.ts';
-export type { BatchResults, CaseResult, History, Sample, Test, TestResult } from './test.ts';
+export type { Attachment, BatchResults, CaseResult, History, Sample, Test, TestResult } from './test.ts';

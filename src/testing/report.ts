@@ -1,4 +1,4 @@
-import type { CaseResult, Test } from './test.ts';
+import type { Attachment, CaseResult, Test } from './test.ts';
 
 /** The results of a run. Times count milliseconds from its start. */
 export interface Report {
@@ -26,12 +26,13 @@ export interface CaseReport {
   /** Empty without pools. */
   readonly pool: string;
   readonly file?: string;
+  readonly selector?: readonly string[];
   readonly verdict: Verdict;
   /** In the order of their ends. */
   readonly attempts: readonly Attempt[];
 }
 
-export interface Attempt extends Pick<CaseResult, 'status' | 'ms' | 'message' | 'output'> {
+export interface Attempt extends Pick<CaseResult, 'status' | 'ms' | 'message' | 'output' | 'attachments'> {
   /** Its index in `batches`. */
   readonly batch: number;
 }
@@ -55,6 +56,8 @@ export interface BatchReport {
   readonly tests: number;
   readonly failed: number;
   readonly end: BatchEnd;
+  /** What it has created or changed, and no case has claimed. */
+  readonly attachments?: readonly Attachment[];
 }
 
 export function countVerdicts(cases: readonly Pick<CaseReport, 'verdict'>[]): Readonly<Record<Verdict, number>> {

@@ -3,7 +3,7 @@ import { DividedFailures } from './divided-failures.ts';
 import { PoolQueue, type QueueOptions, type Task } from './pool-queue.ts';
 import type { BatchEnd, BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
-import type { BatchResults, CaseResult, History, Test, TestResult } from './test.ts';
+import type { Attachment, BatchResults, CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
 export interface SchedulerOptions extends Partial<Strategies> {
@@ -38,6 +38,8 @@ export interface BatchOutcome extends BatchResults {
   readonly end: BatchEnd;
   /** What the command printed. It is shown for a test that has no result. */
   readonly output?: string;
+  /** Files of the batch that belong to no case. */
+  readonly attachments?: readonly Attachment[];
   /**
    * The command failed or hung. Absent: only its report is lacking, or the batch as a whole took too long, and neither
    * says anything about the tests without a result.
@@ -128,7 +130,9 @@ export class Scheduler {
     if (missing.length > 0) this.#runAgain(batch, missing, outcome);
     else if (outcome.results.size === tasks.length)
       queue.estimates.recordStartup(results.reduce((rest, { ms }) => rest - ms, now - startMs));
-    this.#batches[index] = reportOf(batch, { endMs: now, failed: results.filter(hasFailure).length, end: outcome.end });
+    const { end, attachments } = outcome;
+    const report = reportOf(batch, { endMs: now, failed: results.filter(hasFailure).length, end });
+    this.#batches[index] = { ...report, ...(attachments && { attachments }) };
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
     return outcome.error === undefined ? failures : [...failures, this.#recordError(batch, outcome.error)];
   }

@@ -8,6 +8,11 @@ export interface Test {
   readonly name: string | null;
   /** Tests of one group, such as a file or a package, share the cost of loading it. */
   readonly group: string;
+  /**
+   * Tests of one unit, such as a file, may depend on each other. They run in one batch in the order of the list, and are
+   * retried together. Absent: it is a unit of its own.
+   */
+  readonly unit?: string;
   /** Markers, tags or annotations. Absent: the framework does not list them. */
   readonly tags?: readonly string[];
 }
@@ -24,8 +29,18 @@ export interface CaseResult {
   readonly message?: string;
   /** The stack trace, and what it printed. */
   readonly output?: string;
+  /** The arguments that select this case in the framework's own command, such as `['a.test.ts', '-t', 'adds']`. */
+  readonly selector?: readonly string[];
+  readonly attachments?: readonly Attachment[];
   /** It stands for a failure outside of the cases, as in an import or a hook, and is absent when there is none. */
   readonly outside?: true;
+}
+
+/** A file that a test has written, such as a screenshot or a trace. */
+export interface Attachment {
+  readonly name: string;
+  /** From a framework: relative to the folder of the command. In a report: relative to the folder of the results. */
+  readonly path: string;
 }
 
 /** One complete execution of a test. */

@@ -24,13 +24,14 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
   return Array.from(new Map(byName.flatMap(({ cases }) => [...cases])), ([key, one]) => {
     const attempts = byName.flatMap(({ run, cases }) => attemptIn(run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
-    const { suite, name, file } = one;
+    const { suite, name, file, selector } = one;
     const isExcused = verdict === 'failed' && rules.isQuarantined(test, hidesCases ? { suite, name: test.id } : one);
     return {
       ...common,
       suite,
       name,
       ...(file !== undefined && { file }),
+      ...(selector !== undefined && { selector }),
       verdict: isExcused ? 'quarantined' : verdict,
       attempts,
     };
@@ -45,8 +46,10 @@ function attemptIn(
 ): CaseReport['attempts'] {
   if (found === undefined)
     return outside && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
-  const { status, ms, message, output } = found;
-  return [{ status, ms, batch, ...(message && { message }), ...(output && { output }) }];
+  const { status, ms, message, output, attachments } = found;
+  return [
+    { status, ms, batch, ...(message && { message }), ...(output && { output }), ...(attachments && { attachments }) },
+  ];
 }
 
 function verdictOf(attempts: CaseReport['attempts'], passes: Strategies['passes']): Verdict {

@@ -29,6 +29,8 @@ export type TestRunEvent =
     }
   /** `machine` is null if the worker never started. */
   | { readonly kind: 'workerLost'; readonly worker: string; readonly machine: string | null; readonly reason: string }
+  /** Something that the user should know, such as a difference from the command alone. */
+  | { readonly kind: 'notice'; readonly text: string }
   /** The run continues without the history. */
   | { readonly kind: 'historyFailed'; readonly operation: 'read' | 'write'; readonly reason: string }
   | CoverageEvent

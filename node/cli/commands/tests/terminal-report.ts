@@ -15,7 +15,12 @@ import { describeExplanation } from '../jobs/explain.ts';
 
 /** The report page has the rest. */
 const SHOWN = { failures: 100, lines: 60, names: 50 };
-const WARNINGS: ReadonlySet<TestRunEvent['kind']> = new Set(['historyFailed', 'coverageFailed', 'coverageIncomplete']);
+const WARNINGS: ReadonlySet<TestRunEvent['kind']> = new Set([
+  'notice',
+  'historyFailed',
+  'coverageFailed',
+  'coverageIncomplete',
+]);
 
 /** Prints the events of a test run. With `--json` it prints only the final report, which includes the warnings. */
 export class TerminalReport implements Disposable {
@@ -115,6 +120,8 @@ export function describeEvent(event: Exclude<TestRunEvent, { readonly kind: 'bat
       return `splitting a batch, because ${event.missing} of its ${event.batch.tests.length} tests have no result: ${event.reason}`;
     case 'workerLost':
       return `worker ${event.worker}${event.machine === null ? '' : ` on ${event.machine}`} is lost: ${event.reason}`;
+    case 'notice':
+      return event.text;
     case 'historyFailed':
       return `the history was not ${event.operation === 'read' ? 'read' : 'stored'}: ${event.reason}`;
     case 'coverageWritten': {

@@ -9,6 +9,8 @@ import type { BatchResults, Test } from '../../../../src/testing/test.ts';
  * - `$QUORATE_TEST_BUILD`: what the step `build` has left there.
  * - `$QUORATE_TEST_CACHE`: only for `build` on a cluster, as it left the folder in an earlier run.
  *
+ * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
+ *
  * On a cluster each worker has a copy of the project, of `$HOME` and of the build folder as `build` left them, at
  * another path and without the times of the files.
  */
@@ -36,6 +38,18 @@ export interface Framework {
   readonly startupMs: number;
   /** The most tests in one batch. Absent: any number. */
   readonly batchTests?: number;
+  /** Units of one batch run in the same process, so one can make a later one fail. Retries then repeat the earlier ones. */
+  readonly sharesProcess?: true;
+  /**
+   * Its batches run their units in order, and claim each with `mkdir $QUORATE_TEST_IN/claim-N` as late as possible before
+   * it starts; N counts the units of the batch from 0. If that fails, another worker has taken this unit and all later
+   * ones. The batch then ends as if it had never had them, with its usual teardown and reports.
+   */
+  readonly claimsUnits?: true;
+  /** The command asks to update files, such as snapshots. What its batches change is written to the working copy. */
+  readonly updatesFiles?: true;
+  /** Shown before the run: where the result may differ from that of the command alone. */
+  readonly notices?: readonly string[];
   /** Two batches cannot run in the same folder at the same time. */
   readonly needsOwnFolder?: true;
   /** Paths in the project that it needs although git ignores them. They are uploaded unless there is a `--prepare`. */
@@ -49,14 +63,22 @@ export interface Framework {
   readList(result: StepResult): Promise<readonly Test[]>;
   /** Runs exactly these tests on one processor, and prints something at least for each of them. */
   run(tests: readonly Test[]): Step;
+  /**
+   * Runs on one worker after all tests have a result, for checks of the whole run such as coverage thresholds. The run
+   * fails with its output unless it exits with 0. Null: there is nothing to check.
+   * @param parts for each batch, the text files named `final*` that it left in `$QUORATE_TEST_OUT`, by their names
+   */
+  conclude?(parts: readonly Readonly<Record<string, string>>[]): Step | null;
   /** Returns what can be read, also of missing and damaged files. */
   readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
 }
 
 export interface FrameworkRequest {
+  /** The variables that the command gets. Absent: none are known. */
+  readonly env?: NodeJS.ProcessEnv;
   /** As the user gave it. */
   readonly command: readonly string[];
-  /** The project on this machine. */
+  /** The folder of the command on this machine. */
   readonly folder: string;
   /** The name of the framework. Null: detect it. */
   readonly name: string | null;

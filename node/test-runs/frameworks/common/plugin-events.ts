@@ -16,6 +16,7 @@ const Listed = z.object({
   suite: z.string(),
   name: z.string().nullable(),
   group: z.string(),
+  unit: z.string().exactOptional(),
   tags: z.array(z.string()).exactOptional(),
 });
 const Case = z.object({
@@ -26,6 +27,8 @@ const Case = z.object({
   file: z.string().exactOptional(),
   message: Text.transform((text) => text.trim().replace(/\n.*/s, '')).exactOptional(),
   output: Text.exactOptional(),
+  selector: z.array(z.string()).exactOptional(),
+  attachments: z.array(z.object({ name: z.string(), path: z.string() })).exactOptional(),
   outside: z.literal(true).exactOptional(),
 });
 
@@ -43,7 +46,12 @@ type Event = z.infer<typeof Event>;
 
 /** The file with the request to the plugin. @param tests null to list them */
 export function requestFile(tests: readonly Test[] | null, split: FrameworkRequest['split']): Record<string, string> {
-  return { 'request.json': JSON.stringify({ split, tests: tests?.map(({ id, group }) => ({ id, group })) ?? null }) };
+  return {
+    'request.json': JSON.stringify({
+      split,
+      tests: tests?.map(({ id, group, unit }) => ({ id, group, unit })) ?? null,
+    }),
+  };
 }
 
 export async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
