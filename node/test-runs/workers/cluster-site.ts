@@ -9,6 +9,7 @@ import { isTemporary } from '../../client/retry-request.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
 import { JobWorkspace, type Naming } from './job-workspace.ts';
 import { layOut, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
+import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
 import { type Site, type Slot, WorkerLost } from './workspace.ts';
 
@@ -30,8 +31,9 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   cleanup.defer(() => endGroup(client, group));
   cleanup.use(explainWaits(client, group, request));
   onEvent({ kind: 'groupCreated', group });
-  const slotsOf = async ({ pool, constraints, workers: length }: WorkerSet): Promise<readonly Slot[]> => {
-    const template = { ...common, group, constraints: [...(common.constraints ?? []), ...constraints] };
+  const slotsOf = async ({ pool, constraints, workers: length }: WorkerSet, set: number): Promise<readonly Slot[]> => {
+    const envOf = (at: number): JobTemplate['env'] => ({ ...common.env, ...workerVariables(at, workersIn(sets)) });
+    const template = { ...common, group, env: envOf(0), constraints: [...(common.constraints ?? []), ...constraints] };
     const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
     const worker = {
       ...template,
@@ -43,9 +45,17 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       machine: machineNames(runners ?? [])(runner),
       pool: pool ?? poolOf({ ...runners?.find(({ id }) => id === runner)?.labels, ...device }, poolBy),
     });
-    return Array.from({ length }, () => ({ pool, open: openerOf(client, worker, naming) }));
+    const first = workersIn(sets.slice(0, set));
+    return Array.from({ length }, (_, at) => ({
+      pool,
+      open: openerOf(client, { ...worker, env: envOf(first + at) }, naming),
+    }));
   };
   return { pools, slots: (await Promise.all(sets.map(slotsOf))).flat() };
+}
+
+function workersIn(sets: readonly WorkerSet[]): number {
+  return sets.reduce((sum, { workers }) => sum + workers, 0);
 }
 
 /** @throws Rejection for an invalid setting */

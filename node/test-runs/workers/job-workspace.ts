@@ -38,6 +38,7 @@ export class JobWorkspace implements Workspace {
   readonly #client: QuorateClient;
   readonly #attached: Attached;
   #steps = 0;
+  #running: number | null = null;
 
   private constructor(client: QuorateClient, attached: Attached) {
     this.machine = attached.machine;
@@ -82,13 +83,30 @@ export class JobWorkspace implements Workspace {
   async run(step: Step, folder: string, limits: StepLimits): Promise<FinishedStep> {
     const { job, root } = this.#attached;
     const number = (this.#steps += 1);
+    this.#running = number;
     try {
       const ended = await supervise(await this.#start(scriptInJob(step, number, job.spec)), limits);
       await this.#download(stepFolder(number), folder);
       return { ...ended, folder, root };
     } catch (error) {
       throw asLoss(error);
+    } finally {
+      this.#running = null;
     }
+  }
+
+  async reset(_signal: AbortSignal): Promise<void> {}
+
+  async claim(from: number, to: number): Promise<number> {
+    if (this.#running === null) return 0;
+    const script = `_n=${to}; while [ $_n -ge ${from} ] && mkdir ${stepFolder(this.#running)}/in/claim-$_n; do printf .; _n=$((_n - 1)); done`;
+    let made = 0;
+    try {
+      for await (const chunk of (await this.#start(script)).output) made += chunk.length;
+    } catch {
+      // The step reports the loss of the worker.
+    }
+    return made;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,4 +1,5 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
 import { cp, mkdtempDisposable, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +10,7 @@ import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import type { BuildStep } from '../results/test-run-event.ts';
-import { scriptOf, type Shell, supervise } from './run-step.ts';
+import { scriptOf, type Shell, supervise, workerVariables } from './run-step.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed, type Workspace } from './workspace.ts';
 
@@ -24,7 +25,9 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   expectNoClusterSettings(request);
   const temporary = await realpath(cleanup.use(await mkdtempDisposable(join(tmpdir(), 'quorate-test-'))).path);
   const env = { ...request.env, ...workers.env };
-  const workspaceIn = (root: string): Workspace => localWorkspace(env, root, temporary);
+  const length = workers.count ?? Math.max(Math.floor(availableParallelism() / (workers.cpu || 1)), 1);
+  const workspaceIn = (root: string, at = 0): Workspace =>
+    localWorkspace({ ...env, ...workerVariables(at, length) }, root, temporary);
   const runOnce = async (what: BuildStep, step: Step): Promise<void> => {
     onEvent({ kind: 'stepStarted', step: what, job: null });
     const { exitCode, output } = await workspaceIn(folder).run(step, join(temporary, what), { signal });
@@ -41,17 +44,16 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     }
   }
   if (framework.build !== undefined) await runOnce('compiling', framework.build);
-  const slotOf = (copy: string): Slot => ({
+  const slotOf = (copy: string, at: number): Slot => ({
     pool: '',
     async open(_signal, onPlaced) {
       onPlaced();
-      if (!framework.needsOwnFolder) return workspaceIn(folder);
+      if (!framework.needsOwnFolder) return workspaceIn(folder, at);
       await cp(folder, copy, { recursive: true, preserveTimestamps: true, verbatimSymlinks: true });
-      return workspaceIn(copy);
+      return workspaceIn(copy, at);
     },
   });
-  const length = workers.count ?? Math.max(Math.floor(availableParallelism() / (workers.cpu || 1)), 1);
-  return { pools: [''], slots: Array.from({ length }, (_, at) => slotOf(join(temporary, `worker-${at}`))) };
+  return { pools: [''], slots: Array.from({ length }, (_, at) => slotOf(join(temporary, `worker-${at}`), at)) };
 }
 
 /** Ignoring them would run the tests in another environment than the user requested. */
@@ -64,19 +66,35 @@ function expectNoClusterSettings({ workers, poolBy }: SiteRequest): void {
 }
 
 function localWorkspace(env: NodeJS.ProcessEnv, root: string, temporary: string): Workspace {
+  let running: string | null = null;
   return {
     machine: hostname(),
     pool: '',
     mask: (text) => text,
     async run(step, folder, limits) {
       await using input = await mkdtempDisposable(join(temporary, 'in-'));
+      running = input.path;
       const folders = {
         project: quote(root),
         build: quote(join(temporary, 'build')),
         in: quote(input.path),
         out: quote(folder),
       };
-      return { ...(await supervise(startShell(env, scriptOf(step, folders)), limits)), folder, root };
+      const ended = await supervise(startShell(env, scriptOf(step, folders)), limits).finally(() => (running = null));
+      return { ...ended, folder, root };
+    },
+    reset: async () => undefined,
+    async claim(from, to) {
+      let unit = to;
+      try {
+        for (; unit >= from; unit -= 1) {
+          if (running === null) break;
+          mkdirSync(join(running, `claim-${unit}`));
+        }
+      } catch {
+        // The step has this unit.
+      }
+      return to - unit;
     },
     [Symbol.asyncDispose]: async () => undefined,
   };

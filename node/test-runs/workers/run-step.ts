@@ -17,6 +17,11 @@ export interface StepFolders {
   readonly out: string;
 }
 
+/** The variables that number the workers of a run. @param at counts from 0 */
+export function workerVariables(at: number, workers: number): Readonly<Record<string, string>> {
+  return { QUORATE_TEST_WORKER: String(at + 1), QUORATE_TEST_WORKERS: String(workers) };
+}
+
 /** For `sh -s`: unlike an argument, standard input can hold the names of any number of tests. */
 export function scriptOf({ script, files = {} }: Step, folders: StepFolders): string {
   return [

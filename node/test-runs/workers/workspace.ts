@@ -22,6 +22,14 @@ export interface Workspace extends AsyncDisposable {
   mask(text: string): string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
   run(step: Step, folder: string, limits: StepLimits): Promise<FinishedStep>;
+  /** Makes the project again as it was after preparing, compiling and `--setup`. @throws WorkerLost */
+  reset(signal: AbortSignal): Promise<void>;
+  /**
+   * Takes units away from the running step (see `Framework.claimsUnits`), from `to` down to `from`, and stops at the
+   * first that the step has claimed. It never throws.
+   * @returns how many it took; 0 if the step has not started yet or has ended
+   */
+  claim(from: number, to: number): Promise<number>;
 }
 
 export interface StepLimits {

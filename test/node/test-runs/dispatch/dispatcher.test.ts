@@ -46,6 +46,8 @@ function slotOf(machine: string, ...answers: readonly Answer[]): Slot {
       machine,
       pool: '',
       mask: (text) => text,
+      reset: async () => undefined,
+      claim: async () => 0,
       async run({ script }, folder, limits) {
         const answer: Answer = script === 'list' ? OK : (answers[at++] ?? answers.at(-1)!);
         const ran = typeof answer === 'function' ? await answer(limits) : answer;
