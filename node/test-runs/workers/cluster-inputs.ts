@@ -16,9 +16,11 @@ import { retryRequest } from '../../client/retry-request.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
+import { PROJECT } from '../project/project-files.ts';
+import { relocationOf } from '../project/relocate.ts';
 import type { BuildStep } from '../results/test-run-event.ts';
 import type { Preparation } from '../settings/settings.ts';
-import { CACHE, KEPT, OUTSIDE_PROJECT, PROJECT, RELOCATE, scriptInJob } from './job-layout.ts';
+import { CACHE, KEPT, OUTSIDE_PROJECT, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { addedTo, overlay } from './tree-edits.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
@@ -100,7 +102,11 @@ export class ClusterInputs {
   async #run(what: BuildStep, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
     const [{ jobs }, { signal, onEvent, suite }] = [this.#client, this.#request];
     const cache = `export QUORATE_TEST_CACHE="$_work/${CACHE}"\nmkdir -p ${CACHE}`;
-    const stdin = [RELOCATE, ...(template.caches ? [cache] : []), scriptInJob(step, 0, template)].join('\n');
+    const stdin = [
+      relocationOf(this.#request.files),
+      ...(template.caches ? [cache] : []),
+      scriptInJob(step, 0, template),
+    ].join('\n');
     const spec = {
       ...template,
       name: `${what} ${suite}`,

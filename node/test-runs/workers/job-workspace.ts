@@ -9,7 +9,9 @@ import { HOLD } from '../../client/held-job.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
 import type { Step } from '../frameworks/common/framework.ts';
-import { PROJECT, RELOCATE, scriptInJob, stepFolder } from './job-layout.ts';
+import { PROJECT, type ProjectFiles } from '../project/project-files.ts';
+import { relocationOf } from '../project/relocate.ts';
+import { scriptInJob, stepFolder } from './job-layout.ts';
 import { type Shell, supervise } from './run-step.ts';
 import { type FinishedStep, type StepLimits, WorkerLost, type Workspace } from './workspace.ts';
 
@@ -17,8 +19,8 @@ import { type FinishedStep, type StepLimits, WorkerLost, type Workspace } from '
 export type Naming = (runner: string, device: Readonly<Record<string, string>>) => Pick<Workspace, 'machine' | 'pool'>;
 
 /** Prints the work folder and the variables that its arguments name, then keeps the job alive until its input ends. */
-const ATTACH = `${HOLD}
-${RELOCATE}
+const attachScript = (files: ProjectFiles): string => `${HOLD}
+${relocationOf(files)}
 printf '%s\\0' "$_work"
 for _name; do printenv "$_name"; printf '\\0'; done
 read -r _end
@@ -48,11 +50,17 @@ export class JobWorkspace implements Workspace {
   }
 
   /** @throws WorkerLost */
-  static async attach(client: QuorateClient, job: JobView, naming: Naming, signal: AbortSignal): Promise<JobWorkspace> {
+  static async attach(
+    client: QuorateClient,
+    job: JobView,
+    files: ProjectFiles,
+    naming: Naming,
+    signal: AbortSignal,
+  ): Promise<JobWorkspace> {
     const names = ['QUORATE_DEVICE_LABELS', 'QUORATE_TOKEN', ...(job.spec.secrets ?? [])];
     try {
       signal.throwIfAborted();
-      const hold = await client.jobs.exec(job.id, { command: ['sh', '-c', ATTACH, 'sh', ...names] });
+      const hold = await client.jobs.exec(job.id, { command: ['sh', '-c', attachScript(files), 'sh', ...names] });
       const [work, device, ...values] = await readFields(hold, names.length + 1);
       const named = naming(
         job.attempts.at(-1)?.runner ?? '',

@@ -3,11 +3,13 @@ import { readFile } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
+import type { ProjectFiles } from '../project/project-files.ts';
 import type { TestRunListener } from '../results/test-run-event.ts';
 import type { Preparation, WorkerSettings } from '../settings/settings.ts';
 
 export interface SiteRequest {
   readonly folder: string;
+  readonly files: ProjectFiles;
   readonly suite: string;
   readonly framework: Framework;
   readonly project: string | undefined;
