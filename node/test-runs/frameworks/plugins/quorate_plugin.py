@@ -24,6 +24,7 @@ EVENTS = open(os.path.join(OUT, "events.jsonl"), "a", buffering=1)
 with open(os.path.join(IN, "request.json"), encoding="utf-8") as source:
     REQUEST = json.load(source)
 IS_LISTING = REQUEST["tests"] is None
+OBSERVED = REQUEST.get("observed")
 COLLECTION_THRESHOLD = 500_000
 
 # A pytest that a test starts must not load this plugin.
@@ -98,15 +99,20 @@ def override(options: Namespace) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
     # pytest-cov starts here, with an earlier copy of the options.
-    override(early_config.known_args_namespace)
-    os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
+    if OBSERVED is None:
+        override(early_config.known_args_namespace)
+        os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
     yield
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
-    override(config.option)
-    config.pluginmanager.register(Listing() if IS_LISTING else Batch(config))
+    if OBSERVED is None:
+        is_divided = getattr(config.option, "numprocesses", None) and getattr(config.option, "dist") in ("no", "load")
+        override(config.option)
+        config.pluginmanager.register(Listing(is_divided) if IS_LISTING else Batch(config))
+    else:
+        config.pluginmanager.register(Observer())
     yield
 
 
@@ -120,8 +126,24 @@ def pytest_collection() -> HookWrapper:
         gc.set_threshold(*thresholds)
 
 
-class Listing:
+class Observer:
     def __init__(self) -> None:
+        self.reports: dict[str, list[pytest.TestReport]] = defaultdict(list)
+
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        if not report.passed:
+            emit("end", test=OBSERVED, ms=0, cases=[case_of(id_of(report), [report])])
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        self.reports[report.nodeid].append(report)
+        if report.when not in ("setup", "call"):
+            case = case_of(id_of(report), self.reports.pop(report.nodeid))
+            emit("end", test=OBSERVED, ms=case["ms"], cases=[case])
+
+
+class Listing:
+    def __init__(self, is_divided: bool) -> None:
+        self.is_divided = is_divided or REQUEST["split"] == "test"
         self.tests: dict[str, dict[str, Any]] = {}
 
     def add_collector(self, node_id: str) -> None:
@@ -140,6 +162,8 @@ class Listing:
             else:
                 test, tags = id_of(item), sorted({mark.name for mark in item.iter_markers()})
                 self.tests[test] = dict(names_of(test), id=test, group=group_of(item), tags=tags)
+                if not self.is_divided:
+                    self.tests[test]["unit"] = group_of(item)
         emit("list", tests=list(self.tests.values()))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
