@@ -11,6 +11,7 @@ import type { Framework } from './frameworks/common/framework.ts';
 import { detectFramework } from './frameworks/detect-framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
+import { findProjectFiles } from './project/project-files.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
 import { lowerBoundOf, type RunReport } from './results/run-report.ts';
 import type { TestRunListener } from './results/test-run-event.ts';
@@ -118,11 +119,12 @@ async function execute(
   };
 }
 
-function openSite(run: TestRun, cleanup: AsyncDisposableStack, signal: AbortSignal): Promise<Site> {
+async function openSite(run: TestRun, cleanup: AsyncDisposableStack, signal: AbortSignal): Promise<Site> {
   const { folder, suite, framework, targets } = run;
   const { client, env, onEvent } = run.dependencies;
   const { project, poolBy = [], workers } = run.settings;
-  const request = { folder, suite, framework, project, poolBy, workers, env, cleanup, signal, onEvent };
+  const files = await findProjectFiles({ folder, framework, workers, env, signal, onEvent });
+  const request = { folder, files, suite, framework, project, poolBy, workers, env, cleanup, signal, onEvent };
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
 

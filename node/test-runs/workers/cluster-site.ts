@@ -6,6 +6,7 @@ import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
 import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { isTemporary } from '../../client/retry-request.ts';
+import type { ProjectFiles } from '../project/project-files.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
 import { JobWorkspace, type Naming } from './job-workspace.ts';
 import { layOut, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
@@ -48,7 +49,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const first = workersIn(sets.slice(0, set));
     return Array.from({ length }, (_, at) => ({
       pool,
-      open: openerOf(client, { ...worker, env: envOf(first + at) }, naming),
+      open: openerOf(client, { ...worker, env: envOf(first + at) }, request.files, naming),
     }));
   };
   return { pools, slots: (await Promise.all(sets.map(slotsOf))).flat() };
@@ -59,7 +60,7 @@ function workersIn(sets: readonly WorkerSet[]): number {
 }
 
 /** @throws Rejection for an invalid setting */
-function templateOf({ project, workers, env: { CI } }: SiteRequest): JobTemplate {
+function templateOf({ project, workers, files }: SiteRequest): JobTemplate {
   const { queue, priority, queueTimeout = QUEUE_TIMEOUT, secrets, isolation, constraints, image, cpu } = workers;
   // Nodes of earlier releases refuse the short units.
   const memory = workers.memory && expandSizeUnit(workers.memory);
@@ -74,8 +75,7 @@ function templateOf({ project, workers, env: { CI } }: SiteRequest): JobTemplate
     constraints,
     image,
     ...((cpu !== undefined || memory !== undefined) && { resources: { cpu, memory } }),
-    // Without CI, frameworks accept `.only` and write missing snapshots, so that a build passes that should not.
-    env: { ...(CI !== undefined && { CI }), ...workers.env },
+    env: files.env,
   });
   const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
   return { ...checked, ...container, retention: RETENTION, infeasible: 'refuse' };
@@ -95,12 +95,12 @@ function explainWaits({ groups, jobs }: QuorateClient, group: string, { onEvent,
   return setInterval(() => void poll().catch(() => undefined), EXPLAIN_EVERY_MS);
 }
 
-function openerOf(client: QuorateClient, worker: JobTemplate, naming: Naming): Slot['open'] {
+function openerOf(client: QuorateClient, worker: JobTemplate, files: ProjectFiles, naming: Naming): Slot['open'] {
   return async (signal, onPlaced) => {
     try {
       const { id } = await client.jobs.submit(holderOf(worker), { signal });
       const job = await untilRunning(client, id, signal, onPlaced);
-      if (!isFinalView(job)) return await JobWorkspace.attach(client, job, naming, signal);
+      if (!isFinalView(job)) return await JobWorkspace.attach(client, job, files, naming, signal);
       throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
     } catch (error) {
       if (!isClientError(error)) throw error;
