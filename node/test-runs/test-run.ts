@@ -57,6 +57,7 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
     folder: settings.outputFolder ?? join(directory, '.quorate-test'),
     junit: settings.junitFile ?? null,
     allure: settings.allure ?? false,
+    checkout: dependencies.env['CI_PROJECT_DIR'],
   };
   await using cleanup = new AsyncDisposableStack();
   cleanup.use(await reserveResultsFolder(targets.folder));
@@ -78,7 +79,13 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   const coverage = new CoverageMerger();
   // The site is closed last, because that takes long if a node is frozen.
   await using cleanup = new AsyncDisposableStack();
-  const report = await execute(run, coverage, cleanup, signal);
+  const notices = new Set<string>();
+  const onEvent: TestRunListener = (event) => {
+    if (event.kind === 'notice') notices.add(event.text);
+    dependencies.onEvent(event);
+  };
+  const results = await execute({ ...run, dependencies: { ...dependencies, onEvent } }, coverage, cleanup, signal);
+  const report = { ...results, ...(notices.size > 0 && { notices: [...notices] }) };
   const page = await writeReports(report, targets);
   for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
   await history?.record(report);

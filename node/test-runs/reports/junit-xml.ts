@@ -1,9 +1,12 @@
+import { join } from 'node:path';
 import { type Attempt, type CaseReport, countVerdicts } from '../../../src/testing/report.ts';
+import { attachmentsOf, inertTypeOf } from '../results/attachments.ts';
 import {
   decidingAttempt,
   durationOf,
   failuresOf,
   NOT_RUN_MESSAGE,
+  ownAttempts,
   textOf,
   withPool,
 } from '../results/describe-case.ts';
@@ -12,15 +15,16 @@ import type { RunReport } from '../results/run-report.ts';
 
 /** Each case is one string in memory, and with `--count` it can have thousands of failures. */
 const RERUNS_MAX = 100;
+const ATTACHMENT = '[[ATTACHMENT|';
 
-/** It has only what the schema of Jenkins allows, because its xUnit plugin rejects anything else. */
-export function* junitXml(report: RunReport): Generator<string, void> {
+/** @param folder the folder of the results, as the reader of the file can find it */
+export function* junitXml(report: RunReport, folder: string): Generator<string, void> {
   const { suite: name, cases, totalMs } = report;
   const totals = { tests: cases.length, failures: countVerdicts(cases).failed, errors: 0, time: secondsOf(totalMs) };
   yield `${XML_DECLARATION}${startTag('testsuites', { name, ...totals }).source}\n`;
   for (const [title, own] of Map.groupBy(cases, ({ suite, pool }) => withPool(suite || name, pool))) {
     yield `  ${suiteTag(title, own, report).source}\n`;
-    for (const one of own) yield `    ${caseElement(one).source}\n`;
+    for (const one of own) yield `    ${caseElement(one, folder).source}\n`;
     yield '  </testsuite>\n';
   }
   yield '</testsuites>\n';
@@ -42,9 +46,24 @@ function suiteTag(name: string, cases: readonly CaseReport[], { startedAt }: Run
 }
 
 /** The pool is part of the name, because readers merge cases whose class and name are equal. */
-function caseElement(one: CaseReport): Markup {
-  const attributes = { classname: one.suite, name: withPool(one.name, one.pool), time: secondsOf(durationOf(one)) };
-  return element('testcase', attributes, outcomeOf(one));
+function caseElement(one: CaseReport, folder: string): Markup {
+  const { suite, name, pool, file } = one;
+  const attributes = { classname: suite, name: withPool(name, pool), file, time: secondsOf(durationOf(one)) };
+  // Jenkins would publish any file that the output of a test names in this way.
+  const output =
+    one.verdict === 'quarantined' && textOf(decidingAttempt(one)).details.replaceAll(ATTACHMENT, '[[ ATTACHMENT|');
+  const printed = [output, ...attachmentLines(one, folder)].filter(Boolean).join('\n');
+  return element('testcase', attributes, outcomeOf(one), printed !== '' && element('system-out', {}, printed));
+}
+
+/** GitLab shows only the first, as a screenshot. The format has no way to escape its delimiters. */
+function attachmentLines(one: CaseReport, folder: string): readonly string[] {
+  const attempts = new Set([...failuresOf(one), ...ownAttempts(one)].slice(0, RERUNS_MAX));
+  const all = [...attempts].flatMap(attachmentsOf);
+  const images = all.filter((attachment) => inertTypeOf(attachment)?.startsWith('image/'));
+  const differences = images.filter(({ name }) => /\bdiff\b/.test(name));
+  const paths = new Set([...differences, ...images, ...all].map(({ path }) => join(folder, path)));
+  return [...paths].filter((path) => !/[|\p{Cc}\u2028\u2029]|\]\]/u.test(path)).map((path) => `${ATTACHMENT}${path}]]`);
 }
 
 function outcomeOf(one: CaseReport): Content {
@@ -60,10 +79,7 @@ function outcomeOf(one: CaseReport): Content {
         reruns('rerunFailure', failuresOf(one).slice(1)),
       ];
     case 'quarantined':
-      return [
-        element('skipped', { message: `quarantined: ${message || 'failed'}` }),
-        element('system-out', {}, details),
-      ];
+      return element('skipped', { message: `quarantined: ${message || 'failed'}` });
     case 'skipped':
       return element('skipped', { message });
     case 'notRun':

@@ -1,27 +1,60 @@
 import { hash, randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { constants, copyFileSync, lstatSync, writeFileSync } from 'node:fs';
+import { extname, join } from 'node:path';
 import type { Attempt, CaseReport } from '../../../src/testing/report.ts';
-import { qualifiedName } from '../../../src/testing/test.ts';
+import { type Attachment, qualifiedName } from '../../../src/testing/test.ts';
 import { makeWhole } from '../../client/write-whole.ts';
-import { decidingAttempt, NOT_RUN_MESSAGE, textOf, titleOf } from '../results/describe-case.ts';
+import { attachmentsOf, inertTypeOf } from '../results/attachments.ts';
+import {
+  decidingAttempt,
+  NOT_RUN_MESSAGE,
+  ownAttempts,
+  selectorOf,
+  textOf,
+  titleOf,
+} from '../results/describe-case.ts';
+import { REPORT_FILES } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 
 const NOT_RUN: Attempt = { status: 'skipped', ms: 0, message: NOT_RUN_MESSAGE, batch: -1 };
 
-/** Creates the folder with one file for each attempt. Allure treats those with the same `historyId` as retries. */
+/**
+ * Creates a folder with one file for each attempt. Allure treats those with the same `historyId` as retries.
+ * @param folder that of the results
+ */
 export function writeAllure(report: RunReport, folder: string): Promise<void> {
-  return makeWhole(folder, async (part) => {
-    for (const result of resultsOf(report)) {
+  return makeWhole(join(folder, REPORT_FILES.allure), async (part) => {
+    const write = (kind: 'result' | 'container', content: object): string => {
       const uuid = randomUUID();
       // For many small files this is several times as fast as the thread pool.
-      writeFileSync(join(part, `${uuid}-result.json`), JSON.stringify({ uuid, ...result }));
+      writeFileSync(join(part, `${uuid}-${kind}.json`), JSON.stringify({ uuid, ...content }));
+      return uuid;
+    };
+    const copiesOf = (owner: Parameters<typeof attachmentsOf>[0]): readonly object[] =>
+      attachmentsOf(owner).flatMap((one) => copyAttachment(one, folder, part));
+    const children = report.batches.map((): string[] => []);
+    for (const [one, attempt, start] of placedAttempts(report)) {
+      const uuid = write('result', { ...resultOf(report, one, attempt, start), attachments: copiesOf(attempt) });
+      children[attempt.batch]?.push(uuid);
+    }
+    // Allure shows the files of a container as the teardown of each of its tests.
+    for (const [at, batch] of report.batches.entries()) {
+      const step = { name: 'Files of the batch', status: 'passed', stage: 'finished', attachments: copiesOf(batch) };
+      if (step.attachments.length > 0) write('container', { children: children[at], afters: [step] });
     }
   });
 }
 
+/** Allure reads only its own folder. A file that is missing is left out. */
+function copyAttachment(one: Attachment, from: string, to: string): readonly object[] {
+  const source = `${randomUUID()}-attachment${/^\.\w{1,10}$/.exec(extname(one.path))?.[0] ?? ''}`;
+  if (!lstatSync(join(from, one.path), { throwIfNoEntry: false })?.isFile()) return [];
+  copyFileSync(join(from, one.path), join(to, source), constants.COPYFILE_FICLONE);
+  return [{ name: one.name, source, type: inertTypeOf(one) ?? 'application/octet-stream' }];
+}
+
 /** Only batches have a known start, so the attempts of each are placed one after another. */
-function* resultsOf(report: RunReport): Generator<object, void> {
+function* placedAttempts(report: RunReport): Generator<readonly [CaseReport, Attempt, start: number], void> {
   const began = Date.parse(report.startedAt);
   const nextStartMs = new Map(report.batches.map(({ startMs }, batch) => [batch, startMs]));
   const place = ({ batch, ms }: Attempt): number => {
@@ -32,13 +65,13 @@ function* resultsOf(report: RunReport): Generator<object, void> {
   for (const one of report.cases) {
     const deciding = decidingAttempt(one) ?? NOT_RUN;
     let latest = 0;
-    for (const attempt of one.attempts.filter((other) => other !== deciding)) {
+    for (const attempt of ownAttempts(one).filter((other) => other !== deciding)) {
       const start = place(attempt);
       latest = Math.max(latest, start);
-      yield resultOf(report, one, attempt, start);
+      yield [one, attempt, start];
     }
     // Allure shows the attempt that starts last as the result of the test.
-    yield resultOf(report, one, deciding, Math.max(place(deciding), latest + 1));
+    yield [one, deciding, Math.max(place(deciding), latest + 1)];
   }
 }
 
@@ -46,6 +79,7 @@ function resultOf({ batches, framework }: RunReport, one: CaseReport, attempt: A
   const { name, suite, pool, verdict } = one;
   const { message, details } = textOf(attempt);
   const batch = batches[attempt.batch];
+  const selector = selectorOf(one);
   const muted = verdict === 'quarantined';
   return {
     historyId: hash('sha256', titleOf(one)),
@@ -70,7 +104,11 @@ function resultOf({ batches, framework }: RunReport, one: CaseReport, attempt: A
       thread: batch?.worker,
       tag: muted ? verdict : '',
     }),
-    parameters: pairsOf({ pool }),
+    // An excluded parameter is shown, but is not part of the identity of the test.
+    parameters: [
+      ...pairsOf({ pool }),
+      ...(selector === null ? [] : [{ name: 'selector', value: selector, excluded: true }]),
+    ],
   };
 }
 

@@ -1,7 +1,8 @@
 import { access, constants, lstat, mkdir, open, rm, stat, truncate } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { countVerdicts, type Verdict } from '../../../src/testing/report.ts';
+import { dirname, join, relative, resolve } from 'node:path';
+import { type Attempt, type CaseReport, countVerdicts, type Verdict } from '../../../src/testing/report.ts';
 import { UsageError } from '../../client/usage-error.ts';
+import { ownAttempts } from '../results/describe-case.ts';
 import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 import { junitXml } from './junit-xml.ts';
@@ -16,10 +17,18 @@ export interface ReportTargets {
   /** Where a copy of the JUnit file is written. */
   readonly junit: string | null;
   readonly allure: boolean;
+  /** The JUnit file names attachments relative to it, as GitLab requires. Absent: by their absolute paths. */
+  readonly checkout?: string | undefined;
+}
+
+interface JsonCase extends CaseReport {
+  /** `repeat`: the execution was not a retry of this case. */
+  readonly attempts: readonly (Attempt & { readonly repeat?: true })[];
 }
 
 /** Described in docs/guides/test-reports.md. */
 export interface JsonReport extends Omit<RunReport, 'tests'> {
+  readonly cases: readonly JsonCase[];
   readonly counts: Readonly<Record<Verdict | 'total', number>>;
 }
 
@@ -52,13 +61,15 @@ async function isJunit(path: string): Promise<boolean> {
 }
 
 /** Expects that `clearReports` was called. @returns the path of the page */
-export async function writeReports(report: RunReport, { folder, junit, allure }: ReportTargets): Promise<string> {
+export async function writeReports(report: RunReport, targets: ReportTargets): Promise<string> {
+  const { folder, junit, allure, checkout } = targets;
+  const inJunit = checkout ? relative(checkout, folder) : resolve(folder);
   const page = join(folder, REPORT_FILES.page);
-  await write(join(folder, REPORT_FILES.junit), junitXml(report));
+  await write(join(folder, REPORT_FILES.junit), junitXml(report, inJunit));
   await write(join(folder, REPORT_FILES.json), jsonPieces(jsonOf(report)));
   await write(page, reportPage(report));
-  if (junit !== null) await write(junit, junitXml(report));
-  if (allure) await writeAllure(report, join(folder, REPORT_FILES.allure));
+  if (junit !== null) await write(junit, junitXml(report, inJunit));
+  if (allure) await writeAllure(report, folder);
   return page;
 }
 
@@ -69,7 +80,20 @@ async function write(path: string, pieces: Iterable<string>): Promise<void> {
 }
 
 export function jsonOf({ tests: _tests, cases, batches, ...run }: RunReport): JsonReport {
-  return { ...run, counts: { total: cases.length, ...countVerdicts(cases) }, cases, batches };
+  return {
+    ...run,
+    counts: { total: cases.length, ...countVerdicts(cases) },
+    cases: cases.map(withRepeatsMarked),
+    batches,
+  };
+}
+
+function withRepeatsMarked(one: CaseReport): JsonCase {
+  const own = new Set(ownAttempts(one));
+  return {
+    ...one,
+    attempts: one.attempts.map((attempt) => (own.has(attempt) ? attempt : { ...attempt, repeat: true })),
+  };
 }
 
 /** Each case and batch has a line of its own. */

@@ -1,8 +1,12 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { Attempt, CaseReport, Verdict } from '../../../src/testing/report.ts';
 import { qualifiedName } from '../../../src/testing/test.ts';
+import { formatCommand } from '../../client/format.ts';
 
 export const NOT_RUN_MESSAGE = 'not run: the run ended before this test had a result';
+
+const REASON_LENGTH = 200;
+const UNPRINTABLE = /[\p{C}\u2028\u2029]/u;
 
 /** Those that need attention come first. */
 export const VERDICT_WORDS: Readonly<Record<Verdict, string>> = {
@@ -35,6 +39,39 @@ export function durationOf(one: CaseReport): number {
 
 export function failuresOf({ attempts }: CaseReport): readonly Attempt[] {
   return attempts.filter(({ status }) => status === 'failed');
+}
+
+/**
+ * The attempts that decide its verdict. A case also runs again when another one of its file is
+ * retried, and these executions are not its retries.
+ */
+export function ownAttempts({ verdict, attempts }: CaseReport): readonly Attempt[] {
+  if (verdict === 'failed' || verdict === 'quarantined') return attempts;
+  if (verdict === 'flaky') {
+    const lastFailure = attempts.findLastIndex(({ status }) => status === 'failed');
+    const recovery = attempts.findIndex(({ status }, at) => at > lastFailure && status === 'passed');
+    return attempts.slice(0, Math.max(lastFailure, recovery) + 1);
+  }
+  return attempts.filter(({ status }) => status === verdict).slice(0, 1);
+}
+
+/** One line that says why it failed. Empty if it never did. */
+export function reasonOf(one: CaseReport): string {
+  const { message, details } = textOf(failuresOf(one)[0]);
+  const [line = ''] = (message.trim() || details.trim()).split(/[\r\n]/, 1);
+  return line.length > REASON_LENGTH ? `${line.slice(0, REASON_LENGTH).toWellFormed()}…` : line;
+}
+
+/** The arguments that select the case in the framework's command, quoted for a shell. Null: it is not a test. */
+export function selectorOf({ selector, test }: CaseReport): string | null {
+  const words = selector?.length ? selector : test === null ? null : [test];
+  return words?.map((word) => (UNPRINTABLE.test(word) ? escapedWord(word) : formatCommand([word]))).join(' ') ?? null;
+}
+
+/** A terminal would drop or obey these characters, so they are written as bytes. */
+function escapedWord(word: string): string {
+  const escape = (character: string): string => Buffer.from(character).toString('hex').replaceAll(/../g, '\\x$&');
+  return `$'${Array.from(word, (one) => (UNPRINTABLE.test(one) || /['\\!]/.test(one) ? escape(one) : one)).join('')}'`;
 }
 
 /** Both are without the colours of a terminal. `details` includes the message, because GitLab shows only them. */

@@ -13,6 +13,8 @@ export interface RunReport extends Report {
   readonly totalMs: number;
   /** The shortest possible time for the measured durations, given the most workers that ran at once. */
   readonly lowerBoundMs: number;
+  /** What the user should know about the run, such as differences from the command alone. */
+  readonly notices?: readonly string[];
   /** `incomplete`: tests could not run because of the cluster. */
   readonly result: Conclusion | 'interrupted';
 }

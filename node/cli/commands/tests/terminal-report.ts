@@ -4,7 +4,15 @@ import type { CaseResult } from '../../../../src/testing/test.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
-import { textOf, titleOf, VERDICT_WORDS } from '../../../test-runs/results/describe-case.ts';
+import {
+  failuresOf,
+  ownAttempts,
+  reasonOf,
+  selectorOf,
+  textOf,
+  titleOf,
+  VERDICT_WORDS,
+} from '../../../test-runs/results/describe-case.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
 import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
 import type { QuietOption } from '../../flags/options.ts';
@@ -14,7 +22,7 @@ import type { ActionContext } from '../../terminal/result.ts';
 import { describeExplanation } from '../jobs/explain.ts';
 
 /** The report page has the rest. */
-const SHOWN = { failures: 100, lines: 60, names: 50 };
+const SHOWN = { failures: 100, lines: 60, names: 500 };
 const WARNINGS: ReadonlySet<TestRunEvent['kind']> = new Set([
   'notice',
   'historyFailed',
@@ -150,13 +158,16 @@ function summaryOf({ cases, batches, totalMs, lowerBoundMs, result }: RunReport,
 
 function listOf(cases: readonly CaseReport[], verdict: Verdict): readonly string[] {
   const all = cases.filter((one) => one.verdict === verdict);
-  const lines = all.slice(0, SHOWN.names).map(({ attempts, ...one }) => {
-    const failed = attempts.filter(({ status }) => status === 'failed').length;
-    const runs = `${failed} of ${formatCount(attempts.length, 'run')} failed`;
-    // The name of a failure outside of the tests says little.
-    return `  ${plain(titleOf(one))} (${plain((one.test === null && attempts[0]?.message) || runs)})`;
+  const lines = all.slice(0, SHOWN.names).flatMap((one) => {
+    const [reason, selector] = [plain(reasonOf(one)), selectorOf(one)];
+    const runs = `${failuresOf(one).length} of ${formatCount(ownAttempts(one).length, 'run')} failed`;
+    return [
+      `  ${plain(titleOf(one))}${one.test === null ? '' : ` (${runs})`}`,
+      ...(reason === '' ? [] : [`    ${reason}`]),
+      ...(selector === null ? [] : [`    select with: ${selector}`]),
+    ];
   });
-  if (all.length > lines.length) lines.push(`  and ${all.length - lines.length} more`);
+  if (all.length > SHOWN.names) lines.push(`  and ${all.length - SHOWN.names} more`);
   return all.length === 0 ? [] : [`\n${VERDICT_WORDS[verdict]} tests:`, ...lines];
 }
 

@@ -4,7 +4,7 @@ import { formatCommand, formatCount, formatDuration } from '../../../client/form
 import { durationOf, titleOf, VERDICT_WORDS } from '../../results/describe-case.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
 import type { RunReport } from '../../results/run-report.ts';
-import { FailureDetails } from './failure-details.ts';
+import { CaseDetails } from './case-details.ts';
 import { type Row, searchTests } from './search-tests.ts';
 import { STYLE } from './style.ts';
 import { timeline } from './timeline.ts';
@@ -19,14 +19,17 @@ const HEADLINES: Readonly<Record<RunReport['result'], string>> = {
 };
 const SCRIPT = `(${searchTests.toString()})(document, ${JSON.stringify(VERDICT_WORDS)});`;
 
-/** One HTML file that loads nothing else. Only the list of all tests needs its script. */
+/** One HTML file that loads nothing but attached images and videos. Only the list of all tests needs its script. */
 export function* reportPage(report: RunReport): Generator<string, void> {
-  const details = new FailureDetails(report);
+  const details = new CaseDetails(report);
   const sections = [
+    section('Notices', report.notices?.map((text) => element('p', { class: 'notice' }, text)) ?? false),
     section('Failed tests', details.of('failed')),
     section('Timeline', report.batches.length > 0 && timeline(report)),
     section('Flaky tests', details.of('flaky')),
     section('Quarantined tests', details.of('quarantined')),
+    section('Other tests with attachments', details.of('attached')),
+    section('Files of batches', details.ofBatches()),
     section('Slowest tests', slowest(report.cases)),
     section('All tests', searchForm()),
   ];
@@ -39,7 +42,7 @@ export function* reportPage(report: RunReport): Generator<string, void> {
   yield `]</script>\n<script>${SCRIPT}</script>\n</body></html>\n`;
 }
 
-function rowOf(one: CaseReport, details: FailureDetails): Row {
+function rowOf(one: CaseReport, details: CaseDetails): Row {
   const time = one.verdict === 'notRun' ? '' : formatDuration(durationOf(one));
   return [titleOf(one), one.verdict, time, details.anchorOf(one), one.test ?? ''];
 }
@@ -49,7 +52,7 @@ function headlineOf({ result, cases }: RunReport): string {
 }
 
 function head(report: RunReport): Markup {
-  const policy = `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', SCRIPT, 'base64')}'`;
+  const policy = `default-src 'none'; img-src 'self' file:; media-src 'self' file:; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', SCRIPT, 'base64')}'`;
   return element('head', {}, [
     startTag('meta', { charset: 'utf-8' }),
     startTag('meta', { 'http-equiv': 'Content-Security-Policy', content: policy }),

@@ -11,9 +11,9 @@ export const STYLE = `
   --tone: var(--muted);
   --label: 9rem;
 }
-.passed { --tone: light-dark(#14713f, #5ccb8c) }
-.failed { --tone: light-dark(#bb2230, #ff8a8f) }
-.flaky, .timedOut, .interrupted, .incomplete { --tone: light-dark(#8d5600, #edb74e) }
+.passed, .green { --tone: light-dark(#14713f, #5ccb8c) }
+.failed, .red { --tone: light-dark(#bb2230, #ff8a8f) }
+.flaky, .notice, .timedOut, .interrupted, .incomplete { --tone: light-dark(#8d5600, #edb74e) }
 .quarantined, .lost { --tone: light-dark(#7040bd, #c0a0fa) }
 .notRun { --tone: var(--link) }
 .skipped, .stopped { --tone: var(--muted) }
@@ -52,6 +52,25 @@ summary small { float: right; margin-left: 1rem; font-size: .8125rem }
 summary span { display: block; overflow: hidden; color: var(--muted); text-overflow: ellipsis; white-space: nowrap }
 pre { max-height: 26rem; margin: 0 0 .75rem; padding: .75rem; overflow: auto; border-radius: .375rem }
 pre, .lane { background: var(--page) }
+.green, .red { display: inline-block; min-width: 100%; color: var(--tone) }
+.green, .red { background: color-mix(in srgb, var(--tone) 9%, transparent) }
+mark { border-radius: 2px; background: color-mix(in srgb, var(--tone) 22%, transparent); color: var(--text) }
+.cause { font-weight: 700 }
+.frame { color: var(--muted) }
+.selector { padding: .15em .4em; border-radius: .25rem; background: var(--page); white-space: pre-wrap; user-select: all }
+.card > .notice { margin: 0; padding: .625rem 1rem; box-shadow: inset 3px 0 var(--tone); color: var(--text) }
+.folded { margin-bottom: .5rem; box-shadow: none }
+.folded summary { margin-left: 1rem; padding: 0; color: var(--muted) }
+.folded > :not(summary) { margin-left: 1rem }
+
+.comparison, .gallery { display: grid; gap: .75rem; margin-bottom: .75rem }
+.comparison { grid-auto-flow: column; grid-auto-columns: minmax(0, 1fr) }
+.gallery { grid-template-columns: repeat(3, minmax(0, 1fr)) }
+figure { margin: 0 }
+img, video { display: block; max-width: 100%; max-height: 26rem; margin-top: .25rem; border: 1px solid var(--line) }
+img { background: repeating-conic-gradient(#fff 0 25%, #e8e8e8 0 50%) 0 0 / 1rem 1rem }
+.files { display: flex; flex-wrap: wrap; gap: .375rem; margin: 0 0 .75rem; padding: 0; list-style: none }
+.files a { display: block; padding: .15rem .6rem; border: 1px solid var(--line); border-radius: .375rem }
 
 .machine { display: grid; grid-template-columns: var(--label) 1fr; align-items: center; margin: .625rem 1rem }
 .lane { position: relative; height: 1rem; margin: 2px 0 }
@@ -83,6 +102,8 @@ button { margin: .75rem 1rem; cursor: pointer }
   :root { --label: 0rem }
   dl { grid-template-columns: repeat(3, 1fr) }
   .machine { display: block }
+  .comparison, .gallery { grid-auto-flow: row; grid-template-columns: minmax(0, 1fr) }
+  details > div { padding-left: 1rem }
   summary small { display: block; float: none; margin: 0 }
 }
 `;

@@ -1,0 +1,126 @@
+import type { CaseReport, Report } from '../../../../src/testing/report.ts';
+import { formatCount, formatDuration } from '../../../client/format.ts';
+import { attachmentsOf } from '../../results/attachments.ts';
+import { clipOutput } from '../../results/clip-output.ts';
+import { failuresOf, ownAttempts, reasonOf, selectorOf, textOf, titleOf } from '../../results/describe-case.ts';
+import { type Content, element, type Markup } from '../../results/markup.ts';
+import { withDifferences } from './differences.ts';
+import { foldAttempts, type NumberedAttempt } from './fold-attempts.ts';
+import { fileLinks, gallery } from './gallery.ts';
+import { leftOut } from './left-out.ts';
+
+/** These keep the page usable when all tests of a large suite fail. */
+const SHOWN = {
+  casesPerKind: 500,
+  batches: 500,
+  expandedCases: 3,
+  outputsPerStatus: 10,
+  foldedAttempts: 10,
+  totalOutputLength: 16 * 1024 * 1024,
+};
+/** `attached`: it never failed, and has attachments. */
+const KINDS = ['failed', 'flaky', 'quarantined', 'attached'] as const;
+type Kind = (typeof KINDS)[number];
+
+/** The cases that failed at least once or have attachments, with the output and the files of their attempts. */
+export class CaseDetails {
+  readonly #report: Report;
+  readonly #anchors: ReadonlyMap<CaseReport, string>;
+  readonly #batchesWithFiles: readonly number[];
+  readonly #outputLength: number;
+
+  constructor(report: Report) {
+    this.#report = report;
+    const shown = KINDS.flatMap((kind) => this.#casesOf(kind).slice(0, SHOWN.casesPerKind));
+    const outputs = shown.reduce((sum, one) => sum + Math.min(failuresOf(one).length, SHOWN.outputsPerStatus), 0);
+    this.#anchors = new Map(shown.map((one, at) => [one, `case-${at + 1}`]));
+    this.#batchesWithFiles = report.batches.flatMap((batch, at) => (attachmentsOf(batch).length > 0 ? at : []));
+    this.#outputLength = Math.floor(SHOWN.totalOutputLength / outputs);
+  }
+
+  /** Empty if the case is not shown. */
+  anchorOf(one: CaseReport): string {
+    return this.#anchors.get(one) ?? '';
+  }
+
+  of(kind: Kind): Content {
+    const all = this.#casesOf(kind);
+    const shown = all.filter((one) => this.#anchors.has(one)).map((one, at) => this.#case(one, at));
+    return all.length > 0 && [shown, leftOut(all.length - shown.length, 'test')];
+  }
+
+  /** The files that belong to no case. */
+  ofBatches(): Content {
+    const shown = this.#batchesWithFiles.slice(0, SHOWN.batches).map((at) => {
+      const batch = this.#report.batches[at];
+      const files = attachmentsOf(batch);
+      return element('details', {}, [
+        element('summary', {}, [
+          element('b', {}, `Batch ${at + 1} on ${batch?.machine}`),
+          element('small', {}, formatCount(files.length, 'file')),
+        ]),
+        element('div', { id: `batch-${at + 1}` }, gallery(files)),
+      ]);
+    });
+    return shown.length > 0 && [shown, leftOut(this.#batchesWithFiles.length - shown.length, 'list')];
+  }
+
+  #casesOf(kind: Kind): readonly CaseReport[] {
+    const hasOnlyFiles = (one: CaseReport): boolean =>
+      failuresOf(one).length === 0 && attachmentsOf(ownAttempts(one)[0]).length > 0;
+    return this.#report.cases.filter((one) => (kind === 'attached' ? hasOnlyFiles(one) : one.verdict === kind));
+  }
+
+  #case(one: CaseReport, at: number): Markup {
+    const { verdict } = one;
+    const [attempts, failed, selector] = [ownAttempts(one), failuresOf(one).length, selectorOf(one)];
+    const seen = { passed: 0, failed: 0, skipped: 0 };
+    const shown = foldAttempts(attempts).filter(
+      ([first]) => first && (seen[first.status] += 1) <= SHOWN.outputsPerStatus,
+    );
+    return element(
+      'details',
+      { class: verdict, open: verdict === 'failed' && at < SHOWN.expandedCases ? '' : undefined },
+      [
+        element('summary', {}, [
+          element('b', {}, titleOf(one)),
+          element('small', {}, failed > 0 ? `${failed} of ${formatCount(attempts.length, 'attempt')} failed` : verdict),
+          element('span', {}, reasonOf(one)),
+        ]),
+        // Browsers expand the element for a link to its content, but not for a link to itself.
+        element('div', { id: this.anchorOf(one) }, [
+          selector !== null && element('p', {}, 'Select with ', element('code', { class: 'selector' }, selector)),
+          shown.map((equal) => this.#attempts(equal)),
+          leftOut(attempts.length - shown.flat().length, 'attempt'),
+        ]),
+      ],
+    );
+  }
+
+  #attempts(equal: readonly NumberedAttempt[]): Content {
+    const [first, ...others] = equal.slice(0, SHOWN.foldedAttempts);
+    if (first === undefined) return false;
+    const { details } = textOf(first);
+    const repeats = others.map((other) => [element('p', {}, this.#facts(other)), fileLinks(attachmentsOf(other))]);
+    return [
+      element('p', {}, element('span', { class: `badge ${first.status}` }, first.status), ' ', this.#facts(first)),
+      details !== '' && element('pre', { tabindex: 0 }, withDifferences(clipOutput(details, this.#outputLength))),
+      gallery(attachmentsOf(first)),
+      others.length > 0 &&
+        element('details', { class: 'folded' }, [
+          element('summary', {}, `${formatCount(equal.length - 1, 'more attempt')} ${first.status} in the same way`),
+          repeats,
+          leftOut(equal.length - 1 - others.length, 'attempt'),
+        ]),
+    ];
+  }
+
+  #facts({ number, ms, batch }: NumberedAttempt): Content {
+    const machine = this.#report.batches[batch]?.machine;
+    const hasFiles = this.#batchesWithFiles.slice(0, SHOWN.batches).includes(batch);
+    return [
+      `Attempt ${number} · ${formatDuration(ms)}${machine === undefined ? '' : ` on ${machine}`}`,
+      hasFiles && [' · ', element('a', { href: `#batch-${batch + 1}` }, 'files of its batch')],
+    ];
+  }
+}

@@ -1,0 +1,103 @@
+import { type Content, element } from '../../results/markup.ts';
+
+/** Each coloured line makes the page larger, so later ones stay plain. */
+const COLOURED_LINES_MAX = 1000;
+
+/** Where the output names the sides, the expected one is green. Otherwise added lines are. */
+type Colour = 'green' | 'red';
+type Style = Colour | 'cause' | 'frame';
+
+interface Diff {
+  readonly minus: Colour;
+  /** The column of the signs. Null: that of the first line with a sign, which is indented at least by `indent`. */
+  readonly column: number | null;
+  readonly indent: number;
+}
+
+/** The lines that begin a diff. `offset` is the column of the signs, relative to the indentation of that line. */
+const HEADERS: readonly { readonly pattern: RegExp; readonly minus: Colour; readonly offset: number | null }[] = [
+  // jest, vitest, Playwright, testify and node:assert
+  { pattern: /^(?:-|---) (?:Expected|Snapshot)\b|^\+ actual - expected/, minus: 'green', offset: 0 },
+  // mocha
+  { pattern: /^\+ expected - actual/, minus: 'red', offset: 0 },
+  // pytest
+  { pattern: /^(?:AssertionError: )?assert /, minus: 'green', offset: 2 },
+  // unittest
+  { pattern: /^AssertionError: .*(?: != | differ)/, minus: 'red', offset: null },
+  // The conventions for Go's cmp
+  { pattern: /-(?:want|expected),? \+(?:got|actual)/, minus: 'green', offset: null },
+  { pattern: /-(?:got|actual),? \+(?:want|expected)/, minus: 'red', offset: null },
+];
+const HUNK = /^@@ -\d/;
+const SINGLE_LINES: readonly (readonly [RegExp, Style])[] = [
+  [/^(?:[Ee]xpected(?: [a-z]+)?|right|want) *: /, 'green'],
+  [/^(?:Received(?: [a-z]+)?|[Aa]ctual|left|got) *: /, 'red'],
+  [/^>(?: +\d+ \|| {3})/, 'cause'],
+  [/^at .*:\d+\)?$/, 'frame'],
+];
+/** The sign or the label of a coloured line. */
+const PREFIX = /^E?\s*(?:[-+]|[a-zA-Z ]+:)\s*/;
+
+/** The output of a test as text, with colours for the differences that frameworks print. */
+export function withDifferences(output: string): Content {
+  const lines = output.split('\n');
+  const styles = stylesOf(lines);
+  const isSide = (at: number): boolean => styles[at] === 'green' || styles[at] === 'red';
+  const isPair = (at: number): boolean =>
+    isSide(at) && isSide(at + 1) && styles[at] !== styles[at + 1] && !isSide(at - 1) && !isSide(at + 2);
+  let coloured = 0;
+  return lines.map((line, at) => {
+    const [style, end] = [styles[at], at === lines.length - 1 ? '' : '\n'];
+    if (style === undefined || (coloured += 1) > COLOURED_LINES_MAX) return line + end;
+    const other = isPair(at) ? lines[at + 1] : isPair(at - 1) ? lines[at - 1] : undefined;
+    return [element('span', { class: style }, other === undefined ? line : withChange(line, other)), end];
+  });
+}
+
+function stylesOf(lines: readonly string[]): readonly (Style | undefined)[] {
+  let diff: Diff | null = null;
+  return lines.map((printed, at) => {
+    // pytest marks each line of an error.
+    const line = printed.replace(/^E(?= |$)/, ' ');
+    const text = line.trim();
+    const indent = line.length - line.trimStart().length;
+    if (text === '') return undefined;
+    if (diff !== null && !continues(diff, text, indent)) diff = null;
+    diff = diffBegunBy(text, indent, lines[at + 1] ?? '', diff) ?? diff;
+    if (diff?.column === null && /^[-+](?![-\d])/.test(text)) diff = { ...diff, column: indent };
+    if (diff?.column !== indent) return SINGLE_LINES.find(([pattern]) => pattern.test(text))?.[1];
+    if (/^\+ \w+ - \w+$/.test(text) && HEADERS.some(({ pattern }) => pattern.test(text))) return undefined;
+    if (text.startsWith('-')) return diff.minus;
+    return text.startsWith('+') ? (diff.minus === 'red' ? 'green' : 'red') : undefined;
+  });
+}
+
+function continues({ column, indent: least }: Diff, text: string, indent: number): boolean {
+  if (column === null) return indent >= least && !text.startsWith('at ');
+  // pytest has headings between the parts of an explanation.
+  if (indent === column) return /^(?!--- [A-Z]+:)[-+?@\\]/.test(text) || least < column;
+  return indent > column;
+}
+
+function diffBegunBy(text: string, indent: number, next: string, current: Diff | null): Diff | null {
+  const header = HEADERS.find(({ pattern }) => pattern.test(text));
+  if (header !== undefined)
+    return { minus: header.minus, column: header.offset === null ? null : indent + header.offset, indent };
+  const isUnified = HUNK.test(text) || (text.startsWith('--- ') && next.trimStart().startsWith('+++ '));
+  return isUnified && current?.column !== indent ? { minus: current?.minus ?? 'red', column: indent, indent } : null;
+}
+
+/** Marks the part between the beginning and the end that both lines share, unless they share nothing. */
+function withChange(line: string, other: string): Content {
+  const prefix = PREFIX.exec(line)?.[0] ?? '';
+  const wordsOf = (text: string): readonly string[] => text.replace(PREFIX, '').match(/[\p{L}\p{N}\p{M}]+|./gsu) ?? [];
+  const [own, others] = [wordsOf(line), wordsOf(other)];
+  const shortest = Math.min(own.length, others.length);
+  let [head, tail] = [0, 0];
+  while (head < shortest && own[head] === others[head]) head += 1;
+  while (head + tail < shortest && own.at(-1 - tail) === others.at(-1 - tail)) tail += 1;
+  const end = own.length - tail;
+  if (head + tail === 0 || head === end || /^\W*(?:Expected|Received|Snapshot|Actual)\b(?!.*:)/.test(line)) return line;
+  const part = (from: number, to?: number): string => own.slice(from, to).join('');
+  return [prefix, part(0, head), element('mark', {}, part(head, end)), part(end)];
+}

@@ -1,0 +1,71 @@
+import { basename } from 'node:path';
+import type { Attachment } from '../../../../src/testing/test.ts';
+import { inertTypeOf } from '../../results/attachments.ts';
+import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
+import { leftOut } from './left-out.ts';
+
+const FILES_SHOWN = 100;
+const SIDES = ['expected', 'actual', 'diff'];
+const SYNONYMS: Readonly<Record<string, string>> = { reference: 'expected', baseline: 'expected', received: 'actual' };
+const SIDE = /(?<![a-z])(expected|reference|baseline|actual|received|diff)(?:\.\w+)?$/i;
+
+/** Images and videos inline, the images of a comparison side by side, and links to the other files. */
+export function gallery(attachments: readonly Attachment[]): Content {
+  const shown = attachments.slice(0, FILES_SHOWN);
+  const media = shown.filter((one) => isImage(one) || isVideo(one));
+  const comparisons = Map.groupBy(media.filter(isImage), (one) => sideOf(one)?.subject)
+    .entries()
+    .flatMap(([subject, images]) => (subject !== undefined && images.length > 1 ? [images] : []))
+    .map((images) => images.toSorted((a, b) => (sideOf(a)?.rank ?? 0) - (sideOf(b)?.rank ?? 0)))
+    .toArray();
+  const single = media.filter((one) => !comparisons.some((images) => images.includes(one)));
+  return [
+    comparisons.map((images) => element('div', { class: 'comparison' }, images.map(figure))),
+    single.length > 0 && element('div', { class: 'gallery' }, single.map(figure)),
+    fileLinks(shown.filter((one) => !media.includes(one))),
+    leftOut(attachments.length - shown.length, 'file'),
+  ];
+}
+
+export function fileLinks(attachments: readonly Attachment[]): Content {
+  const items = attachments.slice(0, FILES_SHOWN).map((one) => element('li', {}, link(one, labelOf(one))));
+  return items.length > 0 && element('ul', { class: 'files' }, items);
+}
+
+/** Browsers do not run the scripts of an SVG file in an `img`. */
+function isImage(one: Attachment): boolean {
+  return /\.svg$/i.test(one.path) || (inertTypeOf(one)?.startsWith('image/') ?? false);
+}
+
+function isVideo(one: Attachment): boolean {
+  return inertTypeOf(one)?.startsWith('video/') ?? false;
+}
+
+function sideOf({ name }: Attachment): { readonly subject: string; readonly rank: number } | null {
+  const found = SIDE.exec(name);
+  const word = found?.[1]?.toLowerCase() ?? '';
+  return found && { subject: name.slice(0, found.index), rank: SIDES.indexOf(SYNONYMS[word] ?? word) };
+}
+
+function figure(one: Attachment): Markup {
+  const src = addressOf(one);
+  const content = isVideo(one)
+    ? element('video', { src, controls: '', preload: 'none' })
+    : link(one, startTag('img', { src, alt: labelOf(one), loading: 'lazy' }));
+  return element('figure', {}, element('figcaption', {}, link(one, labelOf(one))), content);
+}
+
+function labelOf({ name, path }: Attachment): string {
+  return name || basename(path);
+}
+
+/** Browsers ignore `download` on a page from a local file. The new tab then has no access to the page. */
+function link(one: Attachment, content: Content): Markup {
+  const download = inertTypeOf(one) === null ? '' : undefined;
+  return element('a', { href: addressOf(one), target: '_blank', rel: 'noopener noreferrer', download }, content);
+}
+
+/** The encoding keeps a name such as `javascript:…` from becoming a scheme. */
+function addressOf({ path }: Attachment): string {
+  return path.toWellFormed().split('/').map(encodeURIComponent).join('/');
+}
