@@ -144,7 +144,7 @@ export function describeEvent(event: Exclude<TestRunEvent, { readonly kind: 'bat
   }
 }
 
-function summaryOf({ cases, batches, totalMs, lowerBoundMs, result }: RunReport, page: string): string {
+export function summaryOf({ cases, batches, totalMs, lowerBoundMs, result }: RunReport, page: string): string {
   const counts = Object.entries(countVerdicts(cases)).filter(([verdict, count]) => count > 0 || verdict === 'passed');
   const distinct = (field: 'worker' | 'machine'): string =>
     formatCount(new Set(batches.map((batch) => batch[field])).size, field);

@@ -68,6 +68,63 @@ it('gives Allure all attempts, and the deciding one as the latest', async () => 
   });
 });
 
+describe('files and repeated executions', () => {
+  const attachments = ['a.zip', 'a-diff.png', 'lost.txt', 'a|b', '../outside'].map((path) => ({ name: path, path }));
+  const cases = [
+    { ...caseOf('draws', 'failed', { ...failure('no'), attachments }), file: 'cart.py', selector: ['-k', 'a b'] },
+    caseOf('adds', 'passed', PASS, { ...PASS }),
+    caseOf('mails', 'quarantined', failure('known', '[[ATTACHMENT|notes.txt]]')),
+  ];
+  const run = runOf(cases, [{ ...BATCH, attachments: [{ name: 'page', path: 'b.html' }] }]);
+  const write = async (inCheckout?: string) => {
+    const { path } = await projectFolder({
+      'out/a.zip': 'zip',
+      'out/a-diff.png': 'png',
+      'out/b.html': 'html',
+      outside: '',
+    });
+    const folder = join(path, 'out');
+    await writeReports(run, { folder, junit: null, allure: true, checkout: inCheckout && join(path, inCheckout) });
+    return { folder, read: (name: string): string => readFileSync(join(folder, name), 'utf8') };
+  };
+
+  it('are in JUnit XML as GitLab and Jenkins read them', async () => {
+    const [gitlab, other] = [await write('.'), await write()];
+    expect(gitlab.read('junit.xml').match(/(?<=\[\[ATTACHMENT\|).*?(?=]])/g)).toEqual([
+      'out/a-diff.png',
+      'out/a.zip',
+      'out/lost.txt',
+    ]);
+    expect(other.read('junit.xml')).toContain(`<system-out>[[ATTACHMENT|${other.folder}/a-diff.png]]\n`);
+    expect(other.read('junit.xml')).toContain('<testcase classname="cart" name="draws" file="cart.py"');
+  });
+
+  it('are in the JSON', () => {
+    expect(jsonOf(run).cases.slice(0, 2)).toEqual([
+      cases[0],
+      { ...cases[1], attempts: [PASS, { ...PASS, repeat: true }] },
+    ]);
+  });
+
+  it('are copied for Allure, which gets no retry of a passed test', async () => {
+    const { folder, read } = await write();
+    const texts = (kind: string): readonly string[] =>
+      readdirSync(join(folder, 'allure-results'))
+        .filter((name) => name.includes(kind))
+        .map((name) => read(`allure-results/${name}`))
+        .sort();
+    expect([texts('-result').length, texts('-attachment')]).toEqual([3, ['html', 'png', 'zip']]);
+    expect(JSON.parse(texts('-result').find((text) => text.includes('draws')) ?? '')).toMatchObject({
+      parameters: [{ name: 'selector', value: "-k 'a b'" }],
+      attachments: [{ name: 'a.zip' }, { type: 'image/png' }],
+    });
+    expect(JSON.parse(texts('-container').join())).toMatchObject({
+      children: { length: 3 },
+      afters: [{ attachments: [{ name: 'page', type: 'application/octet-stream' }] }],
+    });
+  });
+});
+
 describe('clearReports', () => {
   it('removes the reports and nothing else', async () => {
     const targets = await written(EACH_VERDICT);
