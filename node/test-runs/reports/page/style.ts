@@ -50,7 +50,7 @@ summary { margin-left: 2rem; padding: .625rem 1rem .625rem 0; list-style-positio
 summary b { font-weight: 600 }
 summary small { float: right; margin-left: 1rem; font-size: .8125rem }
 summary span { display: block; overflow: hidden; color: var(--muted); text-overflow: ellipsis; white-space: nowrap }
-pre { max-height: 26rem; margin: 0 0 .75rem; padding: .75rem; overflow: auto; border-radius: .375rem }
+pre { max-height: 44rem; margin: 0 0 .75rem; padding: .75rem; overflow: auto; border-radius: .375rem }
 pre, .lane { background: var(--page) }
 .green, .red { display: inline-block; min-width: 100%; color: var(--tone) }
 .green, .red { background: color-mix(in srgb, var(--tone) 9%, transparent) }
@@ -101,6 +101,7 @@ button { margin: .75rem 1rem; cursor: pointer }
 @media (width < 46rem) {
   :root { --label: 0rem }
   dl { grid-template-columns: repeat(3, 1fr) }
+  dt { font-size: .75rem }
   .machine { display: block }
   .comparison, .gallery { grid-auto-flow: row; grid-template-columns: minmax(0, 1fr) }
   details > div { padding-left: 1rem }
