@@ -1,5 +1,9 @@
 import { UsageError } from '../../client/usage-error.ts';
+import { literalWords, textOf } from './commands/shell-chain.ts';
+import { wholeCommand } from './commands/whole-command.ts';
 import type { Detect, Framework, FrameworkRequest } from './common/framework.ts';
+import { shellWords } from './common/invocation.ts';
+import { placeholdersOf } from './generic/command-template.ts';
 import { genericFramework } from './generic/generic.ts';
 import { detectGo } from './go/go.ts';
 import { detectGoogleTest } from './googletest.ts';
@@ -38,5 +42,11 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
     const framework = await detect(request);
     if (framework !== null) return framework;
   }
-  throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);
+  if (name !== null || placeholdersOf(command).size > 0)
+    throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);
+  const id = textOf(literalWords(command));
+  return wholeCommand(
+    { id, script: shellWords(command), source: id },
+    `its framework is unknown; to divide it, ${next}`,
+  );
 }

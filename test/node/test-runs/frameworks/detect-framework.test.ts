@@ -55,8 +55,6 @@ test('passes flags through a script that it cannot follow', async () => {
 });
 
 test.each([
-  ['make check', {}, /--framework .*pytest.* --list/],
-  ['npm run loop', {}, /--list/],
   ['pytest', { name: 'nose' }, /one of pytest/],
   ['npm run both', {}, /--framework jest/],
   ['coverage run -m pytest', {}, /--cov/],

@@ -1,0 +1,98 @@
+import { join } from 'node:path';
+import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
+import type { Framework, Step, StepResult } from '../common/framework.ts';
+import { isFailed, readResults } from '../common/plugin-events.ts';
+import { exitCodeOf, linesOf } from '../common/step-files.ts';
+import { readTap } from '../generic/read-tap.ts';
+import { observePytest } from '../pytest.ts';
+
+const ASKS_FOR_UPDATE =
+  /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
+
+export interface WholeCommand {
+  /** The id of its test. */
+  readonly id: string;
+  readonly script: string;
+  /** All that is known of what it runs, such as the text of a script or a Makefile. */
+  readonly source: string;
+}
+
+/** A command that runs unchanged as one test. */
+export function wholeCommand(command: WholeCommand, reason: string): Framework {
+  const test = testOfCommand(command.id);
+  return {
+    name: 'command',
+    startupMs: 20,
+    notices: [`\`${command.id}\` runs as one test on one worker, because ${reason}`],
+    ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
+    list: { script: ':' },
+    readList: async () => [test],
+    run: () => runWhole(command, mayObservePytest(command.source) ? 'pytest' : 'output'),
+    readResults: (_, result) => readWhole(test, result),
+  };
+}
+
+export function testOfCommand(id: string): Test {
+  return { id, suite: id, name: null, group: id };
+}
+
+/** pytest would fail if it got the name of our plugin without the path to it. */
+export function mayObservePytest(source: string): boolean {
+  return (
+    /\bpy\.?test\b/.test(source) && !/PYTHONPATH|python\S*['", ]+-[a-z]*[IE]|\b(tox|pytester|docker)\b/.test(source)
+  );
+}
+
+/** Leaves the files `command.*`. A daemon that keeps the output open does not delay the end. */
+export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'pytest' | 'output'): Step {
+  const observer = observed === 'pytest' ? observePytest(id) : { script: '', files: {} };
+  return {
+    files: observer.files,
+    script: `${observer.script}
+mkfifo "$QUORATE_TEST_IN/output" || exit
+tee "$QUORATE_TEST_OUT/command.log" <"$QUORATE_TEST_IN/output" &
+quorate_tee=$!
+date +%s.%N >"$QUORATE_TEST_OUT/command.times"
+(${script}
+) >"$QUORATE_TEST_IN/output" 2>&1
+quorate_code=$?
+date +%s.%N >>"$QUORATE_TEST_OUT/command.times"
+(sleep 2 && kill $quorate_tee) >/dev/null 2>&1 &
+quorate_timer=$!
+wait $quorate_tee 2>/dev/null
+kill $quorate_timer 2>/dev/null
+echo $quorate_code >"$QUORATE_TEST_OUT/command.exit"
+exit $quorate_code`,
+  };
+}
+
+/**
+ * Only the exit code decides. A failure always has a case of its own, because the command may have stopped at a failed
+ * case: neither the quarantine of that case nor its success in another attempt shows that the rest passes.
+ */
+export async function readWhole(test: Test, result: StepResult): Promise<BatchResults> {
+  const exitCode = await exitCodeOf(result, 'command');
+  if (exitCode === null) return { results: new Map(), unfinished: { test: test.id } };
+  const ms = await durationOf(result);
+  const reported = await reportedCases(test, result);
+  const own = { suite: test.suite, name: test.id, ms };
+  const failure = { message: `the exit code was ${exitCode}`, output: result.output, outside: true } as const;
+  const cases: CaseResult[] =
+    exitCode === 0 ? reported.map(excused) : [...reported, { ...own, status: 'failed', ...failure }];
+  return { results: new Map([[test.id, { ms, cases: cases.length > 0 ? cases : [{ ...own, status: 'passed' }] }]]) };
+}
+
+async function reportedCases(test: Test, result: StepResult): Promise<readonly CaseResult[]> {
+  const observed = (await readResults([test], result)).results.get(test.id)?.cases ?? [];
+  const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? [];
+  return [...observed, ...printed.map((one) => ({ ...one, suite: one.suite || test.suite }))];
+}
+
+function excused(one: CaseResult): CaseResult {
+  return isFailed(one) ? { ...one, status: 'skipped', message: 'it failed, but the command ignores that' } : one;
+}
+
+async function durationOf(result: StepResult): Promise<number> {
+  const [start = 0, end = 0] = (await Array.fromAsync(linesOf(result, 'command.times'))).map(Number.parseFloat);
+  return Math.max(end - start, 0) * 1000 || 0;
+}
