@@ -11,6 +11,7 @@ import type { Framework } from './frameworks/common/framework.ts';
 import { detectFramework } from './frameworks/detect-framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
+import { locateProject, type ProjectLocation } from './project/locate-project.ts';
 import { findProjectFiles } from './project/project-files.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
 import { lowerBoundOf, type RunReport } from './results/run-report.ts';
@@ -35,6 +36,7 @@ export interface TestRun extends AsyncDisposable, SuiteIdentity {
   readonly settings: TestRunSettings;
   /** The real path of the project. */
   readonly folder: string;
+  readonly location: ProjectLocation;
   readonly framework: Framework;
   readonly history: SuiteHistory | null;
   readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
@@ -46,11 +48,13 @@ export interface TestRun extends AsyncDisposable, SuiteIdentity {
  * @throws UsageError
  */
 export async function openTestRun(dependencies: TestRunDependencies, settings: TestRunSettings): Promise<TestRun> {
-  const { directory, command, framework: name = null, list = null, split = null, quarantineFile, project } = settings;
+  const { directory, framework: name = null, list = null, split = null, quarantineFile, project } = settings;
   const folder = await realpath(directory);
+  const location = await locateProject(folder, dependencies.env, settings);
+  const { command, env } = location;
   const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
   const [framework, identity] = await Promise.all([
-    detectFramework({ command, folder, name, list, split, env: { ...dependencies.env, ...settings.workers.env } }),
+    detectFramework({ command, folder, name, list, split, env: { ...env, ...settings.workers.env } }),
     identifySuite(folder, dependencies.env, settings),
   ]);
   const targets = {
@@ -64,7 +68,7 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
   await clearReports(targets);
   const history = settings.history === 'use' ? await openHistory(dependencies, { ...identity, project }) : null;
   const owned = cleanup.move();
-  const run = { ...identity, dependencies, settings, folder, framework, history, quarantine, targets };
+  const run = { ...identity, dependencies, settings, folder, location, framework, history, quarantine, targets };
   return { ...run, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }
 
@@ -128,9 +132,16 @@ async function execute(
 
 async function openSite(run: TestRun, cleanup: AsyncDisposableStack, signal: AbortSignal): Promise<Site> {
   const { folder, suite, framework, targets } = run;
-  const { client, env, onEvent } = run.dependencies;
+  const [{ client, onEvent }, { env }] = [run.dependencies, run.location];
   const { project, poolBy = [], workers } = run.settings;
-  const files = await findProjectFiles({ folder, framework, workers, env, signal, onEvent });
+  const files = await findProjectFiles({
+    ...run.location,
+    folder,
+    site: client === null ? 'local' : 'cluster',
+    framework,
+    workers,
+    signal,
+  });
   const request = { folder, files, suite, framework, project, poolBy, workers, env, cleanup, signal, onEvent };
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
@@ -138,7 +149,9 @@ async function openSite(run: TestRun, cleanup: AsyncDisposableStack, signal: Abo
 function schedule(run: TestRun, listed: readonly Test[], pools: readonly string[]): Scheduler {
   const { settings, history, quarantine } = run;
   const { client, onEvent } = run.dependencies;
-  const { name, startupMs, batchTests = Infinity } = run.framework;
+  const { name, startupMs, batchTests = Infinity, sharesProcess = false, claimsUnits = false } = run.framework;
+  const configured = run.framework.configured?.() ?? {};
+  for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
   const scheduler = new Scheduler({
     ...settings.strategies,
     ...quarantine,
@@ -146,6 +159,9 @@ function schedule(run: TestRun, listed: readonly Test[], pools: readonly string[
     pools,
     startupMs,
     batchTests,
+    sharesProcess,
+    claimsUnits,
+    hasFinalCheck: run.framework.conclude !== undefined,
     history: (test) => history?.samplesOf(test) ?? [],
   });
   onEvent({ kind: 'listed', framework: name, tests: scheduler.open(), site: client === null ? 'local' : 'cluster' });

@@ -22,7 +22,8 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
     try {
       const report = await runTests(run, signal);
       await terminal.flush();
-      if (report.cases.length > 0 || options.allowEmpty) return exitCodeOf(report, settings);
+      const allowsEmpty = options.allowEmpty || run.framework.configured?.().allowsEmpty;
+      if (report.cases.length > 0 || allowsEmpty) return exitCodeOf(report, settings);
       return await fail('there are no tests to run', 'noTests', EXIT.none, 'if that is expected, add --allow-empty');
     } catch (error) {
       if (error instanceof WorkerLost) return fail(error.message, 'noWorkers', EXIT.unreachable);

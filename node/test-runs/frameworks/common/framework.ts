@@ -61,6 +61,8 @@ export interface Framework {
   readonly list: Step;
   /** @returns no tests for an empty suite @throws Rejection if listing has failed; the caller shows the output */
   readList(result: StepResult): Promise<readonly Test[]>;
+  /** What `readList` has learned from the configuration of the project. It adds to the fields with the same names. */
+  readonly configured?: () => Configured;
   /** Runs exactly these tests on one processor, and prints something at least for each of them. */
   run(tests: readonly Test[]): Step;
   /**
@@ -71,6 +73,11 @@ export interface Framework {
   conclude?(parts: readonly Readonly<Record<string, string>>[]): Step | null;
   /** Returns what can be read, also of missing and damaged files. */
   readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
+}
+
+export interface Configured extends Pick<Framework, 'notices' | 'sharesProcess'> {
+  /** The command passes if there are no tests. */
+  readonly allowsEmpty?: true;
 }
 
 export interface FrameworkRequest {
