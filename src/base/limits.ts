@@ -168,8 +168,24 @@ export const LIMITS = {
   testOutputLength: 32 * 1024,
   /** The files with the results and the coverage of one batch of tests. */
   testResultBytes: 2 * 1024 * 1024 * 1024,
+  /** The data that all batches of a test run leave for its final check, such as that of coverage thresholds. */
+  testFinalCheckBytes: 256 * 1024 * 1024,
+  /** Attachments and updated files that one test run brings back from its workers. */
+  testReturnedFiles: 10_000,
+  /** The size of these files together. */
+  testReturnedBytes: 1024 * 1024 * 1024,
+  /** A text file among them in which secrets are masked. */
+  testMaskedFileBytes: 64 * 1024 * 1024,
+  /** A file or folder that git ignores, and that test workers without a cluster get nevertheless. */
+  testIgnoredBytes: 128 * 1024 * 1024,
+  /** The entries of such a folder. */
+  testIgnoredFiles: 5000,
+  /** How long the copy of a project's dependencies for such workers is kept without a run. */
+  testDependenciesTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** A Marathonfile, or a file with names of tests. */
   testFileBytes: 8 * 1024 * 1024,
+  /** The code of tests that is searched for the names of variables and files that workers lack. */
+  testScannedBytes: 16 * 1024 * 1024,
   /** The history of the tests of one branch, compressed. The oldest results are removed first. */
   testHistoryBytes: 16 * 1024 * 1024,
   /** Results of one test in that history. */

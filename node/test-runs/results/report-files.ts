@@ -8,6 +8,7 @@ export const REPORT_FILES = {
   junit: 'junit.xml',
   json: 'results.json',
   allure: 'allure-results',
+  attachments: 'attachments',
   lcov: 'lcov.info',
   cobertura: 'cobertura.xml',
   goProfile: 'coverage.out',
