@@ -105,7 +105,7 @@ export class ClusterInputs {
     const stdin = [
       relocationOf(this.#request.files),
       ...(template.caches ? [cache] : []),
-      scriptInJob(step, 0, template),
+      scriptInJob(step, 0, template, this.#request.files),
     ].join('\n');
     const spec = {
       ...template,

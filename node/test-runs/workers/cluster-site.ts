@@ -8,7 +8,7 @@ import { describeEnd } from '../../client/job-exit.ts';
 import { isTemporary } from '../../client/retry-request.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
-import { JobWorkspace, type Naming } from './job-workspace.ts';
+import { jobWorkspace, type Naming } from './job-workspace.ts';
 import { layOut, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
 import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
@@ -40,7 +40,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       ...template,
       name: `testing ${suite}`,
       resources: { ...common.resources, cpu: processorsOf(workers), custom },
-      inputs: { rootDigest: await inputs.readyFor(template), writable: true },
+      // `--setup` may install packages, which writes into their files. An image gets copies in any case.
+      inputs: { rootDigest: await inputs.readyFor(template), writable: (workers.setup ?? workers.image) !== undefined },
     };
     const naming: Naming = (runner, device) => ({
       machine: machineNames(runners ?? [])(runner),
@@ -100,7 +101,7 @@ function openerOf(client: QuorateClient, worker: JobTemplate, files: ProjectFile
     try {
       const { id } = await client.jobs.submit(holderOf(worker), { signal });
       const job = await untilRunning(client, id, signal, onPlaced);
-      if (!isFinalView(job)) return await JobWorkspace.attach(client, job, files, naming, signal);
+      if (!isFinalView(job)) return await jobWorkspace(client, job, files, naming, signal);
       throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
     } catch (error) {
       if (!isClientError(error)) throw error;

@@ -1,4 +1,5 @@
 import type { Step, StepResult } from '../frameworks/common/framework.ts';
+import type { Listing } from './listing.ts';
 
 /** Where tests run: on this machine or on a cluster. */
 export interface Site {
@@ -44,6 +45,24 @@ export interface FinishedStep extends StepResult {
   readonly timeout: string | null;
   /** Whether that limit was the one for silence. */
   readonly isHung: boolean;
+  readonly files?: StepFiles;
+}
+
+/** The project of a worker after a step, until the next one starts. Paths are relative to the root of the project. */
+export interface StepFiles {
+  /** The absolute paths of that root and of `$QUORATE_TEST_OUT` on the worker. */
+  readonly project: string;
+  readonly out: string;
+  readonly listing: Listing;
+  /** What the step has created or changed, without folders. */
+  readonly written: readonly string[];
+  readonly deleted: readonly string[];
+  /** Copies those that are regular files into a folder of this machine. @throws WorkerLost */
+  fetch(paths: readonly string[], folder: string): Promise<void>;
+  /** The same for the files as the worker got them. */
+  fetchOriginals(paths: readonly string[], folder: string): Promise<void>;
+  /** Makes this the state that `reset` restores. Only the first call for a worker counts. @throws WorkerLost */
+  keep(signal: AbortSignal): Promise<void>;
 }
 
 /** The machine or the connection has failed, which says nothing about the tests. */
