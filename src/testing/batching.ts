@@ -1,6 +1,7 @@
 import { type DurationEstimate, durationOf } from './statistics.ts';
 import type { Sample, Test } from './test.ts';
 
+/** A unit, which its first test stands for. */
 export interface Candidate {
   readonly test: Test;
   readonly samples: readonly Sample[];
@@ -18,6 +19,8 @@ export interface Outlook {
   readonly runningMs: readonly number[];
   /** What the framework needs for each batch besides its tests. */
   readonly startupMs: number;
+  /** Idle workers can take over the rest of a batch, so one that turns out too long costs little. */
+  readonly canTakeOver?: boolean;
 }
 
 /** Chooses the next batch. @param queue in its order, not empty, and with each test once @returns at least one of them */
@@ -42,7 +45,8 @@ export function adaptive(): Batching {
     const blindMs = Math.min(shareMs * FRACTION.unknown, BLIND_FACTOR * Math.sqrt(shareMs * startupMs));
     const partMs = known * shareMs * FRACTION.known + (1 - known) * blindMs;
     if (shareMs <= MIN_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
-    return fill(queue, Math.min(partMs, Math.max(LONGEST.ms, LONGEST.startups * startupMs)));
+    const longestMs = Math.max(LONGEST.ms, LONGEST.startups * startupMs);
+    return fill(queue, Math.min(outlook.canTakeOver ? shareMs + startupMs / 4 : partMs, longestMs));
   };
 }
 

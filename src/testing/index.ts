@@ -5,7 +5,8 @@ export type { Batching, Candidate, FixedSizeOptions, Outlook } from './batching.
 export { countVerdicts, lowerBoundMs } from './report.ts';
 export type { Attempt, BatchEnd, BatchReport, CaseReport, Conclusion, Report, TestReport, Verdict } from './report.ts';
 export { Scheduler } from './scheduler.ts';
-export type { Batch, BatchOutcome, SchedulerOptions, Worker } from './scheduler.ts';
+export type { BatchOutcome } from './batch-outcome.ts';
+export type { Batch, SchedulerOptions, TakeOver, Worker } from './scheduler.ts';
 export { fixedShardsMs, simulate } from './simulate.ts';
 export type { Scenario, Simulated, SimulatedTest } from './simulate.ts';
 export { durationOf, successRateOf } from './statistics.ts';

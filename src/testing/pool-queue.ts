@@ -2,34 +2,18 @@ import { assert } from '../base/errors.ts';
 import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
 import type { Conclusion } from './report.ts';
-import { durationOf } from './statistics.ts';
 import type { Strategies } from './strategies.ts';
-import type { History, Sample, Test } from './test.ts';
+import { type Member, newTask, type Task, unitsOf } from './task.ts';
+import { type History, qualifiedName, type Test } from './test.ts';
 import { hasFailure, judge, type Run, type VerdictRules } from './verdicts.ts';
-
-/** A test in one pool. */
-export interface Task {
-  readonly test: Test;
-  readonly samples: readonly Sample[];
-  /** Its place in the list of tests. */
-  readonly position: number;
-  readonly runs: Run[];
-  /** The machines on which it has not passed. */
-  readonly failedOn: Set<string>;
-  usualMs: number | null;
-  /** Its runs that wait in the queue. */
-  queued: number;
-  /** Its runs that are in a batch, which may be waiting. */
-  batched: number;
-  retries: number;
-  losses: number;
-}
 
 export interface QueueOptions extends Strategies, VerdictRules {
   readonly tests: readonly Test[];
   readonly history: History;
   readonly startupMs: number;
   readonly batchTests: number;
+  readonly sharesProcess: boolean;
+  readonly claimsUnits: boolean;
 }
 
 /** The worker that requests a batch, and the others of its pool. */
@@ -38,74 +22,125 @@ export interface Demand extends Pick<Outlook, 'workers' | 'runningMs'> {
   readonly machines: readonly string[];
 }
 
+/** What a batch runs. */
+export interface Selection {
+  readonly tasks: readonly Task[];
+  /** An earlier batch that is repeated for the sake of `tasks`. The results of its other tasks do not count again. */
+  readonly repeats: readonly Task[] | null;
+}
+
+/** Where a task has run. */
+export interface Circumstances extends Pick<Selection, 'repeats'> {
+  readonly batch: number;
+  readonly machine: string;
+  /** The tasks of the batch, if they shared a process. */
+  readonly neighbours: readonly Task[] | null;
+}
+
 const MIN_TOTAL_RETRIES = 100;
 
 /** Which tests of a pool still have to run, and how often. */
 export class PoolQueue {
-  readonly tasks: readonly Task[];
   readonly estimates: Estimates;
   readonly #options: QueueOptions;
-  readonly #sorted: readonly Task[];
-  /** Parts of batches that hung or crashed. They run as they are, the last one first. */
-  readonly #parts: (readonly Task[])[] = [];
+  readonly #tasks: Task[];
+  /** Parts of batches that hung or crashed, and repetitions of batches. They run as they are, the last one first. */
+  readonly #parts: Selection[] = [];
   #retriesLeft: number;
 
   constructor(options: QueueOptions) {
     const { tests, history, repetition, sorting, totalRetries } = options;
     this.#options = options;
-    this.tasks = tests.map((test, position) => {
-      const samples = history(test);
-      const counts = { queued: repetition(samples), batched: 0, retries: 0, losses: 0 };
-      return { test, samples, position, runs: [], failedOn: new Set(), usualMs: durationOf(samples), ...counts };
+    const ranked = unitsOf(tests, history).map((members) => {
+      const task = newTask(
+        members,
+        members.reduce((most, { samples }) => Math.max(most, repetition(samples)), 0),
+      );
+      return { task, rank: sorting(members[0].test, task.samples) };
     });
-    const ranked = this.tasks.map((task) => ({ task, rank: sorting(task.test, task.samples) }));
-    this.#sorted = ranked.sort((a, b) => a.rank - b.rank).map(({ task }) => task);
-    this.estimates = new Estimates(this.tasks, options.startupMs);
+    this.#tasks = ranked.sort((a, b) => a.rank - b.rank).map(({ task }) => task);
+    this.estimates = new Estimates(this.members, options.startupMs);
     this.#retriesLeft = totalRetries ?? Math.max(tests.length, MIN_TOTAL_RETRIES);
+  }
+
+  /** In the order of the list. */
+  get members(): readonly Member[] {
+    return this.#tasks.flatMap(({ members }) => members).sort((a, b) => a.position - b.position);
   }
 
   /** The number of tests that have no verdict yet. */
   get open(): number {
-    return this.tasks.filter(({ queued, batched }) => queued + batched > 0).length;
+    return this.#tasks.reduce(
+      (sum, { queued, batched, members }) => sum + (queued + batched > 0 ? members.length : 0),
+      0,
+    );
   }
 
-  /** The next batch in the order of the list, on which tests of one file often rely. Empty: there is none now. */
-  take({ machine, machines, ...others }: Demand): readonly Task[] {
+  expectedMs({ members }: Task): number {
+    return members.reduce((sum, member) => sum + this.estimates.expectedMs(member), 0);
+  }
+
+  /** The tasks of the next batch in the order of their priority. Null: there is none now. */
+  take({ machine, machines, ...others }: Demand): Selection | null {
     const fits = ({ failedOn }: Task): boolean => !failedOn.has(machine) || machines.every((one) => failedOn.has(one));
-    const part = this.#parts.findLastIndex((tasks) => tasks.some(fits));
-    if (part !== -1) return this.#parts.splice(part, 1).flat();
-    const { estimates } = this;
-    const eligible = this.#preferred(this.#sorted.filter((task) => task.queued > 0 && fits(task)));
-    if (eligible.length === 0) return [];
+    const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
+    if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;
+    const eligible = this.#preferred(this.#tasks.filter((task) => task.queued > 0 && fits(task)));
+    if (eligible.length === 0) return null;
     const queue = eligible.map((task) => ({
       task,
-      test: task.test,
+      test: task.members[0].test,
       samples: task.samples,
-      expectedMs: estimates.expectedMs(task),
+      expectedMs: this.expectedMs(task),
     }));
-    const queuedMs = this.tasks.reduce((sum, task) => sum + this.#neededRuns(task) * estimates.expectedMs(task), 0);
-    const chosen = this.#options.batching(queue, { ...others, queuedMs, startupMs: estimates.startupMs });
+    const { batching, batchTests, claimsUnits } = this.#options;
+    const queuedMs = this.#tasks.reduce((sum, task) => sum + this.#neededRuns(task) * this.expectedMs(task), 0);
+    const chosen = batching(queue, {
+      ...others,
+      queuedMs,
+      startupMs: this.estimates.startupMs,
+      canTakeOver: claimsUnits,
+    });
     assert(chosen.length > 0, 'a batch has at least one test');
-    const batch = chosen.slice(0, this.#options.batchTests).map(({ task }) => task);
-    for (const task of batch) [task.queued, task.batched] = [task.queued - 1, task.batched + 1];
-    return batch.sort((a, b) => a.position - b.position);
+    let tests = 0;
+    const tasks = chosen
+      .map(({ task }) => task)
+      .filter((task, at) => (tests += task.members.length) <= batchTests || at === 0);
+    for (const task of tasks) [task.queued, task.batched] = [task.queued - 1, task.batched + 1];
+    return { tasks, repeats: null };
   }
 
-  /** Records a result, and queues a retry or drops further runs. */
-  complete(task: Task, run: Run, machine: string): void {
+  /**
+   * Records results, and queues a retry or drops further runs. A failure that disappears without the neighbours is not
+   * excused yet: it is flaky only if the task also passes among them.
+   * @param runs some members may lack one, as after a crash
+   */
+  complete(task: Task, runs: ReadonlyMap<Member, Run>, { batch, machine, neighbours, repeats }: Circumstances): void {
     const { passes, dropsUnneeded, retries } = this.#options;
+    if (task.neighbours !== null && repeats === null && this.#excusesFailure(runs)) {
+      task.passesAlone = true;
+      return this.repeat([task], task.neighbours);
+    }
     task.batched -= 1;
-    task.runs.push(run);
-    if (hasFailure(run)) task.failedOn.add(machine);
-    else this.estimates.recordTest(task, run.ms);
-    task.usualMs ??= run.ms;
+    for (const [member, run] of runs) {
+      member.runs.push(run);
+      if (!hasFailure(run)) this.estimates.recordTest(member, run.ms);
+      member.usualMs ??= run.ms;
+    }
+    const hasFailed = runs.values().some(hasFailure);
+    task.runs.push({ batch, hasFailed });
+    if (hasFailed) task.failedOn.add(machine);
+    if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
     const isFailing = this.#isFailing(task);
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
-    const needsRetry = isFailing && passes === 'any' && task.queued + task.batched === 0;
-    if (!needsRetry || task.retries >= retries || this.#retriesLeft === 0) return;
+    if (task.queued + task.batched > 0) return;
+    if (!isFailing || passes === 'all' || task.retries >= retries || this.#retriesLeft === 0)
+      return this.#detachUnreached(task);
     this.#retriesLeft -= 1;
     task.retries += 1;
-    task.queued += 1;
+    task.batched += 1;
+    if (task.passesAlone && task.neighbours !== null) this.repeat([task], task.neighbours);
+    else this.putBack(task);
   }
 
   /** Queues a run again that had no result through no fault of its test. */
@@ -114,27 +149,62 @@ export class PoolQueue {
     task.queued += 1;
   }
 
-  lose(task: Task): void {
+  lose(task: Task, repeats: Selection['repeats']): void {
     task.losses += 1;
-    if (task.losses <= this.#options.lostRetries) this.putBack(task);
-    else task.batched -= 1;
+    if (task.losses > this.#options.lostRetries) task.batched -= 1;
+    else if (repeats === null) this.putBack(task);
+    else this.repeat([task], repeats);
   }
 
-  /** Runs these tests in two halves, to find the one that hangs or crashes. */
-  split(tasks: readonly Task[]): void {
+  /** Runs these tasks in two halves, to find the one that hangs or crashes. */
+  split(tasks: readonly Task[], repeats: Selection['repeats']): void {
     const middle = tasks.length >> 1;
-    this.#parts.push(...[tasks.slice(middle), tasks.slice(0, middle)].filter((part) => part.length > 0));
+    const halves = [tasks.slice(middle), tasks.slice(0, middle)].filter((half) => half.length > 0);
+    this.#parts.push(...halves.map((half) => ({ tasks: half, repeats })));
   }
 
-  conclusionOf(task: Task): Conclusion {
+  /** Runs these tasks again in an earlier batch. Others that wait for the same batch join them. */
+  repeat(tasks: readonly Task[], batch: readonly Task[]): void {
+    const at = this.#parts.findIndex(
+      (part) => part.repeats === batch && !part.tasks.some((task) => tasks.includes(task)),
+    );
+    const waiting = at === -1 ? [] : this.#parts.splice(at, 1).flatMap((part) => part.tasks);
+    this.#parts.push({ tasks: [...waiting, ...tasks], repeats: batch });
+  }
+
+  /** One for each task. */
+  conclusions(): readonly Conclusion[] {
     const { passes, lostRetries } = this.#options;
-    const lacksRuns = task.queued + task.batched > 0 || task.losses > lostRetries;
-    if (this.#isFailing(task)) return lacksRuns && passes === 'any' ? 'incomplete' : 'failed';
-    return task.runs.length === 0 || (lacksRuns && passes === 'all') ? 'incomplete' : 'passed';
+    return this.#tasks.map((task) => {
+      const lacksRuns = task.queued + task.batched > 0 || task.losses > lostRetries;
+      if (this.#isFailing(task)) return lacksRuns && passes === 'any' ? 'incomplete' : 'failed';
+      const lacksResult = task.members.some(({ runs }) => runs.length === 0);
+      return lacksResult || (lacksRuns && passes === 'all') ? 'incomplete' : 'passed';
+    });
   }
 
-  #isFailing({ test, runs, failedOn }: Task): boolean {
-    return failedOn.size > 0 && judge(test, '', runs, this.#options).some(({ verdict }) => verdict === 'failed');
+  /** The tests that a crash of an earlier one has always kept from running become a unit of their own. */
+  #detachUnreached(task: Task): void {
+    const [first, ...others] = task.members.filter(({ runs }) => runs.length === 0);
+    const [reached, ...rest] = task.members.filter(({ runs }) => runs.length > 0);
+    if (first === undefined || reached === undefined) return;
+    task.members = [reached, ...rest];
+    this.#tasks.push(newTask([first, ...others], 1));
+  }
+
+  #isFailing({ members, failedOn }: Task): boolean {
+    return failedOn.size > 0 && members.some(({ test, runs }) => this.#failedCases(test, runs).length > 0);
+  }
+
+  #excusesFailure(runs: ReadonlyMap<Member, Run>): boolean {
+    return runs.entries().some(([{ test, runs: before }, run]) => {
+      const after = new Set(this.#failedCases(test, [...before, run]));
+      return this.#failedCases(test, before).some((name) => !after.has(name));
+    });
+  }
+
+  #failedCases(test: Test, runs: readonly Run[]): readonly string[] {
+    return judge(test, '', runs, this.#options).flatMap((one) => (one.verdict === 'failed' ? qualifiedName(one) : []));
   }
 
   /** A preventive repetition waits while there is other work: it is dropped if the run before it passes. */

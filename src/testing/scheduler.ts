@@ -1,9 +1,12 @@
 import { assert } from '../base/errors.ts';
+import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
-import { PoolQueue, type QueueOptions, type Task } from './pool-queue.ts';
-import type { BatchEnd, BatchReport, CaseReport, Conclusion, Report } from './report.ts';
+import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
+import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
-import type { Attachment, BatchResults, CaseResult, History, Test, TestResult } from './test.ts';
+import { unitsToTake } from './take-over.ts';
+import type { Task } from './task.ts';
+import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
 export interface SchedulerOptions extends Partial<Strategies> {
@@ -14,8 +17,14 @@ export interface SchedulerOptions extends Partial<Strategies> {
   readonly pools?: readonly string[];
   /** A first guess of what the framework needs for each batch besides its tests. */
   readonly startupMs?: number;
-  /** The most tests in one batch. */
+  /** The most tests in one batch, unless one unit has more. */
   readonly batchTests?: number;
+  /** A unit can make others of its batch fail. Then a failure is flaky only if it passes in the same batch again. */
+  readonly sharesProcess?: boolean;
+  /** Workers can give up the units of a batch that have not started: see `findTakeOver`. */
+  readonly claimsUnits?: boolean;
+  /** The run is incomplete until `finishCheck` is called. */
+  readonly hasFinalCheck?: boolean;
   readonly isQuarantined?: VerdictRules['isQuarantined'];
 }
 
@@ -29,37 +38,56 @@ export interface Worker {
 export interface Batch {
   readonly index: number;
   readonly worker: Worker;
+  /** In the order in which they are to run. */
   readonly tests: readonly Test[];
+  /** How many units these are. */
+  readonly units: number;
+  /** Some have run before, and must not find the files that they left then. */
+  readonly isRetry: boolean;
   readonly startMs: number;
   readonly expectedMs: number;
 }
 
-export interface BatchOutcome extends BatchResults {
-  readonly end: BatchEnd;
-  /** What the command printed. It is shown for a test that has no result. */
-  readonly output?: string;
-  /** Files of the batch that belong to no case. */
-  readonly attachments?: readonly Attachment[];
-  /**
-   * The command failed or hung. Absent: only its report is lacking, or the batch as a whole took too long, and neither
-   * says anything about the tests without a result.
-   */
-  readonly hasFailed?: true;
+/** The units of a running batch from `first` to its `last`, which count from 0. */
+export interface TakeOver {
+  readonly batch: Batch;
+  readonly first: number;
+  readonly last: number;
 }
+
+interface RunningBatch extends Selection {
+  /** In the order in which they run, without those that others have taken over. */
+  tasks: readonly Task[];
+  /** With those. */
+  readonly all: readonly Task[];
+  dueMs: number;
+  /** When others may next try to take units over. */
+  offeredFromMs: number;
+}
+
+const DEFAULTS = {
+  history: () => [],
+  startupMs: 0,
+  batchTests: Infinity,
+  sharesProcess: false,
+  claimsUnits: false,
+  isQuarantined: () => false,
+};
 
 /** Decides which tests a worker runs next, and what their results mean. It has no clock and does no I/O. */
 export class Scheduler {
   readonly #options: QueueOptions;
   readonly #pools: ReadonlyMap<string, PoolQueue>;
   readonly #workers = new Set<Worker>();
-  readonly #running = new Map<Batch, readonly Task[]>();
+  readonly #running = new Map<Batch, RunningBatch>();
   readonly #batches: BatchReport[] = [];
   readonly #errors: CaseReport[] = [];
   readonly #divided: DividedFailures;
+  #awaitsCheck: boolean;
 
-  constructor({ pools = [''], ...options }: SchedulerOptions) {
-    const defaults = { history: () => [], startupMs: 0, batchTests: Infinity, isQuarantined: () => false };
-    this.#options = { ...DEFAULT_STRATEGIES, ...defaults, ...options };
+  constructor({ pools = [''], hasFinalCheck = false, ...options }: SchedulerOptions) {
+    this.#options = { ...DEFAULT_STRATEGIES, ...DEFAULTS, ...options };
+    this.#awaitsCheck = hasFinalCheck;
     this.#pools = new Map(pools.map((name) => [name, new PoolQueue(this.#options)]));
     this.#divided = new DividedFailures(this.#options);
   }
@@ -88,71 +116,144 @@ export class Scheduler {
     const { machine, pool } = worker;
     const queue = this.#queueOf(pool);
     const machines = [...this.#workers].filter((one) => one.pool === pool).map((one) => one.machine);
-    const running = [...this.#running.keys()].filter((batch) => batch.worker.pool === pool);
     // The later a batch is already, the longer it is likely to continue.
-    const runningMs = running.map(({ startMs, expectedMs }) => Math.abs(startMs + expectedMs - now));
-    const tasks = queue.take({ machine, machines, workers: machines.length + starting, runningMs });
-    if (tasks.length === 0) return null;
-    const { estimates } = queue;
-    const expectedMs = tasks.reduce((sum, task) => sum + estimates.expectedMs(task), estimates.startupMs);
+    const runningMs = this.#runningIn(pool).map(([, { dueMs }]) => Math.abs(dueMs - now));
+    const selection = queue.take({ machine, machines, workers: machines.length + starting, runningMs });
+    if (selection === null) return null;
+    const { sharesProcess, claimsUnits } = this.#options;
+    // Short units at the end are easier to take over. Otherwise the order is that of the framework alone.
+    const inOrder = <Item>(items: readonly Item[], positionOf: (item: Item) => number): readonly Item[] =>
+      claimsUnits && !sharesProcess ? items : items.toSorted((a, b) => positionOf(a) - positionOf(b));
+    const tasks = inOrder(selection.tasks, positionOfTask);
+    const all = inOrder([...new Set([...(selection.repeats ?? []), ...tasks])], positionOfTask);
+    const { startupMs } = queue.estimates;
     const batch = {
       index: this.#batches.length,
       worker,
-      tests: tasks.map(({ test }) => test),
+      tests: inOrder(
+        all.flatMap(({ members }) => members),
+        ({ position }) => position,
+      ).map(({ test }) => test),
+      units: all.length,
+      isRetry: all.some(({ starts }) => starts > 0),
       startMs: now,
-      expectedMs,
+      expectedMs: all.reduce((sum, task) => sum + queue.expectedMs(task), startupMs),
     };
-    this.#running.set(batch, tasks);
+    for (const task of tasks) task.starts += 1;
+    this.#running.set(batch, {
+      ...selection,
+      tasks,
+      all,
+      dueMs: now + batch.expectedMs,
+      offeredFromMs: now + startupMs,
+    });
     this.#batches.push(reportOf(batch, { endMs: now, failed: 0, end: 'stopped' }));
     return batch;
   }
 
+  /**
+   * For a worker to which `next` has given nothing: units that are worth taking from another one. The answer changes
+   * with time. Find out how many of them have not started, keep them from starting, and call `release`.
+   */
+  findTakeOver({ pool }: Worker, now: number): TakeOver | null {
+    if (!this.#options.claimsUnits) return null;
+    const queue = this.#queueOf(pool);
+    const longestFirst = this.#runningIn(pool).toSorted(
+      ([, a], [, b]) => Math.abs(b.dueMs - now) - Math.abs(a.dueMs - now),
+    );
+    for (const [batch, running] of longestFirst) {
+      const { tasks, dueMs, repeats, offeredFromMs } = running;
+      if (repeats !== null || now < offeredFromMs) continue;
+      const count = unitsToTake(
+        { dueMs, unitsMs: tasks.map((task) => queue.expectedMs(task)) },
+        now,
+        queue.estimates.startupMs,
+      );
+      if (count === 0) continue;
+      running.offeredFromMs = Infinity;
+      return { batch, first: tasks.length - count, last: tasks.length - 1 };
+    }
+    return null;
+  }
+
+  /** Queues the last units of a batch again. Call it before `finish`. @returns the tests that the batch keeps */
+  release(batch: Batch, units: number, now: number): readonly Test[] {
+    const running = this.#running.get(batch);
+    assert(running !== undefined && units < running.tasks.length, 'a running batch keeps its first unit');
+    const queue = this.#queueOf(batch.worker.pool);
+    for (const task of running.tasks.slice(running.tasks.length - units)) {
+      task.starts -= 1;
+      queue.putBack(task);
+      if (running.dueMs > now) running.dueMs = Math.max(running.dueMs - queue.expectedMs(task), now);
+    }
+    running.tasks = running.tasks.slice(0, running.tasks.length - units);
+    // Without success, it is at its last unit or has not begun. Asking less and less often covers both.
+    running.offeredFromMs = units > 0 ? now : now + (now - batch.startMs);
+    const kept = new Set(running.tasks.flatMap(({ members }) => members.map(({ test }) => test)));
+    return batch.tests.filter((test) => kept.has(test));
+  }
+
   /** @returns the cases that have failed in it. A second outcome of a batch is ignored */
   finish(batch: Batch, outcome: BatchOutcome, now: number): readonly CaseResult[] {
-    const tasks = this.#running.get(batch);
-    if (tasks === undefined) return [];
+    const running = this.#running.get(batch);
+    if (running === undefined) return [];
     this.#running.delete(batch);
     const { index, worker, startMs } = batch;
+    const { tasks, repeats, all } = running;
     const queue = this.#queueOf(worker.pool);
-    const missing: Task[] = [];
+    const found = new Map(
+      tasks.map((task) => [task, resultsOf(task, outcome, { tasks: tasks.length, ms: now - startMs })]),
+    );
+    const isWhole = ({ members }: Task): boolean => members.every(({ test }) => outcome.results.has(test.id));
+    // A unit that has crashed would keep those after it from running. Those that were taken over had been loaded.
+    const neighbours = this.#options.sharesProcess ? all.filter((task) => !found.has(task) || isWhole(task)) : null;
     const results: TestResult[] = [];
-    for (const task of tasks) {
-      const { test } = task;
-      const isCause = tasks.length === 1 || (outcome.hasFailed && outcome.unfinished?.test === test.id);
-      const result = outcome.results.get(test.id) ?? (isCause ? blame(test, outcome, now - startMs) : null);
-      if (result === null) {
-        missing.push(task);
-        continue;
-      }
-      results.push(result);
-      queue.complete(task, { ...result, batch: index }, worker.machine);
+    for (const [task, own] of found) {
+      if (own === null) continue;
+      const noted = Array.from(own, ([member, result]) => {
+        return [member, { ...(task.passesAlone ? withNoteOnNeighbours(result) : result), batch: index }] as const;
+      });
+      for (const [, result] of noted) results.push(result);
+      queue.complete(task, new Map(noted), { batch: index, machine: worker.machine, neighbours, repeats });
     }
-    if (missing.length > 0) this.#runAgain(batch, missing, outcome);
-    else if (outcome.results.size === tasks.length)
+    const missing = tasks.filter((task) => found.get(task) === null);
+    if (missing.length > 0) this.#runAgain(batch, running, missing, outcome);
+    else if (repeats === null && tasks.every(isWhole))
       queue.estimates.recordStartup(results.reduce((rest, { ms }) => rest - ms, now - startMs));
-    const { end, attachments } = outcome;
+    const { end, attachments, error } = outcome;
+    const tests = (repeats === null ? tasks : all).reduce((sum, { members }) => sum + members.length, 0);
     const report = reportOf(batch, { endMs: now, failed: results.filter(hasFailure).length, end });
-    this.#batches[index] = { ...report, ...(attachments && { attachments }) };
+    this.#batches[index] = { ...report, tests, ...(attachments && { attachments }) };
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
-    return outcome.error === undefined ? failures : [...failures, this.#recordError(batch, outcome.error)];
+    return error === undefined ? failures : [...failures, this.#recordError(index, worker.pool, error)];
+  }
+
+  /** Whether a final check is all that is missing for the run to pass. */
+  needsCheck(): boolean {
+    return this.#awaitsCheck && this.open() === 0 && this.#conclusionOfTests() === 'passed';
+  }
+
+  /** Records a check of the whole run, such as that of its coverage. @param error null if it has passed */
+  finishCheck({ pool }: Worker, error: string | null): void {
+    this.#awaitsCheck = false;
+    if (error !== null) this.#recordError(this.#batches.length - 1, pool, error);
   }
 
   /** The result of the run if it ends now. */
   conclusion(): Conclusion {
-    const all = new Set(this.#pools.values().flatMap((queue) => queue.tasks.map((task) => queue.conclusionOf(task))));
-    if (all.has('failed') || this.#outsideOfTests().some(({ verdict }) => verdict === 'failed')) return 'failed';
-    return all.has('incomplete') ? 'incomplete' : 'passed';
+    const ofTests = this.#conclusionOfTests();
+    return ofTests === 'passed' && this.#awaitsCheck ? 'incomplete' : ofTests;
   }
 
   /** The results so far. */
   report(): Report {
     const pools = [...this.#pools];
-    const cases = pools.flatMap(([pool, { tasks }]) => {
-      const judged = tasks.flatMap(({ test, runs }) => judge(test, pool, runs, this.#options));
+    const cases = pools.flatMap(([pool, { members }]) => {
+      const judged = members.flatMap(({ test, runs }) => judge(test, pool, runs, this.#options));
       return numberRepeated([...judged, ...this.#outsideOfTests().filter((error) => error.pool === pool)]);
     });
-    const tests = pools.flatMap(([pool, { tasks }]) =>
-      tasks.map(({ test, runs }) => ({
+    const tests = pools.flatMap(([pool, { members }]) =>
+      members.map(({ test, runs }) => ({
         test,
         pool,
         runs: runs.map((run) => ({ ms: run.ms, passed: !hasFailure(run) })),
@@ -161,28 +262,39 @@ export class Scheduler {
     return { cases, tests, batches: [...this.#batches] };
   }
 
+  #conclusionOfTests(): Conclusion {
+    const all = new Set(this.#pools.values().flatMap((queue) => queue.conclusions()));
+    if (all.has('failed') || this.#outsideOfTests().some(({ verdict }) => verdict === 'failed')) return 'failed';
+    return all.has('incomplete') ? 'incomplete' : 'passed';
+  }
+
   /** None of this counts as a failure of these tests. */
-  #runAgain(batch: Batch, missing: readonly Task[], outcome: BatchOutcome): void {
+  #runAgain(batch: Batch, { all, repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
     const { end, unfinished, results } = outcome;
     const queue = this.#queueOf(batch.worker.pool);
-    if (end === 'lost') return missing.forEach((task) => queue.lose(task));
+    if (end === 'lost') return missing.forEach((task) => queue.lose(task, repeats));
     if (end === 'stopped') return missing.forEach((task) => queue.putBack(task));
-    if (batch.tests.some(({ id }) => id === unfinished?.test)) {
-      const suspects = missing.filter(({ test }) => test.id === unfinished?.test);
-      queue.split(suspects);
+    if (batch.tests.some(({ id }) => id === unfinished?.test) && repeats === null) {
+      const suspects = missing.filter(({ members }) => members.some(({ test }) => test.id === unfinished?.test));
+      queue.split(suspects, null);
       for (const task of missing) if (!suspects.includes(task)) queue.putBack(task);
       return;
     }
-    queue.split(missing);
     const isExplained = end === 'exited' && (outcome.error !== undefined || results.values().some(hasFailure));
-    if (outcome.hasFailed && !isExplained) this.#divided.add(batch, missing, outcome);
+    const next = outcome.hasFailed && !isExplained ? this.#divided.add(batch, missing, outcome) : 'divided';
+    if (next === 'repeated') queue.repeat(missing, all);
+    else queue.split(missing, missing.some(({ passesAlone }) => passesAlone) ? repeats : null);
+  }
+
+  #runningIn(pool: string): readonly (readonly [Batch, RunningBatch])[] {
+    return [...this.#running].filter(([{ worker }]) => worker.pool === pool);
   }
 
   #outsideOfTests(): readonly CaseReport[] {
     return [...this.#errors, ...this.#divided.unexplained()];
   }
 
-  #recordError({ index, worker: { pool } }: Batch, output: string): CaseResult {
+  #recordError(index: number, pool: string, output: string): CaseResult {
     const names = { suite: '', name: 'error outside of the tests' };
     const attempt = { status: 'failed', ms: 0, message: output.trim().replace(/\n.*/s, ''), output } as const;
     this.#errors.push({ ...names, test: null, pool, verdict: 'failed', attempts: [{ ...attempt, batch: index }] });
@@ -196,17 +308,8 @@ export class Scheduler {
   }
 }
 
-/** The result of a test that is the cause of the end of its batch. Null: its worker was lost or stopped. */
-function blame(test: Test, outcome: BatchOutcome, batchMs: number): TestResult | null {
-  const { end, unfinished, problem, results, output = '' } = outcome;
-  if (end === 'lost' || end === 'stopped') return null;
-  const ms = Math.max(
-    results.values().reduce((rest, other) => rest - other.ms, batchMs),
-    0,
-  );
-  const message = problem ?? (end === 'timedOut' ? 'it did not end in time' : 'the command reported no result for it');
-  const name = unfinished?.name ?? test.name ?? test.id;
-  return { ms, cases: [{ suite: test.suite, name, status: 'failed', ms, message, output, outside: true }] };
+function positionOfTask({ members }: Task): number {
+  return members[0].position;
 }
 
 function reportOf({ worker, tests, startMs }: Batch, end: Pick<BatchReport, 'endMs' | 'failed' | 'end'>): BatchReport {

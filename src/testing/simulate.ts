@@ -1,6 +1,7 @@
 import { hash32, mix32 } from '../base/hash.ts';
 import { lowerBoundMs, type Report } from './report.ts';
 import { type Batch, Scheduler, type SchedulerOptions, type Worker } from './scheduler.ts';
+import { TAKE_OVER_CHECK_MS } from './take-over.ts';
 import type { Test, TestResult } from './test.ts';
 
 export interface SimulatedTest extends Test {
@@ -34,29 +35,50 @@ export function simulate(scenario: Scenario, options: Omit<SchedulerOptions, 'te
   );
   for (const worker of idle) scheduler.join(worker);
   const run = runnerOf(scenario);
-  const running: { readonly batch: Batch; readonly results: Map<string, TestResult>; readonly endMs: number }[] = [];
+  const running = new Map<Batch, { readonly tests: readonly SimulatedTest[]; readonly endMs: number }>();
+  const begin = (batch: Batch, own: readonly Test[]): void => {
+    const simulated = own as readonly SimulatedTest[];
+    running.set(batch, { tests: simulated, endMs: batch.startMs + startupMs + totalMsOf(simulated) });
+  };
+  const nextFor = (worker: Worker, now: number): Batch | null => {
+    const batch = scheduler.next(worker, now);
+    const wanted = batch === null ? scheduler.findTakeOver(worker, now) : null;
+    if (wanted === null) return batch;
+    const elapsedMs = now - wanted.batch.startMs - startupMs;
+    const started = unitsOf(wanted.batch.tests as readonly SimulatedTest[]).filter(
+      (_, at, units) => totalMsOf(units.slice(0, at).flat()) <= elapsedMs,
+    );
+    const taken = Math.max(wanted.last + 1 - Math.max(wanted.first, started.length), 0);
+    begin(wanted.batch, scheduler.release(wanted.batch, taken, now));
+    return scheduler.next(worker, now);
+  };
   for (let now = 0; ;) {
     for (const worker of idle) {
-      const batch = scheduler.next(worker, now);
+      const batch = nextFor(worker, now);
       if (batch === null) continue;
       idle.delete(worker);
-      const results = new Map(batch.tests.map((test) => [test.id, run(test as SimulatedTest)]));
-      running.push({ batch, results, endMs: results.values().reduce((sum, { ms }) => sum + ms, now + startupMs) });
+      begin(batch, batch.tests);
     }
-    const first = running.sort((a, b) => b.endMs - a.endMs).pop();
-    if (first === undefined)
-      return {
-        totalMs: now,
-        lowerBoundMs: lowerBoundMs(
-          tests.map(({ ms }) => ms),
-          idle.size,
-        ),
-        report: scheduler.report(),
-      };
-    now = first.endMs;
-    scheduler.finish(first.batch, { end: 'exited', results: first.results }, now);
-    idle.add(first.batch.worker);
+    const [first] = [...running].toSorted(([, a], [, b]) => a.endMs - b.endMs);
+    if (first === undefined) {
+      const least = lowerBoundMs(unitsOf(tests).map(totalMsOf), idle.size);
+      return { totalMs: now, lowerBoundMs: least, report: scheduler.report() };
+    }
+    const [batch, { tests: ran, endMs }] = first;
+    now = options.claimsUnits && idle.size > 0 ? Math.min(endMs, now + TAKE_OVER_CHECK_MS) : endMs;
+    if (now < endMs) continue;
+    running.delete(batch);
+    scheduler.finish(batch, { end: 'exited', results: new Map(ran.map((test) => [test.id, run(test)])) }, now);
+    idle.add(batch.worker);
   }
+}
+
+function unitsOf(tests: readonly SimulatedTest[]): readonly (readonly SimulatedTest[])[] {
+  return [...Map.groupBy(tests, (test) => test.unit ?? test).values()];
+}
+
+function totalMsOf(tests: readonly SimulatedTest[]): number {
+  return tests.reduce((sum, { ms }) => sum + ms, 0);
 }
 
 /** The total time if each worker gets equally many groups in advance, as with `--shard` of most frameworks. */

@@ -1,9 +1,11 @@
 import { addAbortListener, setMaxListeners } from 'node:events';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
+import { TAKE_OVER_CHECK_MS } from '../../../src/testing/take-over.ts';
 import type { Test } from '../../../src/testing/test.ts';
 import type { TestRunListener } from '../results/test-run-event.ts';
 import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import { RunningBatch } from './running-batch.ts';
 import type { Steps } from './steps.ts';
 
 /** A slot is abandoned after this many consecutive workers that finished no batch. */
@@ -16,7 +18,7 @@ const SILENT_BATCHES = 100;
 
 export interface DispatcherDependencies {
   readonly site: Site;
-  readonly steps: Pick<Steps, 'setUp' | 'list' | 'batch'>;
+  readonly steps: Pick<Steps, 'setUp' | 'list' | 'batch' | 'conclude'>;
   readonly schedule: (tests: readonly Test[]) => Scheduler;
   /** Milliseconds since the start of the run. */
   readonly now: () => number;
@@ -32,6 +34,9 @@ export class Dispatcher {
   readonly #starting = new Set<Slot>();
   /** Workers that have found nothing to do since the last change. */
   readonly #idle = new Set<Worker>();
+  readonly #running = new Map<Batch, RunningBatch>();
+  /** Whether a worker is running the final check. */
+  #isChecking = false;
   #changed = Promise.withResolvers<void>();
   #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
   /** Null once a batch has reported something. */
@@ -96,8 +101,10 @@ export class Dispatcher {
       await steps.setUp(workspace, signal);
       const scheduler = await this.#listed(workspace);
       this.#starting.delete(slot);
-      for await (const batch of this.#batchesFor(scheduler, { id, machine, pool }, slot)) {
-        await this.#runBatch(scheduler, workspace, batch);
+      const worker = { id, machine, pool };
+      for await (const work of this.#workFor(scheduler, worker, slot)) {
+        if (work === 'check') await this.#check(scheduler, workspace, worker);
+        else await this.#runBatch(scheduler, workspace, work);
         onBatch();
       }
       return 'done';
@@ -129,43 +136,77 @@ export class Dispatcher {
     }
   }
 
-  async *#batchesFor(scheduler: Scheduler, worker: Worker, slot: Slot): AsyncGenerator<Batch, void> {
+  async *#workFor(scheduler: Scheduler, worker: Worker, slot: Slot): AsyncGenerator<Batch | 'check', void> {
     scheduler.join(worker);
     try {
       while (!this.#end.signal.aborted) {
         const starting = [...this.#starting].filter(({ pool }) => pool === slot.pool).length;
         const batch = scheduler.next(worker, this.#dependencies.now(), starting);
         if (batch !== null) yield batch;
-        else if (scheduler.open() === 0) this.#finish();
+        else if (scheduler.needsCheck()) {
+          if (this.#isChecking) await this.#changed.promise;
+          else yield 'check';
+        } else if (scheduler.open() === 0) this.#finish();
         // A device stays reserved, because otherwise a worker that is meant for another pool would get it.
         else if (slot.pool !== null && this.#isSpare(scheduler, worker)) return;
         else if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
-        else await this.#changed.promise;
+        else await this.#takeOverOrWait(scheduler, worker);
       }
     } finally {
       scheduler.leave(worker);
     }
   }
 
+  /** A batch becomes late without any event, so an idle worker also looks at the others from time to time. */
+  async #takeOverOrWait(scheduler: Scheduler, worker: Worker): Promise<void> {
+    const { now } = this.#dependencies;
+    const wanted = scheduler.findTakeOver(worker, now());
+    const running = wanted && this.#running.get(wanted.batch);
+    if (wanted && running) {
+      if ((await running.giveUp(wanted, now)) > 0) this.#notify();
+      return;
+    }
+    const due = Promise.withResolvers<void>();
+    using _timer = setTimeout(due.resolve, TAKE_OVER_CHECK_MS);
+    await Promise.race([this.#changed.promise, due.promise]);
+  }
+
+  async #check(scheduler: Scheduler, workspace: Workspace, worker: Worker): Promise<void> {
+    this.#isChecking = true;
+    try {
+      scheduler.finishCheck(worker, await this.#dependencies.steps.conclude(workspace, this.#end.signal));
+    } finally {
+      this.#isChecking = false;
+      this.#notify();
+    }
+  }
+
   /** Its resources can be released if the idle workers of its machine are enough for all that may have to run again. */
-  #isSpare(scheduler: Scheduler, { machine, pool }: Worker): boolean {
-    return [...this.#idle].filter((one) => one.machine === machine && one.pool === pool).length >= scheduler.open(pool);
+  #isSpare(scheduler: Scheduler, worker: Worker): boolean {
+    const { machine, pool } = worker;
+    const others = [...this.#idle].filter((one) => one !== worker && one.machine === machine && one.pool === pool);
+    return others.length >= scheduler.open(pool);
   }
 
   async #runBatch(scheduler: Scheduler, workspace: Workspace, batch: Batch): Promise<void> {
     const { steps, now, onEvent } = this.#dependencies;
-    const outcome = await steps.batch(workspace, batch.tests, this.#end.signal).catch((error: unknown) => {
-      scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
-      throw error;
-    });
+    const running = new RunningBatch(scheduler, workspace, batch);
+    this.#running.set(batch, running);
+    const outcome = await steps
+      .batch(workspace, { ...batch, kept: () => running.close() }, this.#end.signal)
+      .catch(async (error: unknown) => {
+        await running.close();
+        scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
+        throw error;
+      })
+      .finally(() => this.#running.delete(batch));
+    const missing = (await running.close()).length - outcome.results.size;
     this.#silentBatches = this.#silentBatches === null || outcome.results.size > 0 ? null : this.#silentBatches + 1;
-    const givesUp =
-      batch.tests.length === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
+    const givesUp = batch.units === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
     const error = givesUp ? { error: 'giving up, because the command reports no results at all' } : {};
     const failures = scheduler.finish(batch, { ...outcome, ...error }, now());
     onEvent({ kind: 'batchEnded', batch, failures, open: scheduler.open() });
-    const missing = batch.tests.length - outcome.results.size;
-    if (missing > 0 && batch.tests.length > 1 && outcome.end !== 'stopped') {
+    if (missing > 0 && batch.units > 1 && outcome.end !== 'stopped') {
       onEvent({ kind: 'batchSplit', batch, missing, reason: outcome.problem });
     }
     if (givesUp) this.#finish();

@@ -3,12 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { BatchOutcome } from '../../../src/testing/scheduler.ts';
+import type { BatchOutcome } from '../../../src/testing/batch-outcome.ts';
+import type { Batch } from '../../../src/testing/scheduler.ts';
 import type { BatchResults, CaseResult, Test } from '../../../src/testing/test.ts';
 import { hasFailure } from '../../../src/testing/verdicts.ts';
 import type { CoverageMerger } from '../coverage/coverage-merger.ts';
+import type { ReturnedFiles } from '../files/returned-files.ts';
 import type { Framework, Step } from '../frameworks/common/framework.ts';
 import { type FinishedStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import { FinalParts } from './final-parts.ts';
 
 /** The exit codes of a shell that cannot start a program. */
 const NOT_STARTED: readonly (number | null)[] = [126, 127];
@@ -18,6 +21,13 @@ export interface StepsOptions extends Omit<StepLimits, 'signal'> {
   readonly setup: string | undefined;
   /** The kind of device that each worker has. */
   readonly device: string | undefined;
+  /** Absent: what batches write is dropped. */
+  readonly files?: Pick<ReturnedFiles, 'collect'>;
+}
+
+export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
+  /** Called when the command has ended. Returns the tests that no other worker has taken over. */
+  readonly kept: () => Promise<readonly Test[]>;
 }
 
 /** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
@@ -25,6 +35,7 @@ export class Steps {
   readonly #framework: Framework;
   readonly #coverage: CoverageMerger;
   readonly #options: StepsOptions;
+  readonly #finalParts = new FinalParts();
 
   constructor(framework: Framework, coverage: CoverageMerger, options: StepsOptions) {
     this.#framework = framework;
@@ -35,13 +46,13 @@ export class Steps {
   async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
     const { setup: script } = this.#options;
     if (script === undefined) return;
-    const { exitCode, output, timeout } = await this.#run(
+    const { exitCode, output, timeout, files } = await this.#run(
       workspace,
       { script },
       this.#startLimits(signal),
       async (ran) => ran,
     );
-    if (exitCode === 0) return;
+    if (exitCode === 0) return await files?.keep(signal);
     throw new WorkerLost(`--setup ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLineOf(output)}`, 'giveUp');
   }
 
@@ -61,11 +72,33 @@ export class Steps {
   }
 
   /** All tests fail once a device is gone. So if the last one has not passed, the setup shows whether it still works. */
-  async batch(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
-    const outcome = await this.#runTests(workspace, tests, signal);
+  async batch(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
+    if (request.isRetry) await workspace.reset(signal);
+    const outcome = await this.#runTests(workspace, request, signal);
+    const tests = await request.kept();
     const isSuspect = outcome.results.size < tests.length || [...outcome.results.values()].slice(-1).some(hasFailure);
     if (isSuspect && this.#options.device !== undefined && !signal.aborted) await this.setUp(workspace, signal);
     return outcome;
+  }
+
+  /** @returns why the run fails although its tests have passed, or null */
+  async conclude(workspace: Workspace, signal: AbortSignal): Promise<string | null> {
+    const parts = this.#finalParts.all;
+    if (parts === null)
+      return `the data for the final check exceeds ${LIMITS.testFinalCheckBytes} bytes (testFinalCheckBytes)`;
+    const step = this.#framework.conclude?.(parts) ?? null;
+    if (step === null) return null;
+    const { exitCode, output, timeout } = await this.#run(
+      workspace,
+      step,
+      this.#startLimits(signal),
+      async (ran) => ran,
+    );
+    signal.throwIfAborted();
+    if (exitCode === 0) return null;
+    return timeout === null
+      ? output.trim() || `the final check failed with exit code ${exitCode}`
+      : `the final check ${timeout}\n${output}`;
   }
 
   /** For setting up and listing, which may be silent for longer than a test. */
@@ -73,15 +106,19 @@ export class Steps {
     return { signal, outputTimeoutMs: Math.max(this.#options.outputTimeoutMs ?? 0, LIMITS.testSilenceMs) };
   }
 
-  #runTests(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<BatchOutcome> {
-    return this.#run(workspace, this.#framework.run(tests), { ...this.#options, signal }, async (ran) => {
+  #runTests(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
+    return this.#run(workspace, this.#framework.run(request.tests), { ...this.#options, signal }, async (ran) => {
+      const tests = await request.kept();
       const { exitCode, output, timeout } = ran;
-      const read = masked(await this.#framework.readResults(tests, ran), workspace);
+      const reported = masked(await this.#framework.readResults(tests, ran), workspace);
+      const returned = await this.#options.files?.collect(ran, reported.results, (text) => workspace.mask(text));
+      const read = { ...reported, ...returned };
       const { results, unfinished } = read;
       if (exitCode === null && timeout === null) return { results, end: 'stopped' };
       if (results.size === 0 && unfinished === undefined && NOT_STARTED.includes(exitCode))
         throw new CommandMissing(output);
       await this.#coverage.add(ran);
+      if (this.#framework.conclude !== undefined) await this.#finalParts.add(ran.folder);
       const failure = exitCode === null ? ran.isHung : exitCode !== 0;
       const common = { output, ...(failure && { hasFailed: true as const }) };
       if (exitCode !== null)

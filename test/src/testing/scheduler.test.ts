@@ -163,7 +163,7 @@ describe('a batch without results', () => {
     ids.includes(together) ? ({ ...exited(''), hasFailed: true, output: 'oh' } as const) : exited(ids);
 
   it.each([
-    [{}, 'flaky'],
+    [{}, 'failed'],
     [{ retries: 0 }, 'failed'],
     [{ totalRetries: 0 }, 'failed'],
     [{ passes: 'all' }, 'failed'],
@@ -172,6 +172,13 @@ describe('a batch without results', () => {
     const { cases, conclusion } = play('abcd', options, failsWith('ab'));
     expect(cases.slice(4)).toMatchObject([{ test: null, verdict, attempts: [{ output: 'a\nb\n\noh' }, {}] }]);
     expect(conclusion).toBe(verdict === 'flaky' ? 'passed' : 'failed');
+  });
+
+  it('is flaky if it passes when it is repeated as it was', () => {
+    expect(play('abc', {}, (ids, batch) => (batch === 0 ? failsWith('a')(ids) : exited(ids)))).toMatchObject({
+      log: '0abc 0abc',
+      verdicts: 'passed passed passed flaky',
+    });
   });
 
   it('is not reported itself if one of its tests fails alone', () => {
@@ -202,6 +209,96 @@ describe('a batch without results', () => {
       }),
     );
   });
+});
+
+describe('the tests of a unit', () => {
+  const tests = testsOf('abcde').map((test) => ({ ...test, unit: test.id < 'd' ? 'abc' : 'de' }));
+  const crashAt = (id: string) => (ids: string) =>
+    ids.includes(id)
+      ? ({ ...exited(ids.split(id)[0]!), hasFailed: true, unfinished: { test: id } } as const)
+      : exited(ids);
+
+  it('stay together and in order, also for a retry', () => {
+    const history = ({ id }: { id: string }) => samples('+', id === 'e' ? 100 : 1);
+    const played = play('', { tests, history, batching: isolate() }, (ids) =>
+      exited(ids, ids.includes('a') ? 'c' : ''),
+    );
+    expect(played).toMatchObject({ log: '0de 0abc 1abc 0abc', verdicts: 'passed passed failed passed passed' });
+  });
+
+  it('run without an earlier one only when it has crashed in all its runs', () => {
+    expect(play('', { tests, retries: 1 }, crashAt('b'))).toMatchObject({
+      log: '0abcde 0de 1abc 0c',
+      verdicts: 'passed failed passed passed passed',
+    });
+    expect(play('', { tests }, (ids, batch) => (batch === 0 ? crashAt('b')(ids) : exited(ids))).log).toBe(
+      '0abcde 0de 1abc',
+    );
+  });
+
+  it('all fail if the command does not report them', () => {
+    expect(play('', { tests, retries: 0 }, (ids) => exited(ids.replace('bc', '')))).toMatchObject({
+      log: '0abcde 0abc',
+      verdicts: 'passed failed failed passed passed',
+    });
+  });
+
+  it('each get a verdict, and no failure is lost, whatever happens to batches', () => {
+    const fault = fc.record({
+      end: fc.constantFrom('lost', 'timedOut', 'exited', 'stopped'),
+      done: fc.nat(5),
+      isNamed: fc.boolean(),
+    });
+    fc.assert(
+      fc.property(fc.array(fault, { maxLength: 12 }), fc.boolean(), fc.nat(2), (faults, sharesProcess, retries) => {
+        const { cases, conclusion } = play('', { tests, sharesProcess, retries, lostRetries: 20 }, (ids, batch) => {
+          const { end = 'exited', done = ids.length, isNamed = false } = faults[batch] ?? {};
+          const crash = isNamed && done < ids.length && { hasFailed: true as const, unfinished: { test: ids[done]! } };
+          return { ...exited(ids.slice(0, done), 'e'), end, ...crash };
+        });
+        expect([conclusion, cases.some(({ verdict }) => verdict === 'notRun')]).toEqual(['failed', false]);
+      }),
+    );
+  });
+});
+
+describe('in a shared process, a failure that disappears alone', () => {
+  it('is a failure if it comes back with its neighbours', () => {
+    const { log, cases } = play('abc', { sharesProcess: true }, (ids) => exited(ids, ids.includes('a') ? 'b' : ''));
+    expect(log).toBe('0abc 1b 1abc 0abc');
+    expect(cases.map(({ verdict, attempts }) => `${verdict} ${attempts.length}`)).toEqual([
+      'passed 1',
+      'failed 3',
+      'passed 1',
+    ]);
+    expect(cases[1]!.attempts[2]!.message).toContain('it passes alone');
+  });
+
+  it('is flaky if it passes with them, and several share that run', () => {
+    expect(play('abc', { sharesProcess: true }, (ids, batch) => exited(ids, batch === 0 ? 'bc' : 'a'))).toMatchObject({
+      log: '0abc 1bc 1abc',
+      verdicts: 'passed flaky flaky',
+    });
+  });
+});
+
+it('idle workers take over the rest of a batch that is late, and each test runs once', () => {
+  const tests = Array.from({ length: 40 }, (_, at) => ({
+    id: `${at}`,
+    suite: '',
+    name: `${at}`,
+    group: '',
+    ms: at < 10 ? 5000 : 1000,
+  }));
+  const run = (claimsUnits: boolean) =>
+    simulate(
+      { tests, workers: 2, startupMs: 500 },
+      { claimsUnits, batching: fixedSize({ size: 20 }), history: () => samples('+', 1000) },
+    );
+  const { totalMs, lowerBoundMs, report } = run(true);
+  expect(run(false).totalMs).toBe(60_500);
+  expect(totalMs).toBeLessThan(1.15 * lowerBoundMs);
+  expect(report.cases.map(({ attempts }) => attempts.length)).toEqual(Array(40).fill(1));
 });
 
 it('an error outside of the tests fails the run', () => {

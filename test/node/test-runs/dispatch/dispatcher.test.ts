@@ -9,7 +9,7 @@ import {
   type StepLimits,
   WorkerLost,
 } from '../../../../node/test-runs/workers/workspace.ts';
-import { isolate } from '../../../../src/testing/batching.ts';
+import { fixedSize, isolate } from '../../../../src/testing/batching.ts';
 import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
 import { times } from '../../../../src/testing/strategies.ts';
 
@@ -63,15 +63,20 @@ interface Options extends Omit<SchedulerOptions, 'tests'> {
   readonly setup?: string;
   readonly device?: string;
   readonly signal?: AbortSignal;
+  readonly framework?: Partial<Framework>;
+  readonly now?: () => number;
 }
 
 /** @returns the conclusion, and how each batch has ended */
-async function dispatch(slots: readonly Slot[], { length = 1, setup, device, signal, ...options }: Options = {}) {
+async function dispatch(
+  slots: readonly Slot[],
+  { length = 1, setup, device, signal, framework, now = () => 0, ...options }: Options = {},
+) {
   const scheduler = await new Dispatcher({
     site: { pools: [''], slots },
-    steps: new Steps(frameworkOf(length), new CoverageMerger(), { setup, device }),
+    steps: new Steps({ ...frameworkOf(length), ...framework }, new CoverageMerger(), { setup, device }),
     schedule: (tests) => new Scheduler({ tests, batching: isolate(), ...options }),
-    now: () => 0,
+    now,
     onEvent: () => undefined,
   }).run(signal ?? new AbortController().signal);
   return [scheduler.conclusion(), ...scheduler.report().batches.map(({ end }) => end)];
@@ -79,6 +84,7 @@ async function dispatch(slots: readonly Slot[], { length = 1, setup, device, sig
 
 describe('Dispatcher', () => {
   const twice = { repetition: times(2), passes: 'all', dropsUnneeded: false, lostRetries: 0 } as const;
+  const checked = { hasFinalCheck: true, framework: { conclude: () => ({ script: 'check' }) } };
   const phone = { setup: 'install', device: 'android', retries: 0 };
 
   it.each<[string, readonly Answer[], Options, readonly string[]]>([
@@ -87,6 +93,10 @@ describe('Dispatcher', () => {
     ['a retry is lost too often', [FAILS, LOST], { lostRetries: 0 }, ['incomplete', 'exited', 'lost']],
     ['a repetition is lost too often', [OK, LOST], twice, ['incomplete', 'exited', 'lost']],
     ['a failure is certain before a loss', [FAILS, GONE], twice, ['failed', 'exited', 'lost']],
+    ['the final check passes', [OK], checked, ['passed', 'exited']],
+    ['the final check fails', [OK, FAILS], checked, ['failed', 'exited']],
+    ['the final check is repeated after a loss', [OK, LOST, FAILS], checked, ['failed', 'exited']],
+    ['no worker is left for the final check', [OK, GONE], checked, ['incomplete', 'exited']],
     ['a device is gone', [OK, FAILS], phone, ['incomplete', 'lost']],
     ['a test fails on a device that works', [OK, FAILS, OK], phone, ['failed', 'exited']],
     ['a setup without a device is not repeatable', [OK, FAILS], { setup: 'mkdir', retries: 0 }, ['failed', 'exited']],
@@ -109,6 +119,44 @@ describe('Dispatcher', () => {
   it('runs all tests on the machine that is left', async () => {
     const ends = await dispatch([slotOf('a', GONE), slotOf('b', OK)], { length: 2 });
     expect(ends.filter((end) => end !== 'lost')).toEqual(['passed', 'exited', 'exited']);
+  });
+
+  it('lets an idle worker take over units, although the batch ends before the claim is answered', async () => {
+    const [claimed, log] = [Promise.withResolvers<void>(), [] as string[]];
+    const slow = slotOf('a', () => claimed.promise.then(() => OK));
+    const claim = async (first: number, last: number) => {
+      claimed.resolve();
+      await new Promise((later) => setTimeout(later, 20));
+      log.push(`claim ${first}-${last}`);
+      return 1;
+    };
+    const slots = [1, 2].map((): Slot => ({
+      ...slow,
+      open: async (...args) => ({ ...(await slow.open(...args)), claim }),
+    }));
+    const { readResults } = frameworkOf(0);
+    const framework: Partial<Framework> = {
+      readResults(tests, ran) {
+        log.push(tests.map(({ id }) => id).join());
+        return readResults(tests, ran);
+      },
+    };
+    let now = 0;
+    const options = {
+      length: 2,
+      framework,
+      claimsUnits: true,
+      batching: fixedSize({ size: 2 }),
+      now: () => (now += 1000),
+    };
+    expect(await dispatch(slots, options)).toEqual(['passed', 'exited', 'exited']);
+    expect([log[0], ...log.slice(1).toSorted()]).toEqual(['claim 1-1', 't0', 't1']);
+  });
+
+  it('restores the files of a worker before a retry', async () => {
+    const [slot, reset] = [slotOf('a', OK, FAILS, OK), vi.fn(async () => undefined)];
+    await dispatch([{ ...slot, open: async (...args) => ({ ...(await slot.open(...args)), reset }) }], { length: 2 });
+    expect(reset).toHaveBeenCalledOnce();
   });
 
   it('fails a command that reports no results, although retries are left', async () => {

@@ -1,0 +1,71 @@
+import type { BatchEnd } from './report.ts';
+import type { Member, Task } from './task.ts';
+import type { Attachment, BatchResults, CaseResult, Test, TestResult } from './test.ts';
+import { hasFailure } from './verdicts.ts';
+
+export interface BatchOutcome extends BatchResults {
+  readonly end: BatchEnd;
+  /** What the command printed. It is shown for a test that has no result. */
+  readonly output?: string;
+  /** Files of the batch that belong to no case. */
+  readonly attachments?: readonly Attachment[];
+  /**
+   * The command failed or hung. Absent: only its report is lacking, or the batch as a whole took too long, and neither
+   * says anything about the tests without a result.
+   */
+  readonly hasFailed?: true;
+}
+
+/**
+ * The results of a task, in which the test that has ended the batch has failed.
+ * @param batch how many tasks it had, and how long it took
+ * @returns null if the task has to run again, because tests lack a result and none has failed
+ */
+export function resultsOf(
+  { members }: Task,
+  outcome: BatchOutcome,
+  batch: { readonly tasks: number; readonly ms: number },
+): ReadonlyMap<Member, TestResult> | null {
+  const { end, results, unfinished, hasFailed } = outcome;
+  const found = new Map(members.flatMap((member) => mapEntry(member, results.get(member.test.id))));
+  const missing = members.filter((member) => !found.has(member));
+  if (missing.length === 0) return found;
+  if (end === 'lost') return null;
+  if (end === 'stopped') return found.size > 0 ? found : null;
+  const running = missing.filter(({ test }) => test.id === unfinished?.test);
+  const isOnlyUnreported = end === 'exited' && !hasFailed;
+  const suspects = running.length > 0 ? running : isOnlyUnreported ? missing : missing.slice(0, 1);
+  const causes = batch.tasks === 1 ? suspects : hasFailed ? running : [];
+  for (const member of causes) found.set(member, blame(member.test, outcome, batch.ms / causes.length));
+  return found.values().some(hasFailure) ? found : null;
+}
+
+/** Says in the failures of a result that they need the other tests of their batch. */
+export function withNoteOnNeighbours(result: TestResult): TestResult {
+  const note = (one: CaseResult): CaseResult =>
+    one.status === 'failed'
+      ? {
+          ...one,
+          message: `${one.message ?? 'it failed'} (it passes alone, but not with the other tests of its batch)`,
+        }
+      : one;
+  return { ...result, cases: result.cases.map(note) };
+}
+
+function mapEntry(member: Member, result: TestResult | undefined): readonly (readonly [Member, TestResult])[] {
+  return result === undefined ? [] : [[member, result]];
+}
+
+function blame(
+  test: Test,
+  { end, unfinished, problem, results, output = '' }: BatchOutcome,
+  batchMs: number,
+): TestResult {
+  const ms = Math.max(
+    results.values().reduce((rest, other) => rest - other.ms, batchMs),
+    0,
+  );
+  const message = problem ?? (end === 'timedOut' ? 'it did not end in time' : 'the command reported no result for it');
+  const name = (unfinished?.test === test.id ? unfinished.name : undefined) ?? test.name ?? test.id;
+  return { ms, cases: [{ suite: test.suite, name, status: 'failed', ms, message, output, outside: true }] };
+}

@@ -1,0 +1,65 @@
+import { durationOf } from './statistics.ts';
+import type { History, Sample, Test } from './test.ts';
+import type { Run } from './verdicts.ts';
+
+/** A test in one pool. */
+export interface Member {
+  readonly test: Test;
+  readonly samples: readonly Sample[];
+  /** Its place in the list of tests. */
+  readonly position: number;
+  readonly runs: Run[];
+  usualMs: number | null;
+}
+
+/** A unit in one pool: tests that are scheduled and retried together. */
+export interface Task {
+  /** In the order of the list. */
+  members: readonly [Member, ...Member[]];
+  /** The history of all of them together. */
+  readonly samples: readonly Sample[];
+  /** For each of its runs, the batch and whether a test has failed. */
+  readonly runs: { readonly batch: number; readonly hasFailed: boolean }[];
+  /** The machines on which it has not passed. */
+  readonly failedOn: Set<string>;
+  /** The batch in which it failed first, if other tasks there may have been the cause. */
+  neighbours: readonly Task[] | null;
+  /** It has failed with its neighbours, and passed without them. */
+  passesAlone: boolean;
+  /** Its runs that wait in the queue. */
+  queued: number;
+  /** Its runs that are in a batch, which may be waiting. */
+  batched: number;
+  /** How often a worker may have started it. */
+  starts: number;
+  retries: number;
+  losses: number;
+}
+
+/** The members of each unit, in the order of the list. */
+export function unitsOf(tests: readonly Test[], history: History): readonly Task['members'][] {
+  const members = tests.map((test, position): Member => {
+    const samples = history(test);
+    return { test, samples, position, runs: [], usualMs: durationOf(samples) };
+  });
+  return [...Map.groupBy(members, ({ test }) => test.unit ?? test).values()] as [Member, ...Member[]][];
+}
+
+export function newTask(members: Task['members'], queued: number): Task {
+  const counts = { queued, batched: 0, starts: 0, retries: 0, losses: 0 };
+  const samples = members.length === 1 ? members[0].samples : combinedSamples(members);
+  return { members, samples, runs: [], failedOn: new Set(), neighbours: null, passesAlone: false, ...counts };
+}
+
+/** One sample for each earlier run, with the first attempt of each test. */
+function combinedSamples(members: readonly Member[]): readonly Sample[] {
+  const runs = new Map<number, Sample>();
+  for (const { samples } of members) {
+    for (const [index, { at, ms, passed }] of samples.entries()) {
+      if (samples[index - 1]?.at === at) continue;
+      const sum = runs.get(at) ?? { ms: 0, passed: true };
+      runs.set(at, { at, ms: sum.ms + ms, passed: sum.passed && passed });
+    }
+  }
+  return [...runs.values()].sort((a, b) => a.at - b.at);
+}
