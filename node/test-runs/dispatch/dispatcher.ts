@@ -161,10 +161,11 @@ export class Dispatcher {
   async #takeOverOrWait(scheduler: Scheduler, worker: Worker): Promise<void> {
     const { now } = this.#dependencies;
     const wanted = scheduler.findTakeOver(worker, now());
-    const running = wanted && this.#running.get(wanted.batch);
-    if (wanted && running) {
-      if ((await running.giveUp(wanted, now)) > 0) this.#notify();
-      return;
+    if (wanted !== null) {
+      const running = this.#running.get(wanted.batch);
+      // Its worker may not have begun it yet.
+      if (running === undefined) scheduler.release(wanted.batch, 0, now());
+      else if ((await running.giveUp(wanted, now)) > 0) return this.#notify();
     }
     const due = Promise.withResolvers<void>();
     using _timer = setTimeout(due.resolve, TAKE_OVER_CHECK_MS);
