@@ -35,6 +35,7 @@ export async function sendMissing(
 ): Promise<void> {
   const { files, directories } = await missingOf(client, trees, call);
   let sent = 0;
+  if (files.length + directories.length > 0) onSent(sent, files.length + directories.length);
   const send = async (some: readonly Upload[]): Promise<void> => {
     const [first] = some;
     if (some.length === 1 && first !== undefined) await putSingle(client, first, call);

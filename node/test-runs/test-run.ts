@@ -7,20 +7,23 @@ import { reserveResultsFolder } from '../client/results-folder.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { Steps } from './dispatch/steps.ts';
+import { ReturnedFiles } from './files/returned-files.ts';
 import type { Framework } from './frameworks/common/framework.ts';
 import { detectFramework } from './frameworks/detect-framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
+import { hintsFor, noticesOf } from './project/differences.ts';
 import { locateProject, type ProjectLocation } from './project/locate-project.ts';
-import { findProjectFiles } from './project/project-files.ts';
+import { findProjectFiles, type ProjectFiles, type ProjectRequest } from './project/project-files.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
+import { failuresOf, textOf } from './results/describe-case.ts';
 import { lowerBoundOf, type RunReport } from './results/run-report.ts';
 import type { TestRunListener } from './results/test-run-event.ts';
 import { readQuarantine } from './settings/quarantine.ts';
 import type { TestRunSettings } from './settings/settings.ts';
 import { openClusterSite } from './workers/cluster-site.ts';
 import { openLocalSite } from './workers/local-site.ts';
-import type { Site } from './workers/workspace.ts';
+import { type Site, StepFailed, WorkerLost } from './workers/workspace.ts';
 
 export interface TestRunDependencies {
   /** Null: the tests run on this machine, which also stores the history. */
@@ -107,16 +110,38 @@ async function execute(
   const { setup, device } = settings.workers;
   const [startedAt, began] = [new Date().toISOString(), performance.now()];
   const now = (): number => Math.round(performance.now() - began);
-  for (const text of framework.notices ?? []) dependencies.onEvent({ kind: 'notice', text });
-  const site = await openSite(run, cleanup, signal);
+  const project = projectRequestOf(run, signal);
+  const files = await findProjectFiles(project);
+  const notify = (texts: readonly string[]): void =>
+    texts.forEach((text) => dependencies.onEvent({ kind: 'notice', text }));
+  const explain = (error: unknown): never => {
+    if (error instanceof StepFailed || error instanceof WorkerLost)
+      notify(hintsFor(project, files, error instanceof StepFailed ? error.output : error.message));
+    throw error;
+  };
+  notify([...(framework.notices ?? []), ...noticesOf(project, files)]);
+  const site = await openSite(run, files, cleanup, signal).catch(explain);
+  const returned = new ReturnedFiles({
+    root: run.location.root,
+    results: run.targets.folder,
+    destination: framework.updatesFiles ? 'workingCopy' : 'report',
+    secrets: settings.workers.secrets ?? [],
+  });
   const scheduler = await new Dispatcher({
     site,
-    steps: new Steps(framework, coverage, { ...settings, setup, device }),
+    steps: new Steps(framework, coverage, { ...settings, setup, device, files: returned }),
     schedule: (listed) => schedule(run, listed, site.pools),
     now,
     onEvent: dependencies.onEvent,
-  }).run(signal);
+  })
+    .run(signal)
+    .catch(explain);
+  notify(await returned.finish());
   const report = scheduler.report();
+  const failures = report.cases
+    .filter(({ verdict }) => verdict === 'failed')
+    .map((one) => textOf(failuresOf(one)[0]).details);
+  notify(hintsFor(project, files, failures.join('\n')));
   return {
     suite,
     branch,
@@ -130,19 +155,24 @@ async function execute(
   };
 }
 
-async function openSite(run: TestRun, cleanup: AsyncDisposableStack, signal: AbortSignal): Promise<Site> {
+function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
+  const { location, folder, framework, settings, dependencies } = run;
+  const site = dependencies.client === null ? 'local' : 'cluster';
+  return { ...location, folder, site, framework, workers: settings.workers, signal };
+}
+
+function openSite(
+  run: TestRun,
+  files: ProjectFiles,
+  cleanup: AsyncDisposableStack,
+  signal: AbortSignal,
+): Promise<Site> {
   const { folder, suite, framework, targets } = run;
-  const [{ client, onEvent }, { env }] = [run.dependencies, run.location];
+  const [{ client, onEvent }, { command, env }] = [run.dependencies, run.location];
   const { project, poolBy = [], workers } = run.settings;
-  const files = await findProjectFiles({
-    ...run.location,
-    folder,
-    site: client === null ? 'local' : 'cluster',
-    framework,
-    workers,
-    signal,
-  });
-  const request = { folder, files, suite, framework, project, poolBy, workers, env, cleanup, signal, onEvent };
+  const findFiles = (): Promise<ProjectFiles> => findProjectFiles(projectRequestOf(run, signal));
+  const given = { folder, files, findFiles, command, suite, framework, project, poolBy, workers, env };
+  const request = { ...given, cleanup, signal, onEvent };
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
 

@@ -33,6 +33,8 @@ export interface TreeOptions {
   readonly owner?: number | null;
   /** Throws if the open file is not the one at this path on the disk. */
   readonly expectAt?: (file: number, source: string) => void;
+  /** Called for each file. It may return a digest that it remembers instead of calling `read`. */
+  readonly lookUp?: (source: string, read: () => Promise<Digest>) => Promise<Digest>;
 }
 
 type KeptEntry = Exclude<ScannedEntry, { readonly kind: 'other' }>;
@@ -54,7 +56,7 @@ const KEPT_BYTES = 4 * KIB * KIB;
  */
 export async function treeOf(
   scanned: AsyncIterable<ScannedEntry>,
-  { digestFunction: by = 'sha256', owner = null, expectAt }: TreeOptions = {},
+  { digestFunction: by = 'sha256', owner = null, expectAt, lookUp = (_, read) => read() }: TreeOptions = {},
 ): Promise<FolderTree> {
   const entries: TreeEntry[] = [];
   const files = new Map<string, FolderFile>();
@@ -70,8 +72,12 @@ export async function treeOf(
       expectAt?.(file, source);
       if (owner !== null) expectReadable(file, path, owner);
     };
-    const small = size <= SMALL_BYTES ? readSmall(source, size, check) : null;
-    const digest = small === null ? await digestOfFile(source, by, check) : digestOf(small);
+    let small = null as Uint8Array | null;
+    const digest = await lookUp(source, async () => {
+      if (size > SMALL_BYTES) return digestOfFile(source, by, check);
+      small = readSmall(source, size, check);
+      return digestOf(small);
+    });
     if (digest.size !== size) throw invalid(`${path} changed while it was read`);
     const isKept = small !== null && kept + size <= KEPT_BYTES;
     if (isKept) kept += size;

@@ -1,8 +1,15 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { statSync } from 'node:fs';
+import { basename, delimiter, join, relative, resolve } from 'node:path';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
-import type { SiteRequest } from '../workers/site-request.ts';
+import type { Framework } from '../frameworks/common/framework.ts';
+import type { WorkerSettings } from '../settings/settings.ts';
+import { type Corrections, editableReferences, findCorrections, namedIn } from './corrections.ts';
+import { entriesAt, findIgnored, includedPath, isImported } from './ignored-files.ts';
+import type { ProjectLocation } from './locate-project.ts';
+import { copyOf, foldersFrom, isWithin, type Place, realPathOf } from './places.ts';
+import { environmentsInUse, importPathsOf, isEnvironment } from './python-environments.ts';
+import { chooseVariables, copiedFolders, exportsOf, type FindCopy } from './variables.ts';
 
 /** The copy of `root` in the work folder of a worker. */
 export const PROJECT = 'project';
@@ -15,29 +22,160 @@ export interface ProjectFiles {
   readonly root: string;
   /** The folder of the command, relative to `root`: '' or `a/b`. */
   readonly cwd: string;
-  /** Relative to `root`. Each worker gets writable copies. Parent folders need not be listed. */
+  /** Relative to `root`. Each worker gets writable copies, and local ones get more. Parent folders need not be listed. */
   readonly sources: readonly ScannedEntry[];
   /** Folders such as `node_modules`, relative to `root`, which workers may share. Each may be a link to the folder. */
   readonly dependencies: readonly string[];
   /** Dependencies that are not in `root`: the real path of a folder, and its path in the work folder (`outside/…`). */
-  readonly outside: readonly { readonly source: string; readonly path: string }[];
+  readonly outside: readonly Place[];
   /** The variables of workers on a cluster. */
   readonly env: Readonly<Record<string, string>>;
   /** Shell commands that start each step, on any site. They point variables such as PATH into `$_work`, the work folder. */
   readonly exports: string;
+  readonly corrections: Corrections;
+  /** The topmost ignored files and folders that workers of a cluster do not get, relative to `root`. */
+  readonly omitted: readonly string[];
+  /** The names of the settings in the user's shell that `env` lacks. */
+  readonly withheld: readonly string[];
 }
 
-export type ProjectRequest = Pick<SiteRequest, 'folder' | 'framework' | 'workers' | 'env' | 'signal' | 'onEvent'>;
+export interface ProjectRequest extends ProjectLocation {
+  /** The real path of the command's folder. */
+  readonly folder: string;
+  readonly site: 'local' | 'cluster';
+  readonly framework: Pick<Framework, 'name' | 'installed'>;
+  readonly workers: WorkerSettings;
+  readonly signal: AbortSignal;
+}
 
-export async function findProjectFiles({ folder, framework, workers, env }: ProjectRequest): Promise<ProjectFiles> {
+/** Their runs should not wait for the upload of a virtual environment that happens to be active. */
+export const WITHOUT_PYTHON = /^(?:go|maven|gradle|nextest|cargo|gtest|vitest|jest|playwright|node)\b/;
+const WITHOUT_NODE = /^(?:pytest|unittest|go|maven|gradle|nextest|cargo|gtest)\b/;
+const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
+
+/** @throws UsageError for a path of `--include` that cannot be copied */
+export async function findProjectFiles(request: ProjectRequest): Promise<ProjectFiles> {
+  const { root, folder, site, workers } = request;
+  const tracked = await folderRepository(root).entries();
+  const ignored = findIgnored(root, tracked);
+  const environments = environmentsToCopy(request);
+  const { folders, files } = namedPaths(request, ignored, environments);
+  const dependencies = folders.filter((path) => !folders.some((other) => other !== path && isWithin(path, other)));
+  const isShared = (path: string): boolean => dependencies.some((one) => isWithin(path, one));
+  const linked = files.filter(isShared).map((path) => join(root, path));
+  const outside = [...new Set([...environments.filter((path) => !isWithin(path, root)), ...linked].map(real))]
+    .filter((source) => !isWithin(source, root) && isFolder(source))
+    .map((source, at) => ({ source, path: `${OUTSIDE}/${at}` }));
+  const shared = [
+    ...dependencies.map((path) => ({ source: real(join(root, path)), path: join(PROJECT, path) })),
+    ...outside,
+  ];
+  const places = withOtherNames(request, [{ source: root, path: PROJECT }, ...shared], environments);
+  const others = ignored.filter((path) => !isShared(path) && !files.some((one) => isWithin(path, one)));
+  // Ignored files may hold secrets, so only compiled code leaves this machine unasked. `--prepare` builds its own.
+  const imported =
+    site === 'cluster' && workers.prepare === undefined ? others.filter((path) => isImported(root, path)) : [];
+  const added = site === 'local' ? [] : [...imported, ...files.filter((path) => !isShared(path))];
+  const entries = await Array.fromAsync(added, (path) => entriesAt(join(root, path), path, request.signal));
+  const all = new Map([...tracked, ...entries.flat()].map((entry) => [entry.path, entry]));
+  const sources = [...all.values()].filter(({ path }) => !isShared(path));
+  const omitted = site === 'local' ? [] : others.filter((path) => !imported.includes(path));
+  const cwd = relative(root, folder);
+  const findCopy: FindCopy = (path) => copyOf(places, path);
+  const { passed, withheld } = chooseVariables(request.env, findCopy);
+  const env = { ...passed, ...workers.env };
+  const corrections = { ...findCorrections(places, shared), ...(site === 'local' && { environments: [] }) };
+  const exports = await exportsFor(request, env, findCopy);
+  return { root, cwd, sources, dependencies, outside, env, exports, corrections, omitted, withheld };
+}
+
+/** By the paths under which the shell knows them. */
+function environmentsToCopy(request: ProjectRequest): readonly string[] {
+  const { root, command, site, framework, workers } = request;
+  const inUse = environmentsInUse(request, command, { ...request.env, ...workers.env });
+  const bringsItsOwn = workers.image !== undefined || CREATES_ENVIRONMENT.test(workers.prepare?.script ?? '');
+  if (site === 'cluster') return bringsItsOwn || WITHOUT_PYTHON.test(framework.name) ? [] : inUse;
+  const importsProject = (path: string): boolean =>
+    rootNames(request).some((source) => namedIn(editableReferences(path))({ source }));
+  return inUse.filter((path) => isWithin(real(path), root) || importsProject(path));
+}
+
+/** What the framework, the command and `--include` ask for, relative to the root: folders to share, and other paths. */
+function namedPaths(
+  { root, folder, site, framework, workers }: ProjectRequest,
+  ignored: readonly string[],
+  environments: readonly string[],
+): { readonly folders: readonly string[]; readonly files: readonly string[] } {
   const installed = workers.prepare === undefined ? (framework.installed ?? []) : [];
-  return {
-    root: folder,
-    cwd: '',
-    sources: await folderRepository(folder).entries(),
-    dependencies: installed.filter((path) => existsSync(join(folder, path))),
-    outside: [],
-    env: { ...(env['CI'] !== undefined && { CI: env['CI'] }), ...workers.env },
-    exports: '',
-  };
+  // Local workers get all ignored files of moderate size, and these may need corrections.
+  const isWanted = (path: string): boolean =>
+    site === 'local'
+      ? isInstalled(root, path)
+      : basename(path) === 'node_modules' && workers.prepare === undefined && !WITHOUT_NODE.test(framework.name);
+  const packages = [...ignored, ...foldersFrom(relative(root, folder)).map((path) => join(path, 'node_modules'))];
+  const present = [
+    ...installed.map((path) => resolve(folder, path)),
+    ...packages.filter(isWanted).map((path) => join(root, path)),
+    ...environments.map((path) => (isWithin(path, root) ? path : real(path))),
+  ].filter((path) => isWithin(path, root) && path !== root && realPathOf(path) !== null);
+  const included = (workers.include ?? []).map((given) => includedPath(root, folder, given));
+  const paths = [...new Set([...present.map((path) => relative(root, path)), ...included])];
+  const isShared = (path: string): boolean => isFolder(join(root, path)) && isInstalled(root, path);
+  return { folders: paths.filter(isShared), files: paths.filter((path) => !isShared(path)) };
+}
+
+async function exportsFor(request: ProjectRequest, passed: ProjectFiles['env'], findCopy: FindCopy): Promise<string> {
+  const { folder, command, site, framework, workers } = request;
+  const env = { ...request.env, ...workers.env };
+  const lines = [...exportsOf(site === 'local' ? env : passed, findCopy)];
+  const isActivated = environmentsInUse(request, command, env).length > 0;
+  if (site === 'cluster') {
+    const programs = copiedFolders((env['PATH'] ?? '').split(delimiter), folder, findCopy);
+    if (programs !== null) lines.push(`export PATH=${programs}:"$PATH"`);
+    lines.push(...exportsOf({ VIRTUAL_ENV: env['VIRTUAL_ENV'] }, findCopy));
+  }
+  if (
+    /^(?:pytest|unittest)\b/.test(framework.name) &&
+    !isActivated &&
+    (site === 'local' || workers.prepare === undefined)
+  ) {
+    // A Python that is not copied would import an editable installation from the original folder.
+    const editable = (await importPathsOf(command, folder, env)).filter(
+      (path) => !/\/lib\/python[\d.]*(?:\/|\.zip$|$)/.test(path),
+    );
+    const modules = copiedFolders(editable, folder, findCopy);
+    if (modules !== null) lines.push(`export PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}"${modules}`);
+  }
+  return lines.join('\n');
+}
+
+/** Installers write paths as the shell has them, which may lead through links. */
+function withOtherNames(
+  request: ProjectRequest,
+  places: readonly Place[],
+  environments: readonly string[],
+): readonly Place[] {
+  // A link to another folder of the project does not move that folder.
+  const own = places.filter(({ source, path }) => path === PROJECT || !isWithin(source, request.root));
+  const others = [...rootNames(request), ...environments].flatMap((source) => {
+    const path = source === real(source) ? null : copyOf(own, real(source));
+    return path === null ? [] : [{ source, path }];
+  });
+  return [...own, ...others];
+}
+
+function rootNames({ root, env }: ProjectRequest): readonly string[] {
+  return [root, ...foldersFrom(env['PWD'] ?? root).filter((path) => path !== root && realPathOf(path) === root)];
+}
+
+function isInstalled(root: string, path: string): boolean {
+  return basename(path) === 'node_modules' || isEnvironment(join(root, path));
+}
+
+function isFolder(path: string): boolean {
+  return realPathOf(path) !== null && statSync(path).isDirectory();
+}
+
+function real(path: string): string {
+  return realPathOf(path) ?? path;
 }

@@ -1,21 +1,62 @@
-import { PROJECT, type ProjectFiles } from './project-files.ts';
+import { quote } from '../../../src/base/quote.ts';
+import { longestFirst } from './places.ts';
+import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
 /** The file with the path of the work folder in which the project was prepared. */
 export const ORIGIN = 'origin';
 
+/** The files into which installers write the path of their folder. */
+const INSTALLED = `\\( -path '*/bin/*' -o -path '*/.bin/*' -o -name '*.pth' -o -name '*.egg-link' -o -name '__editable__*.py' -o -name direct_url.json -o -name pyvenv.cfg \\)`;
+
+/**
+ * Paths are first replaced by a mark, since one may begin with another. Without its interpreter, an environment would
+ * silently give way to the next Python on PATH.
+ */
+const FUNCTIONS = `_mark=$(printf '\\001')
+_literal() { printf '%s\\n' "$1" | sed 's/[][\\\\.*^$|&]/\\\\&/g'; }
+_rule() { _rules="$_rules
+s|$1\\([^[:alnum:]_.-]\\)|$_mark$2\\1|g;s|$1\\$|$_mark$2|"; }
+_correct() {
+  [ -f "$1" ] || return 0
+  cp -p "$1" "$1~" && chmod u+w "$1~" && LC_ALL=C sed "$_rules;s|$_mark|$_new|g" "$1" >"$1~" && mv -f "$1~" "$1"
+}
+_interpreter() {
+  for _lib in "$1"/lib/p*; do _wanted=\${_lib##*/}; done
+  "$1/bin/python" -IS -c 'import sys; sys.exit("%d.%d" % sys.version_info[:2] not in sys.argv[1])' "$_wanted" 2>/dev/null && return
+  _found=$(command -v "$_wanted") && _found=$("$_found" -c 'import os, sys; print(os.path.realpath(sys.executable))') || {
+    echo "the virtual environment $2 needs $_wanted, which this machine lacks; choose machines with --constraint, or create one with --prepare" >&2
+    return 1
+  }
+  for _file in python python3 "$_wanted"; do rm -f "$1/bin/$_file" && ln -s "$_found" "$1/bin/$_file" || return; done
+  { echo "home = \${_found%/*}"; grep -v '^home *=' "$1/pyvenv.cfg"; } >"$1/pyvenv.cfg~" && mv -f "$1/pyvenv.cfg~" "$1/pyvenv.cfg"
+}
+_new=$(_literal "$_work") _rules=
+_rule "$_new" ''`;
+
+const FROM_ORIGIN = `if [ -f ${ORIGIN} ] && read -r _old <${ORIGIN} && [ "$_old" != "$_work" ]; then
+  _rule "$(_literal "$_old")" ''
+  find ${PROJECT} ${OUTSIDE} home -type f ${INSTALLED} -exec grep -lIF "$_old" {} + 2>/dev/null |
+    while IFS= read -r _file; do _correct "$_file" || exit; done || exit
+fi`;
+
 /**
  * A shell script that corrects whatever still names another folder in a worker's copy. It runs in the work folder after
- * each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes into them.
+ * each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes into them. If it fails,
+ * it prints the reason and exits.
  */
-export function relocationOf(_files: ProjectFiles): string {
-  return `_work=$(pwd -P)
-if [ -f ${ORIGIN} ] && read -r _old <${ORIGIN} && [ "$_old" != "$_work" ]; then
-  for _config in ${PROJECT}/*/pyvenv.cfg ${PROJECT}/.[!.]*/pyvenv.cfg; do
-    [ -f "$_config" ] || continue
-    _env=\${_config%/*}
-    grep -slIF "$_old" "$_config" "$_env"/bin/* "$_env"/lib/*/site-packages/*.pth "$_env"/lib/*/site-packages/__editable__*.py |
-      while IFS= read -r _file; do cp -p "$_file" "$_file~" && sed "s|$_old|$_work|g" "$_file" >"$_file~" && mv -f "$_file~" "$_file"; done
-  done
-fi
-rm -f ${ORIGIN} && printf '%s\\n' "$_work" >${ORIGIN}`;
+export function relocationOf({ corrections }: Pick<ProjectFiles, 'corrections'>): string {
+  const { places, files, environments } = corrections;
+  return [
+    '_work=$(pwd -P)',
+    FUNCTIONS,
+    FROM_ORIGIN,
+    ...places.toSorted(longestFirst).map(({ source, path }) => `_rule ${literal(source)} ${literal(`/${path}`)}`),
+    ...files.map((path) => `_correct ${quote(path)} || exit`),
+    ...environments.map(({ path, source }) => `_interpreter ${quote(path)} ${quote(source)} || exit`),
+    `rm -f ${ORIGIN} && printf '%s\\n' "$_work" >${ORIGIN}`,
+  ].join('\n');
+}
+
+function literal(text: string): string {
+  return quote(text.replaceAll(/[[\]\\.*^$|&]/g, '\\$&'));
 }

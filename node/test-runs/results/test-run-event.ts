@@ -7,6 +7,8 @@ import type { RunReport } from './run-report.ts';
 export type TestRunEvent =
   /** All jobs of the run are in this group. Local runs have none. */
   | { readonly kind: 'groupCreated'; readonly group: string }
+  /** Progress of the upload: first the files that were read, then the blobs that the cluster lacked. */
+  | { readonly kind: 'uploading'; readonly phase: 'read' | 'sent'; readonly done: number; readonly total: number }
   /** `job` is null in a local run. */
   | { readonly kind: 'stepStarted'; readonly step: BuildStep; readonly job: string | null }
   /** No job of the run is running. Each job is explained at most once. */

@@ -23,6 +23,8 @@ export interface Settings {
 export interface TestRunSettings extends Settings {
   /** The folder of the project. */
   readonly directory: string;
+  /** The folder that workers get, relative to `directory`. Absent: the repository or workspace around that. */
+  readonly root?: string | undefined;
   /** The command that would run all tests on one machine. */
   readonly command: readonly string[];
   /** Absent: detected from the command. */
@@ -61,7 +63,7 @@ export interface WorkerSettings extends Pick<JobSpec, JobFields> {
   readonly setup?: string | undefined;
 }
 
-/** Installs the dependencies once for all workers. The result is cached until a lock file changes. */
+/** Installs the dependencies once for all workers. If it does nothing else, the result is cached until a lock file changes. */
 export interface Preparation {
   readonly script: string;
   /** In addition to the usual ones, such as `package-lock.json`. */

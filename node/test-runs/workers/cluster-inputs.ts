@@ -1,23 +1,14 @@
 import { hash, randomUUID } from 'node:crypto';
-import { existsSync, realpathSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
-import { Readable } from 'node:stream';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
-import { formatName } from '../../../src/content/cas/digest.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../../src/content/names/content-name.ts';
-import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
-import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
-import { folderRepository } from '../../client/folder-repository.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { logLines } from '../../client/log-lines.ts';
 import { retryRequest } from '../../client/retry-request.ts';
-import { sendMissing } from '../../client/upload-folder.ts';
-import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
-import { PROJECT } from '../project/project-files.ts';
 import { relocationOf } from '../project/relocate.ts';
+import { uploadProject } from '../project/upload-project.ts';
 import type { BuildStep } from '../results/test-run-event.ts';
 import type { Preparation } from '../settings/settings.ts';
 import { CACHE, KEPT, OUTSIDE_PROJECT, scriptInJob } from './job-layout.ts';
@@ -34,30 +25,16 @@ const SHOWN_LINES = 200;
 export class ClusterInputs {
   readonly #client: QuorateClient;
   readonly #request: SiteRequest;
-  readonly #files: readonly ScannedEntry[];
   readonly #sources: string;
 
-  private constructor(client: QuorateClient, request: SiteRequest, files: readonly ScannedEntry[], sources: string) {
+  private constructor(client: QuorateClient, request: SiteRequest, sources: string) {
     this.#client = client;
     this.#request = request;
-    this.#files = files;
     this.#sources = sources;
   }
 
   static async upload(client: QuorateClient, request: SiteRequest): Promise<ClusterInputs> {
-    const { folder, framework, workers, signal } = request;
-    const installed =
-      workers.prepare === undefined ? (framework.installed ?? []).filter((path) => existsSync(join(folder, path))) : [];
-    const files = await folderRepository(folder).entries();
-    const ignored = await Array.fromAsync([...installed, ...(workers.include ?? [])], (path) =>
-      entriesAt(folder, path, signal),
-    );
-    const all = new Map(
-      [...files, ...ignored.flat()].map((entry) => [entry.path, { ...entry, path: join(PROJECT, entry.path) }]),
-    );
-    const tree = await treeOf(Readable.from([{ kind: 'directory', path: PROJECT }, ...all.values()]));
-    await retryRequest(() => sendMissing(client, tree, { signal }), signal);
-    return new ClusterInputs(client, request, files, formatName(tree.root));
+    return new ClusterInputs(client, request, await uploadProject(client, request));
   }
 
   /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
@@ -77,21 +54,22 @@ export class ClusterInputs {
   /** Only the files that the command has added are cached, so that they can be combined with newer sources. */
   async #prepared(preparation: Preparation, template: JobTemplate): Promise<string> {
     const [client, { signal }] = [this.#client, this.#request];
-    const key = await keyOfPreparation(this.#request, preparation, this.#files, [
+    const prepare = (): Promise<string> =>
+      this.#run('preparing', { script: preparation.script }, this.#sources, { ...template, outputs: KEPT });
+    const key = await keyOfPreparation(this.#request, preparation, [
       template.constraints,
       template.image,
       template.isolation,
     ]);
+    // Installing into an uploaded environment also changes and removes files.
+    if (key === null || this.#request.files.corrections.environments.length > 0) return prepare();
     const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}` };
     const cached =
       preparation.cache === 'refresh'
         ? null
         : await retryRequest(() => client.names.find(name).catch(nullIfMissing), signal);
     if (cached !== null) return retryRequest(() => overlay(client, cached.digest, this.#sources), signal);
-    const whole = await this.#run('preparing', { script: preparation.script }, this.#sources, {
-      ...template,
-      outputs: KEPT,
-    });
+    const whole = await prepare();
     return retryRequest(async () => {
       const digest = await addedTo(client, this.#sources, whole);
       await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
@@ -124,20 +102,6 @@ export class ClusterInputs {
     const lines = await Array.fromAsync(logLines(jobs.logs(id, { tail: SHOWN_LINES, signal })));
     throw new StepFailed(`${what} ${describeEnd(job)}`, lines.flat().join('\n'));
   }
-}
-
-/** A file, or a folder with its contents. The path itself may be a link, as to packages that several projects share. */
-async function entriesAt(folder: string, given: string, signal: AbortSignal): Promise<readonly ScannedEntry[]> {
-  const path = relative(folder, resolve(folder, given));
-  if (path.split('/')[0] === '..') throw new UsageError(`--include ${given} is not in ${folder}`);
-  const source = realpathSync(join(folder, path));
-  const entry = describeAt(source, path);
-  if (entry.kind !== 'directory') return [entry];
-  const inner = await Array.fromAsync(scanFolder(source, { signal }), (one) => ({
-    ...one,
-    path: join(path, one.path),
-  }));
-  return [entry, ...inner.filter(({ kind }) => kind !== 'other')];
 }
 
 function nullIfMissing(error: unknown): null {

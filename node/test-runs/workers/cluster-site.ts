@@ -1,4 +1,4 @@
-import { isFinalView } from '../../../src/api/views/views.ts';
+import { isFinalView, type JobView } from '../../../src/api/views/views.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
@@ -7,8 +7,9 @@ import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { isTemporary } from '../../client/retry-request.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
+import { ToolVersions } from '../project/tool-versions.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
-import { jobWorkspace, type Naming } from './job-workspace.ts';
+import { jobWorkspace, type Naming, outputIn } from './job-workspace.ts';
 import { layOut, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
 import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
@@ -27,6 +28,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const common = templateOf(request);
   const runners = await client.runners.list({ signal }).catch(nullIfForbidden);
   const { pools, sets } = layOut(runners, request);
+  const compare = comparerOf(client, request);
   const inputs = await ClusterInputs.upload(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   cleanup.defer(() => endGroup(client, group));
@@ -50,7 +52,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const first = workersIn(sets.slice(0, set));
     return Array.from({ length }, (_, at) => ({
       pool,
-      open: openerOf(client, { ...worker, env: envOf(first + at) }, request.files, naming),
+      open: openerOf(client, { ...worker, env: envOf(first + at) }, request.files, naming, compare),
     }));
   };
   return { pools, slots: (await Promise.all(sets.map(slotsOf))).flat() };
@@ -96,13 +98,36 @@ function explainWaits({ groups, jobs }: QuorateClient, group: string, { onEvent,
   return setInterval(() => void poll().catch(() => undefined), EXPLAIN_EVERY_MS);
 }
 
-function openerOf(client: QuorateClient, worker: JobTemplate, files: ProjectFiles, naming: Naming): Slot['open'] {
+/** Reports how the tools of each machine differ from those of the user. */
+function comparerOf(client: QuorateClient, request: SiteRequest): (job: JobView) => Promise<void> {
+  const versions = new ToolVersions(request);
+  const [runners, reported] = [new Set<string | undefined>(), new Set<string>()];
+  return async ({ id, attempts }) => {
+    const runner = attempts.at(-1)?.runner;
+    if (runners.has(runner)) return;
+    runners.add(runner);
+    for (const text of await versions.differences(await outputIn(client, id, `${versions.script}\n`))) {
+      if (!reported.has(text)) request.onEvent({ kind: 'notice', text });
+      reported.add(text);
+    }
+  };
+}
+
+function openerOf(
+  client: QuorateClient,
+  worker: JobTemplate,
+  files: ProjectFiles,
+  naming: Naming,
+  compare: (job: JobView) => Promise<void>,
+): Slot['open'] {
   return async (signal, onPlaced) => {
     try {
       const { id } = await client.jobs.submit(holderOf(worker), { signal });
       const job = await untilRunning(client, id, signal, onPlaced);
-      if (!isFinalView(job)) return await jobWorkspace(client, job, files, naming, signal);
-      throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
+      if (isFinalView(job))
+        throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
+      const [workspace] = await Promise.all([jobWorkspace(client, job, files, naming, signal), compare(job)]);
+      return workspace;
     } catch (error) {
       if (!isClientError(error)) throw error;
       throw isTemporary(error)

@@ -66,6 +66,17 @@ export async function jobWorkspace(
   }
 }
 
+/** What a script prints in a running job. Empty if that fails, which the worker reports. */
+export async function outputIn(client: QuorateClient, job: string, script: string): Promise<string> {
+  try {
+    const { output } = await startIn(client, job, script, async () => undefined);
+    return Buffer.concat(await Array.fromAsync(output)).toString();
+  } catch (error) {
+    if (error instanceof WorkerLost) return '';
+    throw error;
+  }
+}
+
 async function startIn({ jobs }: QuorateClient, job: string, script: string, sink: Sink): Promise<Shell> {
   const session = await jobs.exec(job, { command: ['sh', '-s'] }).catch((error: unknown) => {
     throw asLoss(error);

@@ -2,7 +2,6 @@ import { mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
-import { folderRepository } from '../../client/folder-repository.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import type { BuildStep } from '../results/test-run-event.ts';
@@ -20,7 +19,7 @@ import { type Site, type Slot, StepFailed } from './workspace.ts';
  * @param stamp a file in the folder of the reports, for the key of the last preparation
  */
 export async function openLocalSite(request: SiteRequest, stamp: string): Promise<Site> {
-  const { folder, files, framework, workers, cleanup, signal, onEvent } = request;
+  const { folder, framework, workers, cleanup, signal, onEvent } = request;
   expectNoClusterSettings(request);
   const temporary = await realpath(cleanup.adopt(await mkdtemp(join(tmpdir(), 'quorate-test-')), removeFolder));
   const length = workers.count ?? Math.max(Math.floor(availableParallelism() / (workers.cpu || 1)), 1);
@@ -35,16 +34,18 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     if (exitCode !== 0) throw new StepFailed(`${what} failed with exit code ${exitCode}`, output);
   };
   const { prepare } = workers;
-  if (prepare !== undefined) {
-    const key = await keyOfPreparation(request, prepare, await folderRepository(folder).entries(), folder);
-    if (prepare.cache === 'refresh' || (await readFile(stamp, 'utf8').catch(() => null)) !== key) {
-      await rm(stamp, { force: true });
-      await runOnce('preparing', { script: prepare.script });
-      await writeFile(stamp, key);
-    }
+  const key = prepare?.cache === 'use' ? await keyOfPreparation(request, prepare, folder) : null;
+  const isPrepared =
+    prepare === undefined || (key !== null && (await readFile(stamp, 'utf8').catch(() => null)) === key);
+  if (!isPrepared) {
+    await rm(stamp, { force: true });
+    await runOnce('preparing', { script: prepare.script });
   }
   if (framework.build !== undefined) await runOnce('compiling', framework.build);
-  const copies = await LocalCopies.snapshot(request, temporary, dirname(stamp));
+  const isUnchanged = isPrepared && (framework.build === undefined || framework.buildsOutsideProject);
+  const files = isUnchanged ? request.files : await request.findFiles();
+  if (!isPrepared) await writeFile(stamp, (await keyOfPreparation({ ...request, files }, prepare, folder)) ?? '');
+  const copies = await LocalCopies.snapshot({ ...request, files }, temporary, dirname(stamp));
   const slotOf = (at: number): Slot => ({
     pool: '',
     async open(stop, onPlaced) {

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { posix } from 'node:path';
-import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
+import { join, relative, resolve } from 'node:path';
 import type { Framework } from '../frameworks/common/framework.ts';
+import { inputsOfPreparation } from '../project/preparation.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
 import type { TestRunListener } from '../results/test-run-event.ts';
 import type { Preparation, WorkerSettings } from '../settings/settings.ts';
@@ -10,6 +10,9 @@ import type { Preparation, WorkerSettings } from '../settings/settings.ts';
 export interface SiteRequest {
   readonly folder: string;
   readonly files: ProjectFiles;
+  /** Looks again, after a step has changed the user's folder. */
+  readonly findFiles: () => Promise<ProjectFiles>;
+  readonly command: readonly string[];
   readonly suite: string;
   readonly framework: Framework;
   readonly project: string | undefined;
@@ -22,23 +25,24 @@ export interface SiteRequest {
   readonly onEvent: TestRunListener;
 }
 
-/** Lock files, and the files that list dependencies where there are none. */
-const LOCK_FILE =
-  /\.lock(?:b|file)?$|-lock\.(?:json|yaml)$|\.gradle(?:\.kts)?$|^(?:requirements.*\.txt|package\.json|npm-shrinkwrap\.json|pyproject\.toml|setup\.(?:py|cfg)|go\.(?:mod|sum)|pom\.xml|Cargo\.toml|libs\.versions\.toml)$/;
+const TOP_MODULE = /^(?:src\/)?(?!test_)\w+(?:\/__init__)?\.py$/;
 
-/** The cache key of a preparation. @param place what else its result depends on */
+/**
+ * The cache key of a preparation. Null: its result may contain sources, so it must run every time.
+ * @param place what else its result depends on
+ */
 export async function keyOfPreparation(
-  { folder, suite }: SiteRequest,
+  { folder, suite, files }: Pick<SiteRequest, 'folder' | 'suite' | 'files'>,
   { script, lockFiles }: Preparation,
-  files: readonly ScannedEntry[],
   place: unknown,
-): Promise<string> {
-  const found = files.filter(
-    ({ kind, path }) => kind === 'file' && (LOCK_FILE.test(posix.basename(path)) || path.startsWith('requirements/')),
-  );
-  const paths = [...found.map(({ path }) => path), ...lockFiles].toSorted();
-  const hashes = await Array.fromAsync(paths, async (path) =>
-    hash('sha256', await readFile(posix.resolve(folder, path))),
-  );
-  return hash('sha256', JSON.stringify([suite, script, place, paths, hashes])).slice(0, 32);
+): Promise<string | null> {
+  const inputs = inputsOfPreparation(script, files);
+  if (inputs === null) return null;
+  const paths = [...inputs, ...lockFiles.map((path) => relative(files.root, resolve(folder, path)))].toSorted();
+  const hashes = await Array.fromAsync(paths, async (path) => hash('sha256', await readFile(join(files.root, path))));
+  // An editable installation lists the packages and modules at the top of its project.
+  const modules = files.sources.map(({ path }) => path).filter((path) => TOP_MODULE.test(relative(files.cwd, path)));
+  const { cwd, dependencies, env } = files;
+  const key = [suite, script, place, paths, hashes, modules.toSorted(), cwd, dependencies, env];
+  return hash('sha256', JSON.stringify(key)).slice(0, 32);
 }

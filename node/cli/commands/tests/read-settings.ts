@@ -27,6 +27,7 @@ export async function readSettings(
     ...(await overrideMarathonfile(context, options)),
     ...(split !== undefined && { split }),
     directory,
+    root: options.root,
     command,
     framework,
     list,

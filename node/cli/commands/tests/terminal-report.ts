@@ -23,6 +23,7 @@ import { describeExplanation } from '../jobs/explain.ts';
 
 /** The report page has the rest. */
 const SHOWN = { failures: 100, lines: 60, names: 500 };
+const UPLOAD_WORDS = { read: 'files read', sent: 'blobs uploaded' };
 const WARNINGS: ReadonlySet<TestRunEvent['kind']> = new Set([
   'notice',
   'historyFailed',
@@ -47,7 +48,11 @@ export class TerminalReport implements Disposable {
 
   show(event: TestRunEvent): void {
     const { stderr, print } = this.#context;
-    if (event.kind === 'batchEnded') {
+    if (event.kind === 'uploading') {
+      if (event.done === 0) this.#startProgress(UPLOAD_WORDS[event.phase], event.total);
+      this.#progress?.set(event.done, { total: event.total });
+      if (event.done > 0 && event.done === event.total) this.#progress?.stop();
+    } else if (event.kind === 'batchEnded') {
       this.#progress?.set(this.#total - event.open);
       this.#showFailures(event.batch, event.failures);
     } else if (event.kind === 'finished') {
@@ -63,7 +68,7 @@ export class TerminalReport implements Disposable {
       const detail = describeEvent(event);
       if (WARNINGS.has(event.kind)) this.#warnings.push({ code: event.kind, detail });
       this.#print(stderr, [`quorate: ${plain(detail)}`]);
-      if (event.kind === 'listed') this.#startProgress(event.tests);
+      if (event.kind === 'listed') this.#startProgress('tests done', event.tests);
     }
   }
 
@@ -81,11 +86,12 @@ export class TerminalReport implements Disposable {
     this.#progress?.stop();
   }
 
-  #startProgress(total: number): void {
+  #startProgress(what: string, total: number): void {
     const isQuiet = this.#context.format === 'json' || this.#options.quiet;
     this.#total = total;
+    this.#progress?.stop();
     this.#progress = new Progress(this.#context, {
-      what: 'tests done',
+      what,
       total,
       ...(isQuiet && { quiet: true }),
     });
@@ -114,7 +120,9 @@ export class TerminalReport implements Disposable {
   }
 }
 
-export function describeEvent(event: Exclude<TestRunEvent, { readonly kind: 'batchEnded' | 'finished' }>): string {
+export function describeEvent(
+  event: Exclude<TestRunEvent, { readonly kind: 'uploading' | 'batchEnded' | 'finished' }>,
+): string {
   switch (event.kind) {
     case 'groupCreated':
       return `to list the workers: quorate jobs --group ${event.group}`;

@@ -39,10 +39,11 @@ const SCHEDULING_FLAGS = flagGroup('Scheduling:', {
 const WORKER_FLAGS = flagGroup('Workers:', {
   '--local': 'run on this machine even if a cluster is available',
   '--workers <N>': { help: 'workers per pool (default: as many as fit)', parse: atLeastOne },
-  '--prepare <COMMAND>': 'command that installs the dependencies; cached until a lock file changes',
+  '--prepare <COMMAND>': 'command that installs or builds, once for all workers; plain installs are cached',
   '--lock-file <PATH>': { help: 'additional file that --prepare depends on', repeatable: true },
   '--prepare-again': 'ignore the cached result of --prepare',
   '--setup <COMMAND>': 'command that each worker runs first, for example to install an app on its device',
+  '--root <PATH>': 'folder that workers get (default: the repository or workspace)',
   '--include <PATH>': { help: 'upload this path even if git ignores it', repeatable: true },
   '--env <K=V>': { help: 'set an environment variable; K alone passes on its current value', repeatable: true },
   '--secret <NAME>': { help: 'pass a secret of the project as an environment variable', repeatable: true },

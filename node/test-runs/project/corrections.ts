@@ -1,0 +1,56 @@
+import { lstatSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { SMALL_BYTES } from '../../blobs/trees/tree-of-folder.ts';
+import { listFolder } from './ignored-files.ts';
+import type { Place } from './places.ts';
+import { filesWithPaths, isEnvironment } from './python-environments.ts';
+
+/** What must change in a copy of the dependencies, by paths in the work folder. */
+export interface Corrections {
+  /** All names of the copied folders. */
+  readonly places: readonly Place[];
+  /** Text files that contain one of these names. */
+  readonly files: readonly string[];
+  /** Virtual environments, whose interpreter a machine of the cluster may lack. */
+  readonly environments: readonly Place[];
+}
+
+export function findCorrections(places: readonly Place[], dependencies: readonly Place[]): Corrections {
+  const environments = dependencies.filter(({ source }) => isEnvironment(source));
+  const scripts = dependencies.flatMap((folder) =>
+    (environments.includes(folder) ? filesWithPaths(folder.source) : shimsIn(folder.source)).map((name) =>
+      inside(folder, name),
+    ),
+  );
+  const files = scripts.filter(({ source }) => places.some(namedIn(textOf(source)))).map(({ path }) => path);
+  return { places, files, environments };
+}
+
+/** The contents of the files by which a virtual environment imports from other folders. */
+export function editableReferences(environment: string): string {
+  const files = filesWithPaths(environment).filter(
+    (name) => /\.(?:pth|egg-link|py)$/.test(name) && name.startsWith('lib/'),
+  );
+  return files.map((name) => textOf(join(environment, name))).join('\n');
+}
+
+export function namedIn(text: string): (place: Pick<Place, 'source'>) => boolean {
+  return ({ source }) => new RegExp(`${RegExp.escape(source)}(?![\\w.-])`).test(text);
+}
+
+/** pnpm writes scripts with absolute paths into `.bin`, where npm has links. */
+function shimsIn(packages: string): readonly string[] {
+  return listFolder(join(packages, '.bin')).map(({ name }) => join('.bin', name));
+}
+
+function inside({ source, path }: Place, name: string): Place {
+  return { source: join(source, name), path: join(path, name) };
+}
+
+/** Empty for links and for compiled programs. */
+function textOf(path: string): string {
+  const stats = lstatSync(path);
+  const isCandidate = stats.isFile() && (stats.size <= SMALL_BYTES || basename(dirname(path)) !== 'bin');
+  const text = isCandidate ? readFileSync(path, 'utf8') : '';
+  return text.includes('\0') ? '' : text;
+}

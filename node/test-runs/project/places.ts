@@ -1,0 +1,56 @@
+import { realpathSync } from 'node:fs';
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
+
+/** A folder of the user's machine, and the path of its copy in the work folder of a worker. */
+export interface Place {
+  readonly source: string;
+  readonly path: string;
+}
+
+const OF_SYSTEM = /^\/(?:usr|s?bin|lib\w*|etc|dev|opt|nix)\//;
+
+/** Also true for the folder itself. */
+export function isWithin(path: string, folder: string): boolean {
+  return folder === '' || folder === '/' || path === folder || path.startsWith(`${folder}/`);
+}
+
+/** The folder and those above it, the nearest first. Relative paths end with ''. */
+export function foldersFrom(folder: string): readonly string[] {
+  const parent = dirname(folder).replace(/^\.$/, '');
+  return parent === folder ? [folder] : [folder, ...foldersFrom(parent)];
+}
+
+export function realPathOf(path: string): string | null {
+  try {
+    return realpathSync(path);
+  } catch {
+    return null;
+  }
+}
+
+/** The path in the work folder for an absolute path of this machine. Null: workers have no copy of it. */
+export function copyOf(places: readonly Place[], path: string): string | null {
+  const find = (one: string): string | null => {
+    const [place] = places.filter(({ source }) => isWithin(one, source)).toSorted(longestFirst);
+    return place === undefined ? null : join(place.path, relative(place.source, one));
+  };
+  return find(path) ?? find(join(realPathOf(dirname(path)) ?? dirname(path), relative(dirname(path), path)));
+}
+
+/** Whether a path of this machine is neither copied nor a part of the system. */
+export function isMissing(places: readonly Place[], path: string): boolean {
+  return isAbsolute(path) && !OF_SYSTEM.test(path) && copyOf(places, path) === null && realPathOf(path) !== null;
+}
+
+export function longestFirst(a: Place, b: Place): number {
+  return b.source.length - a.source.length;
+}
+
+/** The target that the copy of a link needs: relative if it leads to a copied file, and otherwise absolute. */
+export function targetInCopy(places: readonly Place[], link: Place, target: string): string {
+  const original = resolve(dirname(link.source), target);
+  const copy = copyOf(places, original);
+  if (copy === null) return isAbsolute(target) ? target : original;
+  const isRight = !isAbsolute(target) && join(dirname(link.path), target, '.') === copy;
+  return isRight ? target : relative(dirname(link.path), copy) || '.';
+}

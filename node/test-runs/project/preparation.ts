@@ -1,0 +1,114 @@
+import { readFileSync } from 'node:fs';
+import { basename, dirname, join, normalize } from 'node:path';
+import { split } from 'shlex';
+import type { ProjectFiles } from './project-files.ts';
+
+/** Decides what the result of `--prepare` depends on. Whatever is not known here may read any source file. */
+
+type Project = Pick<ProjectFiles, 'root' | 'cwd' | 'sources'>;
+/** The further files that a command reads. Null: it may read any. */
+type Inputs = readonly string[] | null;
+
+/** Lock files, the files that list dependencies where there are none, and the settings of installers. */
+const LOCK_FILE =
+  /\.lock(?:b|file)?$|-lock\.(?:json|yaml)$|\.gradle(?:\.kts)?$|\.(?:patch|prisma)$|^(?:requirements.*\.txt|package\.json|npm-shrinkwrap\.json|pnpm-workspace\.yaml|\.(?:npmrc|yarnrc.*|pnpmfile\.cjs|python-version)|(?:pyproject|uv|poetry|Cargo|libs\.versions)\.toml|setup\.(?:py|cfg)|go\.(?:mod|sum|work)|pom\.xml)$/;
+const SHELL_SYNTAX = /[;&|<>()$`*?#\\]/;
+const WITHOUT_INPUTS =
+  /^(?:python[\d.]* -m venv .+|virtualenv .+|uv venv.*|(?:\.|source) \S+\/bin\/activate|corepack enable|go mod download|cargo fetch(?: --locked)?|(?:npx |pnpm exec |yarn |python[\d.]* -m )?playwright install[\w -]*|mvnw?(?: -[BqU]| -ntp)* dependency:(?:go-offline|resolve)(?: -[BqU]| -ntp)*)$/;
+const NODE_INSTALL =
+  /^(?:npm (?:ci|i|install)|pnpm (?:i|install)|yarn(?: install)?)(?: --(?:(?:no-|prefer-)?(?:frozen-lockfile|audit|fund|offline|progress)|immutable|ignore-scripts|legacy-peer-deps|silent|quiet|(?:include|omit|loglevel)=\w+))*$/;
+const INSTALL_SCRIPT =
+  /"(?:(?:pre|post)?(?:install|prepare)|prepublish|pnpm:devPreinstall)"\s*:\s*"(?!husky(?: install)?"|patch-package")/;
+const COPIED_PACKAGE = /"(?:file:|\.{1,2}\/[^"]*\.t(?:ar\.)?gz")|"injected"|inject-?workspace-?packages|install-links/i;
+const PIP_INSTALL = /^(?:pip[\d.]*|python[\d.]* -m pip|uv pip) install /;
+const PIP_FLAG =
+  /^(?:-q+|-U|--(?:quiet|upgrade|user|pre|no-deps|no-cache-dir|require-hashes|disable-pip-version-check|hash=\S+))$/;
+const FROM_INDEX = /^(?![^<>=!~;]*\.(?:whl|zip|gz)$)\w[\w.-]*(?:\[[\w, -]*\])?\s*(?:[<>=!~;][^/@]*)?$/;
+const PROJECT_INSTALL =
+  /^(?:uv sync|poetry install)(?: --(?:frozen|locked|all-extras|all-groups|dev|no-root|no-interaction|(?:extra|group|with)[= ][\w,-]+))*$/;
+const PLAIN_BACKEND =
+  /build-backend\s*=\s*["'](?:setuptools\.build_meta|hatchling\.build|flit_core\.buildapi|poetry\.core\.masonry\.api|uv_build)["']/;
+/** With these, even an editable installation compiles, generates or copies something. */
+const BUILDS =
+  /^\s*(?:dynamic|build|script|ext-modules|cmdclass)\s*=|hooks|force-include|shared-|data-files|external-data|ext-modules|cmdclass|setuptools[-_](?:scm|rust)|poetry\.build|file:|\b(?:path|workspace)\s*=/m;
+
+/**
+ * The files whose contents decide the result of a script that only installs dependencies, relative to the root.
+ * Null: it may copy or compile sources, so its result must not be used again.
+ */
+export function inputsOfPreparation(script: string, project: Project): Inputs {
+  const inputs = script.split(/&&|\n/).map((command) => inputsOfCommand(command.trim(), project));
+  // Another checkout may have taken the place of this one in an environment that both use.
+  if (/ (?:-e|--editable) /.test(script) && !/venv|virtualenv/.test(script)) return null;
+  const lockFiles = pathsOf(project).filter((path) => LOCK_FILE.test(basename(path)));
+  return together([lockFiles, ...inputs]);
+}
+
+function inputsOfCommand(command: string, project: Project): Inputs {
+  if (command === '') return [];
+  const unquoted = command.replaceAll(/'[^']*'|"[^"$`\\]*"/g, '');
+  if (SHELL_SYNTAX.test(unquoted) || /['"]/.test(unquoted)) return null;
+  const [program = '', ...args] = split(command);
+  if (program.includes('/') && !/\/bin\/[^/]+$|^\.\/mvnw$/.test(program)) return null;
+  const line = [basename(program), ...args].join(' ');
+  if (WITHOUT_INPUTS.test(line)) return [];
+  if (NODE_INSTALL.test(line)) return buildsPackages(project, args) ? null : [];
+  if (PROJECT_INSTALL.test(line))
+    return together(named(project, /^pyproject\.toml$/).map((path) => editableInputs(dirname(path), project)));
+  return PIP_INSTALL.test(line) ? pipInputs(args.slice(args.indexOf('install') + 1), project.cwd, project, []) : null;
+}
+
+function buildsPackages(project: Project, args: readonly string[]): boolean {
+  const texts = named(project, /^(?:package\.json|pnpm-workspace\.yaml|\.npmrc)$/).map(
+    (path) => read(project, path) ?? '',
+  );
+  const hasScripts = texts.some((text) => INSTALL_SCRIPT.test(text)) || named(project, /^binding\.gyp$/).length > 0;
+  return texts.some((text) => COPIED_PACKAGE.test(text)) || (hasScripts && !args.includes('--ignore-scripts'));
+}
+
+/** @param from the folder of the file that has these arguments @param seen the files that include it */
+function pipInputs(args: readonly string[], from: string, project: Project, seen: readonly string[]): Inputs {
+  const inputs: Inputs[] = [];
+  for (const rest = [...args]; rest.length > 0;) {
+    const word = rest.shift() ?? '';
+    if (/^(?:-[rc]|--requirement|--constraint)$/.test(word))
+      inputs.push(requirementInputs(join(from, rest.shift() ?? ''), project, seen));
+    else if (/^(?:-e|--editable)$/.test(word))
+      inputs.push(editableInputs(join(project.cwd, (rest.shift() ?? '').replace(/\[.*/, '')), project));
+    else if (!PIP_FLAG.test(word) && !FROM_INDEX.test(word)) return null;
+  }
+  return together(inputs);
+}
+
+function requirementInputs(path: string, project: Project, seen: readonly string[]): Inputs {
+  const text = seen.includes(path) ? null : read(project, path);
+  if (text === null) return null;
+  const lines = text.split('\n').map((line) => line.replace(/(?:^|\s)#.*|\\\s*$/, '').trim());
+  const args = lines.filter(Boolean).flatMap((line) => (line.startsWith('-') ? line.split(/\s+/) : [line]));
+  return together([[path], pipInputs(args, dirname(path), project, [...seen, path])]);
+}
+
+function editableInputs(folder: string, project: Project): Inputs {
+  const text = read(project, join(folder, 'pyproject.toml'));
+  const hasSetup = ['setup.py', 'setup.cfg'].some((name) => read(project, join(folder, name)) !== null);
+  if (text === null || hasSetup || BUILDS.test(text)) return null;
+  return PLAIN_BACKEND.test(text) || !text.includes('build-backend') ? [] : null;
+}
+
+function together(inputs: readonly Inputs[]): Inputs {
+  return inputs.includes(null) ? null : inputs.flatMap((some) => some ?? []);
+}
+
+function pathsOf({ sources }: Project): readonly string[] {
+  return sources.filter(({ kind }) => kind === 'file').map(({ path }) => path);
+}
+
+function named(project: Project, name: RegExp): readonly string[] {
+  return pathsOf(project).filter((path) => name.test(basename(path)));
+}
+
+function read({ sources }: Project, path: string): string | null {
+  const wanted = normalize(path);
+  const entry = sources.find((one) => one.path === wanted);
+  return entry?.kind === 'file' ? readFileSync(entry.source, 'utf8') : null;
+}

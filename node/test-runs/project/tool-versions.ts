@@ -1,0 +1,69 @@
+import { execFile } from 'node:child_process';
+import { quote } from '../../../src/base/quote.ts';
+import { copyOf } from './places.ts';
+import type { ProjectFiles } from './project-files.ts';
+import { pythonOf } from './python-environments.ts';
+
+interface VersionRequest {
+  readonly folder: string;
+  readonly command: readonly string[];
+  readonly framework: { readonly name: string };
+  readonly files: Pick<ProjectFiles, 'corrections' | 'env'>;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+const ASK_TIMEOUT_MS = 10_000;
+/** The program behind each framework, its arguments, and the part of its version that decides what code means. */
+const TOOLS = [
+  { frameworks: /^(?:pytest|unittest)\b/, program: 'python', args: '--version', version: /Python (\d+\.\d+)/ },
+  { frameworks: /^(?:vitest|jest|playwright|node)\b/, program: 'node', args: '--version', version: /^v(\d+)\./m },
+  { frameworks: /^go\b/, program: 'go', args: 'version', version: /go version go(\d+\.\d+)/ },
+  { frameworks: /^(?:maven|gradle)\b/, program: 'java', args: '-version', version: /version "((?:1\.)?\d+)/ },
+  { frameworks: /^(?:nextest|cargo)\b/, program: 'rustc', args: '--version', version: /rustc (\d+\.\d+)/ },
+];
+
+/** Compares the interpreter or compiler, and the time zone, of other machines with those of the user's shell. */
+export class ToolVersions {
+  /** For `sh -c` on a machine. */
+  readonly script: string;
+  readonly #tool: (typeof TOOLS)[number] | undefined;
+  readonly #request: VersionRequest;
+  readonly #here: Promise<string>;
+
+  constructor(request: VersionRequest) {
+    const { folder: cwd, command, framework, files, env } = request;
+    const tool = TOOLS.find(({ frameworks }) => frameworks.test(framework.name));
+    const isPython = tool?.program === 'python';
+    // A virtual environment that is copied insists on its version.
+    this.#tool = isPython && files.corrections.environments.length > 0 ? undefined : tool;
+    const program = quote(isPython ? pythonOf(command) : (tool?.program ?? ''));
+    this.script = `date +%z${this.#tool ? `; command -v ${program} && ${program} ${this.#tool.args} 2>&1` : ''}`;
+    this.#request = request;
+    this.#here = new Promise((resolve) => {
+      const options = {
+        cwd,
+        env: { ...env, ...(files.env['TZ'] && { TZ: files.env['TZ'] }) },
+        timeout: ASK_TIMEOUT_MS,
+      };
+      execFile('/bin/sh', ['-c', this.script], options, (_, output) => resolve(output));
+    });
+  }
+
+  /** @param output what `script` has printed on the machine */
+  async differences(output: string): Promise<readonly string[]> {
+    const here = await this.#here;
+    const [[ownZone, path = ''], [zone]] = [here.split('\n'), output.split('\n')];
+    const [own, other] = [here, output].map((text) => this.#tool?.version.exec(text)?.[1]);
+    const isCopied = copyOf(this.#request.files.corrections.places, path) !== null;
+    const notices: string[] = [];
+    if (own !== undefined && other !== undefined && own !== other && !isCopied)
+      notices.push(
+        `workers have ${this.#tool?.program} ${other} and your shell has ${own}; to choose a version, use --image or --constraint`,
+      );
+    if (ownZone && zone && ownZone !== zone)
+      notices.push(
+        `workers have the time zone ${zone} and your shell has ${ownZone}; to choose one, add --env TZ=NAME`,
+      );
+    return notices;
+  }
+}
