@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
+import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/clip-output.ts';
 import type { FrameworkRequest, StepResult } from './framework.ts';
 import { linesIn } from './lines-in.ts';
@@ -41,6 +41,9 @@ const Event = z.discriminatedUnion('event', [
   z.object({ event: z.literal('start'), test: z.string(), name: z.string().exactOptional() }),
   z.object({ event: z.literal('end'), test: z.string(), ms: z.number(), cases: z.array(Case) }),
   z.object({ event: z.enum(['error', 'problem']), text: Text }),
+  // The framework has ended, and left failed tests out of its exit code. So a wrapper such as make goes on as it does
+  // after a success, and any failure of the command is one outside of the tests.
+  z.object({ event: z.literal('finished') }),
 ]);
 type Event = z.infer<typeof Event>;
 
@@ -66,7 +69,8 @@ export async function readList({ folder, exitCode }: StepResult): Promise<readon
 
 export async function readResults(tests: readonly Test[], step: StepResult): Promise<BatchResults> {
   const ids = new Set(tests.map(({ id }) => id));
-  const results = new Map<string, TestResult>();
+  const results = new Map<string, { ms: number; cases: CaseResult[] }>();
+  let isFinished = false;
   const running = new Map<string, NonNullable<BatchResults['unfinished']>>();
   const notes: { error?: string; problem?: string } = {};
   for await (const one of eventsIn(step.folder)) {
@@ -74,13 +78,14 @@ export async function readResults(tests: readonly Test[], step: StepResult): Pro
     else if (one.event === 'start') running.set(one.test, { test: one.test, ...(one.name && { name: one.name }) });
     else if (one.event === 'end' && ids.has(one.test)) {
       const { ms, cases } = results.get(one.test) ?? { ms: 0, cases: [] };
-      results.set(one.test, { ms: ms + one.ms, cases: [...cases, ...one.cases] });
+      for (const added of one.cases) cases.push(added);
+      results.set(one.test, { ms: ms + one.ms, cases });
       running.delete(one.test);
-    }
+    } else if (one.event === 'finished') isFinished = true;
   }
   const unfinished = [...running.values()].at(-1);
   const hasFailed = step.exitCode === TESTS_FAILED && results.values().some(({ cases }) => cases.some(isFailed));
-  const isExplained = hasFailed || results.size < ids.size;
+  const isExplained = isFinished ? unfinished !== undefined : hasFailed || results.size < ids.size;
   return { results, ...(unfinished && { unfinished }), ...(!isExplained && unexplainedExit(step)), ...notes };
 }
 

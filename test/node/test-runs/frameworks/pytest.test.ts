@@ -18,7 +18,7 @@ def test_p(x): pass
 def test_skipped(): pass
 def test_unwanted(): pass`,
   't/test_broken.py': 'import missing',
-  't/test_other.py': 'print("other is imported")\ndef test_other(): pass',
+  't/test_other.py': 'def test_other(): pass',
 };
 
 beforeEach(({ skip }) => skip(!isInstalled, 'pytest is not installed'));
@@ -41,11 +41,10 @@ test('runs exactly the batch, within the selection of the user, continuing after
   expect(existsSync(join(suite.root, 'own.xml'))).toBe(false);
 });
 
-test('keeps files whole, and imports only those of the batch', async () => {
-  const suite = await suiteOf(FILES, [...PYTEST, '-s', ...Object.keys(FILES)], { split: 'file' });
-  const { cases, output } = await suite.run((await suite.list()).filter(({ id }) => id === 't/test_a.py'));
+test('lists whole files on request', async () => {
+  const suite = await suiteOf(FILES, [...PYTEST, ...Object.keys(FILES)], { split: 'file' });
+  const { cases } = await suite.run((await suite.list()).filter(({ id }) => id === 't/test_a.py'));
   expect(cases).toHaveLength(5);
-  expect(output).not.toContain('other is imported');
 });
 
 test('keeps the results before a crash, and names its test', async () => {
@@ -59,15 +58,6 @@ test('keeps the results before a crash, and names its test', async () => {
 test('distinguishes an empty suite from a wrong path', async () => {
   expect(await (await suiteOf({}, PYTEST)).list()).toEqual([]);
   await expect((await suiteOf({}, [...PYTEST, 'nowhere'])).list()).rejects.toThrow('exit code 4');
-});
-
-test('writes coverage without its threshold, and starts no workers of xdist', async ({ skip }) => {
-  skip(!hasModule('pytest_cov') || !hasModule('xdist'), 'pytest-cov or pytest-xdist is not installed');
-  const files = { 'test_a.py': 'def test_a(worker_id): assert worker_id == "master"\ndef unused():\n    pass' };
-  const flags = ['-p', 'pytest_cov', '-p', 'xdist', '-n2', '--cov=.', '--cov-fail-under=100'];
-  const ran = await (await suiteOf(files, [...PYTEST, ...flags])).run();
-  expect(ran).toMatchObject({ summary: ['passed test_a#test_a'], exitCode: 0 });
-  expect(readFileSync(join(ran.folder, 'coverage.lcov'), 'utf8')).toContain('DA:3,0');
 });
 
 test('does not pass a test that was never called', async () => {

@@ -1,0 +1,97 @@
+"""Turns the reports of pytest into cases."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from typing import Any, Generator, Sequence
+
+import pytest
+from _pytest.junitxml import bin_xml_escape, mangle_test_address
+from quorate_step import PROJECT, REQUEST, emit
+
+HookWrapper = Generator[None, Any, None]
+
+
+def id_of(node: Any) -> str:
+    # Parameters may contain the path of the project, which differs between workers.
+    return node.nodeid.replace(PROJECT, "")
+
+
+def group_of(node: pytest.Item | pytest.Collector) -> str:
+    return id_of(node.getparent(pytest.File) or node)
+
+
+def names_of(node_id: str) -> dict[str, str]:
+    *suite, name = mangle_test_address(node_id)
+    return dict(suite=".".join(suite), name=bin_xml_escape(name))
+
+
+def reason_of(report: Any) -> str:
+    crash = getattr(report.longrepr, "reprcrash", None)
+    if crash:
+        return crash.message
+    text = report.longreprtext
+    errors = re.findall(r"^(?:E +|UNEXPECTED EXCEPTION: )(\w.*)", text, re.M)
+    doctest = re.search(r"^Expected(?::| nothing)\n.*?(?=\n\n|\Z)", text, re.M | re.S)
+    if doctest:
+        return " ".join(doctest.group().split())
+    return errors[-1] if errors else text.strip().rpartition("\n")[2]
+
+
+def case_of(config: pytest.Config, node_id: str, reports: Sequence[Any]) -> dict[str, Any]:
+    ms = 1000 * sum({one.when: getattr(one, "duration", 0) for one in reports}.values())
+    path, separator, rest = node_id.partition("::")
+    file = path if str(config.rootpath) == PROJECT[:-1] else os.path.relpath(config.rootpath / path, PROJECT)
+    selector = [file + separator + rest]
+    if getattr(config.option, "randomly_seed", None) is not None:
+        selector.append("--randomly-seed=%s" % config.option.randomly_seed)
+    case = dict(names_of(node_id), status="passed", ms=ms, file=file, selector=selector)
+    failed = [one for one in reports if one.failed]
+    skipped = [one for one in reports if one.skipped and not hasattr(one, "context")]
+    if failed:
+        output = [one.longreprtext for one in failed] + ["--- %s ---\n%s" % one for one in reports[-1].sections]
+        case.update(status="failed", message=reason_of(failed[0]), output="\n".join(output))
+    elif skipped:
+        reason = skipped[0].longrepr
+        message = reason[2] if isinstance(reason, tuple) else getattr(skipped[0], "wasxfail", "")
+        case.update(status="skipped", message=message.replace("Skipped: ", "", 1))
+    elif not any(one.when == "call" for one in reports):
+        case.update(status="skipped", message="pytest did not call it")
+    return case
+
+
+def collector_case(config: pytest.Config, report: pytest.CollectReport) -> dict[str, Any]:
+    return dict(case_of(config, id_of(report), [report]), **({"outside": True} if report.failed else {}))
+
+
+def attachments_of(item: pytest.Item, output_folder: object) -> list[dict[str, str]]:
+    """The files in the project that the test has recorded as properties, and those in the folder of Playwright."""
+    paths = [os.fspath(value) for _, value in item.user_properties if isinstance(value, (str, os.PathLike))]
+    if isinstance(output_folder, str):
+        paths += [os.path.join(folder, name) for folder, _, names in os.walk(output_folder) for name in sorted(names)]
+    files = [os.path.abspath(path) for path in dict.fromkeys(paths) if os.path.isfile(path)]
+    return [dict(name=os.path.basename(file), path=file[len(PROJECT) :]) for file in files if file.startswith(PROJECT)]
+
+
+class Observer:
+    """Reports the cases of a run that it does not change, also if xdist distributes it."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self.config = config
+        self.reports: dict[str, list[pytest.TestReport]] = defaultdict(list)
+
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        if not report.passed:
+            emit("end", test=REQUEST["observed"], ms=0, cases=[collector_case(self.config, report)])
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        self.reports[report.nodeid].append(report)
+        if report.when not in ("setup", "call") and all(one.outcome != "rerun" for one in self.reports[report.nodeid]):
+            case = case_of(self.config, id_of(report), self.reports.pop(report.nodeid))
+            emit("end", test=REQUEST["observed"], ms=case["ms"], cases=[case])
+
+    def pytest_runtest_logstart(self, nodeid: str) -> None:
+        # pytest-rerunfailures starts a test again.
+        self.reports.pop(nodeid, None)
