@@ -1,13 +1,12 @@
 import { readFileSync } from 'node:fs';
-import type { Test } from '../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
+import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { readList, readResults } from '../common/plugin-events.ts';
 import { findNodeTool } from './node-invocation.ts';
-import { batchFiles, RETURN_COVERAGE } from './node-plugin.ts';
+import { pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
 
 const JEST_SEQUENCER = readFileSync(new URL('../plugins/jest-sequencer.cjs', import.meta.url), 'utf8');
 const JEST_REPORTER = readFileSync(new URL('../plugins/jest-reporter.cjs', import.meta.url), 'utf8');
+const JEST_COVERAGE = readFileSync(new URL('../plugins/jest-coverage.cjs', import.meta.url), 'utf8');
 
 const REMOVED: Flags = {
   '--watch': 0,
@@ -25,13 +24,12 @@ const REMOVED: Flags = {
   '--testSequencer': 1,
   '--coverageReporters': Infinity,
   '--coverageDirectory': 1,
-  '--coverageThreshold': 1,
 };
 
 const ADDED = [
   '--watch=false --watchAll=false --runInBand --bail=0 --verbose=false',
   '--testSequencer="$QUORATE_TEST_IN/jest-sequencer.cjs" --reporters="$QUORATE_TEST_IN/reporter.cjs"',
-  '--coverageReporters=lcovonly --coverageDirectory="$QUORATE_TEST_IN/coverage" --coverageThreshold={}',
+  '--coverageReporters=lcovonly --coverageDirectory="$QUORATE_TEST_IN/coverage"',
 ].join(' ');
 
 /** jest lists only whole files, whatever `split` requests. */
@@ -40,9 +38,30 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
   if (found === null) return null;
   // A flag has to remain, because it ends a list such as `--selectProjects a b`.
   const args = shellWords(withoutFlags(found.args, REMOVED, ['--runInBand']));
-  const step = (tests: readonly Test[] | null): Step => ({
-    script: `${found.start} ${args} ${ADDED}${tests === null ? ' --listTests' : ''}\n${RETURN_COVERAGE}`,
-    files: { 'jest-sequencer.cjs': JEST_SEQUENCER, 'reporter.cjs': JEST_REPORTER, ...batchFiles(tests, 'file') },
-  });
-  return { name: 'jest', startupMs: 700, ...found.needs, list: step(null), readList, run: step, readResults };
+  const command = `${found.start} ${args} ${ADDED}`;
+  const isSet = (flag: RegExp): boolean => (valueOf(found.args, flag) ?? 'false') !== 'false';
+  return {
+    name: 'jest',
+    startupMs: 700,
+    claimsUnits: true,
+    ...(isSet(/^(-u|--update-?[sS]napshot)$/) && { updatesFiles: true }),
+    ...found.needs,
+    ...pluginSteps({
+      split: request.split,
+      files: {
+        'jest-sequencer.cjs': JEST_SEQUENCER,
+        'jest-coverage.cjs': JEST_COVERAGE,
+        'reporter.cjs': JEST_REPORTER,
+      },
+      options: {
+        config: valueOf(found.args, /^(-c|--config)$/),
+        sequencer: valueOf(found.args, /^--test-?[sS]equencer$/),
+        workers: isSet(/^(-i|--run-?[iI]n-?[bB]and)$/) ? '1' : valueOf(found.args, /^(-w|--max-?[wW]orkers)$/),
+      },
+      list: `${command} --listTests`,
+      // jest ends its own workers when a test has left a timer or a socket open.
+      run: () => ({ script: `${command} --forceExit\n${RETURN_COVERAGE}` }),
+      conclude: () => `${command} --passWithNoTests`,
+    }),
+  };
 }

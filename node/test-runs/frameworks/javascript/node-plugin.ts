@@ -1,7 +1,11 @@
 import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { Test } from '../../../../src/testing/test.ts';
-import type { FrameworkRequest } from '../common/framework.ts';
-import { requestFile } from '../common/plugin-events.ts';
+import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
+import { readList, readResults, requestFile } from '../common/plugin-events.ts';
 
 const BATCH = readFileSync(new URL('../plugins/batch.cjs', import.meta.url), 'utf8');
 
@@ -10,7 +14,71 @@ export const RETURN_COVERAGE = `code=$? lcov=$QUORATE_TEST_IN/coverage/lcov.info
 if [ -s "$lcov" ]; then mv "$lcov" "$QUORATE_TEST_OUT/coverage.lcov"; fi
 exit $code`;
 
-/** @param tests null to list them */
-export function batchFiles(tests: readonly Test[] | null, split: FrameworkRequest['split']): Record<string, string> {
-  return { 'batch.cjs': BATCH, ...requestFile(tests, split) };
+/** What a plugin finds in the configuration while it lists the tests. */
+const Listing = z.object({
+  notices: z.array(z.string()),
+  sharesProcess: z.boolean().optional(),
+  allowsEmpty: z.boolean().optional(),
+  /** Only of node: how many of its arguments name files, and whether it reads them as globs. */
+  paths: z.object({ count: z.number(), areGlobs: z.boolean() }).optional(),
+});
+export type Listing = z.infer<typeof Listing>;
+
+export interface NodePlugin {
+  readonly split: FrameworkRequest['split'];
+  /** The sources of the plugin. */
+  readonly files: Readonly<Record<string, string>>;
+  /** The plugin finds them in `batch.options`. */
+  readonly options?: Readonly<Record<string, unknown>>;
+  readonly list: string;
+  readonly run: (tests: readonly Test[], listing: Listing) => Step;
+  /** The script that checks the thresholds of the coverage that the batches have saved. */
+  readonly conclude?: (listing: Listing) => string;
+}
+
+type PluginSteps = Pick<Framework, 'list' | 'readList' | 'configured' | 'run' | 'readResults' | 'conclude'>;
+
+/** The steps of a framework whose plugin uses batch.cjs. */
+export function pluginSteps(plugin: NodePlugin): PluginSteps {
+  let listing: Listing = { notices: [] };
+  const step = ({ script, files }: Step, tests: readonly Test[] | null, parts = 0): Step => {
+    const options = JSON.stringify({ ...plugin.options, parts });
+    const request = requestFile(tests, plugin.split);
+    return { script, files: { ...plugin.files, ...files, ...request, 'batch.cjs': BATCH, 'options.json': options } };
+  };
+  return {
+    list: step({ script: plugin.list }, null),
+    async readList(result) {
+      const tests = await readList(result);
+      listing = await readListing(result.folder);
+      return tests;
+    },
+    configured: () => ({
+      notices: listing.notices,
+      ...(listing.sharesProcess && { sharesProcess: true }),
+      ...(listing.allowsEmpty && { allowsEmpty: true }),
+    }),
+    run: (tests) => step(plugin.run(tests, listing), tests),
+    readResults,
+    conclude(parts) {
+      const saved = parts.flatMap((part) => part['final.json'] ?? []);
+      if (saved.length === 0 || plugin.conclude === undefined) return null;
+      const files = Object.fromEntries(saved.map((text, at) => [`part-${at}`, text]));
+      return step({ script: plugin.conclude(listing), files }, [], saved.length);
+    },
+  };
+}
+
+async function readListing(folder: string): Promise<Listing> {
+  try {
+    return Listing.parse(JSON.parse(await readFile(join(folder, 'configured.json'), 'utf8')));
+  } catch {
+    throw new Rejection('invalidRequest', 'the list of tests is truncated or damaged');
+  }
+}
+
+/** The value of the last of these flags; empty for a switch at the end. */
+export function valueOf(args: readonly string[], flag: RegExp): string | undefined {
+  const at = args.findLastIndex((word) => flag.test(word.replace(/=.*/s, '')));
+  return at < 0 ? undefined : (/=(.*)/s.exec(args[at] ?? '')?.[1] ?? args[at + 1] ?? '');
 }

@@ -1,13 +1,12 @@
 import { readFileSync } from 'node:fs';
-import type { Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
+import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { readList, readResults } from '../common/plugin-events.ts';
 import { findNodeTool } from './node-invocation.ts';
-import { batchFiles, RETURN_COVERAGE } from './node-plugin.ts';
+import { pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
 
 const VITEST_REPORTER = readFileSync(new URL('../plugins/vitest-reporter.mjs', import.meta.url), 'utf8');
+const VITEST_RUN = readFileSync(new URL('../plugins/vitest-run.mjs', import.meta.url), 'utf8');
 
 const REMOVED: Flags = {
   '--run': 0,
@@ -38,9 +37,23 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
   const args = withoutFlags(['watch', 'dev'].includes(mode) ? found.args.with(0, 'run') : found.args, REMOVED)
     // vitest does not accept the short form together with other options of the coverage.
     .map((word) => word.replace(/^--no-coverage$/, '--coverage=false').replace(/^--coverage(?==|$)/, '$&.enabled'));
-  const step = (tests: readonly Test[] | null): Step => ({
-    script: `${found.start} ${shellWords(args)} ${ADDED}\n${RETURN_COVERAGE}`,
-    files: { 'reporter.mjs': VITEST_REPORTER, ...batchFiles(tests, request.split) },
-  });
-  return { name: 'vitest', startupMs: 700, ...found.needs, list: step(null), readList, run: step, readResults };
+  const script = `${found.start} ${shellWords(args)} ${ADDED}\n${RETURN_COVERAGE}`;
+  const updatesFiles = !['false', 'none'].includes(valueOf(args, /^(-u|--update)$/) ?? 'none');
+  return {
+    name: 'vitest',
+    startupMs: 700,
+    // The lines of one file start together.
+    ...(request.split !== 'test' && { claimsUnits: true }),
+    ...(updatesFiles && { updatesFiles }),
+    ...found.needs,
+    ...pluginSteps({
+      // Two workers cannot update the snapshots of one file.
+      split: updatesFiles && request.split === 'test' ? 'file' : request.split,
+      files: { 'reporter.mjs': VITEST_REPORTER, 'vitest-run.mjs': VITEST_RUN },
+      options: { updatesFiles },
+      list: script,
+      run: () => ({ script }),
+      conclude: () => script,
+    }),
+  };
 }

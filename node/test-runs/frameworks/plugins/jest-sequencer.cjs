@@ -2,31 +2,67 @@
 
 /** @import { Test } from '@jest/reporters' */
 
+const { createRequire } = require('node:module');
 const batch = require('./batch.cjs');
+
+/** Loads a package of the jest that is running. */
+const ofJest = createRequire(Object.keys(require.cache).find((path) => /\/@jest\/core\/build\//.test(path)));
 
 /** @type {(file: Test) => string} */
 const idOf = ({ context, path }) => batch.groupOf(context.config.displayName?.name, path);
 
+/** The settings that our flags have replaced. */
+async function usersSettings({ rootDir }) {
+  const { config: path, sequencer, workers } = batch.options;
+  const { readInitialOptions, normalize } = ofJest('jest-config');
+  const config = path?.startsWith('{') ? JSON.parse(path) : (await readInitialOptions(path)).config;
+  const own = { rootDir, preset: config.preset, testSequencer: sequencer ?? config.testSequencer };
+  const { options } = await normalize(JSON.parse(JSON.stringify(own)), {});
+  return { sequencer: options.testSequencer, workers: workers ?? config.maxWorkers };
+}
+
 module.exports = class {
   static idOf = idOf;
+  static ofJest = ofJest;
+  /** Those of all selected files, for the coverage of the files that no test loads. */
+  static contexts = new Set();
+
+  constructor(options) {
+    this.options = options;
+  }
 
   /**
    * @param {Test[]} files
-   * @returns {Test[]}
+   * @returns {Promise<Test[]>}
    */
-  sort(files) {
-    if (!batch.tests) {
-      const tests = files.map((one) => ({
-        id: idOf(one),
-        group: idOf(one),
-        suite: batch.pathOf(one.path),
-        name: null,
-      }));
-      batch.emit('list', { tests: tests.sort((a, b) => (a.id < b.id ? -1 : 1)) });
-    }
-    const selected = files.filter((file) => batch.ids.has(idOf(file)));
+  async sort(files) {
+    for (const { context } of files) module.exports.contexts.add(context);
+    if (!batch.tests) await this.list(files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1)));
+    const order = new Map([...batch.ids].map((id, at) => [id, at]));
+    const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);
-    return selected;
+    return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
+  }
+
+  /** @param {Test[]} found */
+  async list(found) {
+    const { globalConfig } = this.options;
+    const { sequencer, workers } = await usersSettings(globalConfig);
+    const isCustom = !sequencer.includes('/@jest/test-sequencer/');
+    const inBand = String(workers) === '1' && '--runInBand or `maxWorkers: 1`';
+    const serial = !batch.split && (isCustom ? 'a sequencer' : inBand);
+    // A sequencer may also leave files out.
+    const Sequencer = (serial || isCustom) && (await ofJest('jest-util').requireOrImportModule(sequencer));
+    const files = Sequencer ? await new Sequencer(this.options).sort(found) : found;
+    const unit = serial ? batch.SERIAL : undefined;
+    const { passWithNoTests, onlyChanged, lastCommit } = globalConfig;
+    batch.list(
+      files.map((one) => ({ id: idOf(one), group: idOf(one), suite: batch.pathOf(one.path), name: null, unit })),
+      {
+        notices: [serial && batch.serialNotice(serial)],
+        allowsEmpty: Boolean(passWithNoTests || onlyChanged || lastCommit),
+      },
+    );
   }
 
   allFailedTests() {

@@ -1,26 +1,25 @@
-// Lists and reports the tests of Playwright. Their ids are lines for its `--test-list`.
+// Reports the tests of Playwright.
 
-/** @import { Suite, TestCase, TestError, TestResult } from '@playwright/test/reporter' */
-/** @import { CaseResult, Test } from '../../../../src/testing/test.ts' */
+/** @import { FullConfig, Suite, TestCase, TestError, TestResult } from '@playwright/test/reporter' */
+/** @import { Attachment, CaseResult } from '../../../../src/testing/test.ts' */
 
+const { copyFileSync, existsSync, mkdirSync, mkdtempSync, writeFileSync } = require('node:fs');
+const { basename, join } = require('node:path');
 const batch = require('./batch.cjs');
+const { describe, list, modesOf } = require('./playwright-list.cjs');
 
-const SEPARATOR = ' › ';
+const EXTENSIONS = { 'text/plain': '.txt', 'application/json': '.json', 'image/png': '.png', 'image/jpeg': '.jpg' };
+
 /** @type {(error: TestError) => string} */
 const textOf = ({ stack, message, value, snippet }) => [stack ?? message ?? value, snippet ?? ''].join('\n');
 
-/**
- * Playwright has no public way to read the mode of a suite.
- * @type {(suite?: Suite) => string[]}
- */
-const modesOf = (suite) => (suite ? [suite._parallelMode, ...modesOf(suite.parent)] : []);
-
-/** @type {(test: TestCase) => Test} */
-function describe(test) {
-  const [, project, suite, ...titles] = test.titlePath();
-  const group = (project ? `[${project}]${SEPARATOR}` : '') + suite;
-  return { id: [group, ...titles].join(SEPARATOR), group, suite, name: titles.join(SEPARATOR), tags: test.tags };
-}
+// Each Playwright numbers its own workers from 0.
+batch.rewriteMessages((message) => {
+  const own = message?.params?.runnerParams;
+  if (own?.parallelIndex === undefined) return message;
+  const numbers = { parallelIndex: batch.worker - 1, workerIndex: batch.uniqueNumber(own.workerIndex) - 1 };
+  return { ...message, params: { ...message.params, runnerParams: { ...own, ...numbers } } };
+});
 
 /** @type {(test: TestCase) => string | undefined} */
 function idOf(test) {
@@ -28,61 +27,72 @@ function idOf(test) {
   return [group, id].find((one) => batch.ids.has(one));
 }
 
-/** @type {(test: TestCase) => boolean} */
-function canRunAlone(test) {
-  const modes = modesOf(test.parent);
-  const isWanted = batch.split ? batch.split === 'test' : modes.includes('parallel') && !modes.includes('default');
-  const fitsLine = test
-    .titlePath()
-    .slice(3)
-    .every((title) => !/^$|^\s|\s$|[\n›]/.test(title));
-  // A line also selects the tests of a suite with that title.
-  const isUnique = !test.parent.suites.some(({ title }) => title === test.title);
-  return isWanted && fitsLine && isUnique && !modes.includes('serial');
+/** Those in memory or outside of the project become files in it. @type {(test: TestCase) => Attachment[]} */
+function attachmentsOf(test) {
+  const { outputDir } = test.parent.project();
+  const store = ({ name, path, body, contentType }) => {
+    if (path && !batch.pathOf(path).startsWith('..')) return path;
+    mkdirSync(outputDir, { recursive: true });
+    const file = path
+      ? basename(path)
+      : name.replace(/[^\w.-]/g, '-').slice(0, 100) + (EXTENSIONS[contentType] ?? '.bin');
+    const copy = join(mkdtempSync(join(outputDir, 'attachment-')), file);
+    if (path) copyFileSync(path, copy);
+    else writeFileSync(copy, body);
+    return copy;
+  };
+  return test.results.flatMap(({ attachments, retry }) =>
+    attachments
+      .filter(({ name, path, body }) => !name.startsWith('_') && (path ? existsSync(path) : body))
+      .map((one) => ({
+        name: retry > 0 ? `${one.name} (retry ${String(retry)})` : one.name,
+        path: batch.pathOf(store(one)),
+      })),
+  );
 }
 
-/** @type {(file: Suite) => Test[]} */
-function testsOf(file) {
-  const tests = file.allTests();
-  if (tests.every(canRunAlone)) return tests.map(describe);
-  const { group, suite } = describe(tests[0]);
-  return [{ id: group, group, suite, name: null }];
-}
-
-/** @type {(test: TestCase, result: TestResult) => CaseResult} */
-function caseOf(test, { status, duration, errors, stdout, stderr }) {
+/** The result after Playwright's own retries. @type {(test: TestCase, config: FullConfig) => CaseResult} */
+function caseOf(test, { failOnFlakyTests }) {
   const { suite, name } = describe(test);
-  const common = { suite, name, file: batch.pathOf(test.location.file), ms: Math.max(duration, 0) };
-  if (status === 'skipped') return { ...common, status };
-  if (status === test.expectedStatus) return { ...common, status: 'passed' };
+  const [file, project, outcome] = [batch.pathOf(test.location.file), test.titlePath()[1], test.outcome()];
+  const selector = [`${file}:${String(test.location.line)}`, ...(project ? [`--project=${project}`] : [])];
+  const attachments = attachmentsOf(test);
+  const ms = Math.max(test.results.at(-1).duration, 0);
+  const common = { suite, name, file, ms, ...(attachments.length > 0 && { attachments }) };
+  if (outcome === 'skipped') return { ...common, status: outcome };
+  if (outcome === 'expected') return { ...common, status: 'passed' };
+  if (outcome === 'flaky' && !failOnFlakyTests)
+    return { ...common, status: 'passed', message: 'it passed in a retry of Playwright' };
+  const { errors, stdout, stderr } = test.results.find(
+    ({ status }) => ![test.expectedStatus, 'skipped'].includes(status),
+  );
   const message = errors[0]?.message ?? errors[0]?.value ?? 'it was expected to fail, but passed';
   const output = [...errors.map(textOf), stdout.join(''), stderr.join('')].join('\n');
-  return { ...common, status: 'failed', message, output };
+  return { ...common, status: 'failed', message, output, selector };
 }
 
 /**
  * After a hook fails, Playwright skips the other tests of its suite. Those that are scheduled separately are not part
  * of the retry, so they get no result and run in another batch.
- * @type {(test: TestCase, result: TestResult) => boolean}
+ * @type {(test: TestCase) => boolean}
  */
-function isConclusive(test, { retry, status }) {
-  const wasLeftOut = status === 'skipped' && test.expectedStatus !== 'skipped' && batch.ids.has(describe(test).id);
-  return retry === 0 && status !== 'interrupted' && !wasLeftOut;
+function isConclusive(test) {
+  const isAlone = () => batch.tests.some(({ id, unit }) => id === describe(test).id && unit === undefined);
+  const wasLeftOut = test.outcome() === 'skipped' && test.expectedStatus !== 'skipped' && isAlone();
+  return test.results.at(-1).status !== 'interrupted' && !wasLeftOut;
 }
 
 module.exports = class {
+  /** The time of the tests that have run and are not reported yet. @type {Map<TestCase, number>} */
+  open = new Map();
+
   /**
-   * @param {unknown} _config
+   * @param {FullConfig} config
    * @param {Suite} root
    */
-  onBegin(_config, root) {
-    this.tests = root.allTests().filter(idOf);
-    this.tests.map(idOf).forEach(batch.expect);
-    if (batch.tests) return;
-    // Projects that set up and tear down others run with each batch of those.
-    const support = root.suites.map((one) => one.project()).flatMap((one) => [...one.dependencies, one.teardown]);
-    const files = root.suites.filter(({ title }) => !support.includes(title)).flatMap(({ suites }) => suites);
-    batch.emit('list', { tests: files.flatMap(testsOf) });
+  onBegin(config, root) {
+    Object.assign(this, { config, root });
+    root.allTests().map(idOf).filter(Boolean).forEach(batch.expect);
   }
 
   /** @param {TestCase} test */
@@ -95,12 +105,19 @@ module.exports = class {
    * @param {TestCase} test
    * @param {TestResult} result
    */
-  onTestEnd(test, result) {
-    const one = caseOf(test, result);
-    console.log(one.status, one.name);
-    if (!idOf(test)) this.supportFailure ??= one.output;
-    else if (isConclusive(test, result))
-      batch.finish(idOf(test), Math.max(performance.now() - this.since, one.ms), [one]);
+  onTestEnd(test, { status, duration }) {
+    console.log(status, describe(test).name);
+    if (!idOf(test)) return;
+    this.open.set(test, (this.open.get(test) ?? 0) + Math.max(performance.now() - this.since, duration));
+    // A serial suite is retried as a whole.
+    const mayRepeat = status !== test.expectedStatus || modesOf(test.parent).includes('serial');
+    if (test.retries === 0 || !mayRepeat) this.report(test);
+  }
+
+  /** @param {TestCase} test */
+  report(test) {
+    if (isConclusive(test)) batch.finish(idOf(test), this.open.get(test), [caseOf(test, this.config)]);
+    this.open.delete(test);
   }
 
   /** @param {TestError} error */
@@ -109,11 +126,20 @@ module.exports = class {
     batch.emit('error', { text: textOf(error) });
   }
 
-  onEnd() {
-    if (this.supportFailure === undefined) return;
-    const prevented = this.tests.filter(({ results }) => results.length === 0);
-    if (prevented.length === 0) batch.emit('error', { text: this.supportFailure });
-    const failure = { status: 'failed', ms: 0, message: 'its setup project failed', output: this.supportFailure };
+  async onEnd() {
+    if (batch.tests) this.reportRest();
+    else await list(this.config, this.root);
+  }
+
+  reportRest() {
+    for (const test of this.open.keys()) this.report(test);
+    const all = this.root.allTests();
+    const support = all.filter((test) => !idOf(test) && test.results.length > 0);
+    const { output } = support.map((test) => caseOf(test, this.config)).find(({ status }) => status === 'failed') ?? {};
+    if (output === undefined) return;
+    const prevented = all.filter((test) => idOf(test) && test.results.length === 0);
+    if (prevented.length === 0) batch.emit('error', { text: output });
+    const failure = { status: 'failed', ms: 0, message: 'its setup project failed', output };
     for (const test of prevented) batch.finish(idOf(test), 0, [{ ...describe(test), ...failure }]);
   }
 };

@@ -4,18 +4,13 @@
 /** @import { SerializedError, TestCase, TestModule, TestSpecification, TestSuite, Vitest } from 'vitest/node' */
 /** @import { CaseResult, Test } from '../../../../src/testing/test.ts' */
 
-import { createRequire } from 'node:module';
 import { relative } from 'node:path';
+import { batch, checkCoverage, configured, groupOf, idsIn, numberWorkers, runByUnits, unitOf } from './vitest-run.mjs';
 
-const batch = createRequire(process.env.QUORATE_TEST_IN + '/')('./batch.cjs');
-/** @type {(file: TestModule | TestSpecification) => string} */
-const groupOf = ({ project, moduleId }) => batch.groupOf(project.name, moduleId);
 /** @type {(test: TestCase) => string} */
 const lineOf = (test) => `${groupOf(test.module)}:${String(test.location?.line)}`;
 /** @type {(test: TestCase) => string} */
 const idOf = (test) => (batch.ids.has(groupOf(test.module)) ? groupOf(test.module) : lineOf(test));
-/** @type {(file: TestModule | TestSpecification) => string[]} */
-const idsIn = (file) => batch.tests.filter(({ group }) => group === groupOf(file)).map(({ id }) => id);
 /** @type {(test: TestCase) => boolean} */
 const isSkipped = (test) => test.result().state === 'skipped';
 
@@ -28,6 +23,16 @@ function textOf({ message = '', stack = '', diff, cause }) {
   return [...parts, cause && 'Caused by: ' + textOf(cause)].filter(Boolean).join('\n');
 }
 
+/** @type {(test: TestCase) => CaseResult['attachments']} */
+function attachmentsOf(test) {
+  const ofNotes = (test.annotations?.() ?? []).map(({ message, attachment }) => ({ name: message, ...attachment }));
+  const ofArtifacts = (test.artifacts?.() ?? []).flatMap(({ type, attachments = [] }) =>
+    attachments.map((one) => ({ name: type, ...one })),
+  );
+  const files = [...ofNotes, ...ofArtifacts].filter(({ path }) => path?.startsWith('/'));
+  return files.length > 0 ? files.map(({ name, path }) => ({ name, path: batch.pathOf(path) })) : undefined;
+}
+
 export default class {
   /** @type {Map<string | undefined, string>} */
   logs = new Map();
@@ -38,23 +43,43 @@ export default class {
   onInit(vitest) {
     const { config, projects, specifications } = (this.vitest = vitest);
     if (!specifications) throw new Error('quorate needs vitest 3 or newer');
-    config.coverage.thresholds = undefined;
-    for (const one of [config, ...projects.map((project) => project.config)]) {
-      Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
-      one.includeTaskLocation ||= batch.split === 'test';
-    }
     const find = specifications.getRelevantTestSpecifications.bind(specifications);
-    specifications.getRelevantTestSpecifications = async (filters) =>
-      batch.tests ? this.select(await specifications.globTestSpecifications(filters)) : this.list(await find(filters));
+    specifications.getRelevantTestSpecifications = async (filters) => {
+      if (batch.options.parts > 0) return this.exitAfter(checkCoverage(vitest));
+      if (!batch.tests) return this.exitAfter(this.list(await find(filters)));
+      return this.select(await specifications.globTestSpecifications(filters));
+    };
+    const configs = [config, ...projects.map((project) => project.config)];
+    for (const one of configs) one.includeTaskLocation ||= batch.split === 'test';
+    if (!batch.tests || batch.options.parts > 0) return;
+    for (const one of configs) Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
+    this.hasThresholds = config.coverage.thresholds !== undefined;
+    config.coverage.thresholds = undefined;
+    numberWorkers();
+    this.queueNext = runByUnits(vitest, () => (this.since = performance.now()));
   }
 
-  /** @param {TestSpecification[]} files */
-  async list(files) {
-    const collected = batch.split === 'test' && files.length > 0 ? await this.vitest.collectTests(files) : null;
-    const modules = new Map(collected?.testModules.map((module) => [groupOf(module), module]));
-    batch.emit('list', { tests: files.flatMap((file) => this.testsOf(file, modules.get(groupOf(file)))) });
+  /** @param {Promise<void>} work */
+  async exitAfter(work) {
+    await work;
     await this.vitest.close();
-    process.exit(0);
+    process.exit();
+  }
+
+  /** @param {TestSpecification[]} found */
+  async list(found) {
+    const isOrdered = found.some((file) => unitOf(file) === batch.SERIAL);
+    const files = isOrdered ? await new this.vitest.config.sequence.sequencer(this.vitest).sort(found) : found;
+    const divided = batch.split === 'test' ? files.filter((file) => unitOf(file) === undefined) : [];
+    const collected = divided.length > 0 ? await this.vitest.collectTests(divided) : null;
+    const modules = new Map(collected?.testModules.map((module) => [groupOf(module), module]));
+    // A file can be both a test of types and an ordinary one.
+    const units = new Map(files.filter(unitOf).map((file) => [groupOf(file), unitOf(file)]));
+    const testsOf = (file) => this.testsOf(file, units.has(groupOf(file)) ? undefined : modules.get(groupOf(file)));
+    const tests = files.flatMap(testsOf).map((test) => ({ ...test, unit: units.get(test.group) }));
+    batch.list(tests, configured(this.vitest, files));
+    // A file that cannot be imported fails when it runs.
+    process.exitCode = 0;
   }
 
   /**
@@ -78,9 +103,8 @@ export default class {
    * @returns {TestSpecification[]}
    */
   select(files) {
-    const groups = new Set(batch.tests.map(({ group }) => group));
     return files
-      .filter((file) => groups.has(groupOf(file)))
+      .filter((file) => idsIn(file).length > 0)
       .map((file) => {
         idsIn(file).forEach(batch.expect);
         if (batch.ids.has(groupOf(file))) return file;
@@ -91,7 +115,6 @@ export default class {
 
   /** @param {TestModule} module */
   onTestModuleQueued(module) {
-    this.since ??= performance.now();
     if (batch.ids.has(groupOf(module))) batch.emit('start', { test: groupOf(module) });
   }
 
@@ -112,7 +135,13 @@ export default class {
   }
 
   /** @param {TestModule} module */
-  onTestModuleEnd(module) {
+  async onTestModuleEnd(module) {
+    this.report(module);
+    await this.queueNext?.(module);
+  }
+
+  /** @param {TestModule} module */
+  report(module) {
     if (!batch.tests || this.ended.has(module.id)) return;
     this.ended.add(module.id);
     const tests = [...module.children.allTests()].filter((test) => batch.ids.has(idOf(test)));
@@ -140,12 +169,31 @@ export default class {
    */
   onTestRunEnd(modules, errors) {
     // vitest 3 reports no end of a file that cannot be imported.
-    for (const module of modules) if (module.errors().length > 0) this.onTestModuleEnd(module);
+    for (const module of modules) if (module.errors().length > 0) this.report(module);
+    if (batch.tests) this.watchExit(modules);
     const text = errors.map(textOf).join('\n\n');
     console.log(text);
     if (errors.length === 0 || this.vitest.config.dangerouslyIgnoreUnhandledErrors) return;
     // After the crash of a worker, its file runs again and gets the blame.
     batch.emit(errors.every(({ message }) => message?.startsWith('[vitest-pool]')) ? 'problem' : 'error', { text });
+  }
+
+  /** @param {unknown} coverage */
+  onCoverage(coverage) {
+    if (this.hasThresholds) batch.saveCoverage(coverage);
+  }
+
+  /**
+   * A failure of the global teardown shows only in the exit code, where a failed test would hide it.
+   * @param {readonly TestModule[]} modules none if other workers have taken all units
+   */
+  watchExit(modules) {
+    const ofTests = modules.length === 0 && !batch.claim(0) ? 0 : process.exitCode;
+    process.exitCode = 0;
+    process.on('exit', (code) => {
+      if (code === 0) process.exitCode = ofTests;
+      else if (ofTests) batch.emit('error', { text: 'vitest failed after its tests, as in a global teardown' });
+    });
   }
 
   /** @param {TestModule | TestSpecification} file */
@@ -166,6 +214,18 @@ export default class {
     Object.assign(result, isTest ? { ms: task.diagnostic()?.duration ?? 0 } : { ms: 0, outside: true });
     if (state !== 'failed') return { ...result, status: state === 'passed' ? state : 'skipped', message: note };
     const output = [...errors.map(textOf), this.logs.get(task.id) ?? ''].join('\n');
-    return { ...result, status: state, message: String(errors[0]?.message ?? ''), output };
+    const details = { selector: this.selectorOf(module, task), attachments: isTest ? attachmentsOf(task) : undefined };
+    return { ...result, ...details, status: state, message: String(errors[0]?.message ?? ''), output };
+  }
+
+  /**
+   * @param {TestModule} module
+   * @param {TestCase | TestSuite | TestModule} task
+   */
+  selectorOf({ moduleId, project }, task) {
+    const separator = parseInt(this.vitest.version) < 5 ? ' ' : ' > ';
+    const nameOf = ({ name, parent }) => (parent.type === 'module' ? name : nameOf(parent) + separator + name);
+    const name = task.type === 'module' ? [] : ['-t', batch.escaped(nameOf(task))];
+    return [batch.pathOf(moduleId), ...(project.name ? ['--project', project.name] : []), ...name];
   }
 }

@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest';
+import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
+import { compareWithFramework } from './compare-with-framework.ts';
+import { coveredLibrary, expectSameThresholds, jsonReport, runAsThirdWorker } from './javascript-suites.ts';
+
+const VITEST = ['vitest', 'run', '--globals'];
+const configOf = (options: object) => ({ 'vitest.config.mjs': `export default { test: ${JSON.stringify(options)} }` });
+const project = (name: string, options: object) => ({
+  test: { name, globals: true, include: [`${name}/*`], ...options },
+});
+
+compareWithFramework('vitest', {
+  files: {
+    ...configOf({
+      projects: [
+        project('free', { retry: 1 }),
+        project('serial', { isolate: false, fileParallelism: false, sequence: { groupOrder: 1 } }),
+      ],
+    }),
+    'free/a.test.js': `let runs = 0, state;
+      test('passes in a retry', () => expect(++runs).toBe(2));
+      test('leaves state', () => { state = 1; });
+      test('needs state', () => expect(state).toBe(1));
+      test.todo('later');
+      test('has no snapshot', () => expect(1).toMatchSnapshot());
+      test('has no inline snapshot', () => expect(1).toMatchInlineSnapshot());`,
+    'free/broken.test.js': 'missing()',
+    // vitest runs the larger file first.
+    'serial/z.test.js': `test('pollutes the process for the next file', () => { globalThis.polluted = true; });`,
+    'serial/a.test.js': `test('is a victim', () => expect(globalThis.polluted).toBeFalsy());`,
+  },
+  command: VITEST,
+  ends: 'failed',
+  ...jsonReport('--reporter=json', ' > '),
+});
+
+test('checks thresholds on the merged coverage', async () => {
+  const thresholds = { lines: 100, statements: -1, 'src/sign.js': { branches: 100, lines: 100, functions: 100 } };
+  const files = {
+    ...configOf({ coverage: { include: ['src/**'], thresholds } }),
+    ...coveredLibrary('export default'),
+    'a.test.js': `import sign from './src/sign.js'; test('a', () => sign(1))`,
+    'b.test.js': `import sign from './src/sign.js'; test('b', () => sign(-1))`,
+  };
+  await expectSameThresholds(files, [...VITEST, '--coverage'], /ERROR: .*/g);
+});
+
+test('keeps its process and the number of the worker, until a file is taken', async () => {
+  const source = `const { VITEST_POOL_ID, VITEST_WORKER_ID } = process.env;
+    test([VITEST_POOL_ID, VITEST_WORKER_ID, globalThis.files = (globalThis.files ?? 0) + 1].join(), () => {})`;
+  const files = Object.fromEntries(['a', 'b', 'c', 'd'].map((name) => [`${name}.test.js`, source]));
+  const suite = await suiteOf(files, [...VITEST, '--no-isolate']);
+  const { cases, exitCode, output } = await runAsThirdWorker(suite, 2);
+  expect(output.match(/^passed .*/gm)).toEqual(['passed 3,3,1', 'passed 3,7,2']);
+  expect({ exitCode, cases: cases.length }).toEqual({ exitCode: 0, cases: 2 });
+  expect(suite.framework.configured?.()).toEqual({ notices: [], sharesProcess: true });
+});
