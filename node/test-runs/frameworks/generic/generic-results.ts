@@ -5,7 +5,7 @@ import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src
 import { readJunit } from '../../results/read-junit.ts';
 import type { StepResult } from '../common/framework.ts';
 import { isFailed, unexplainedExit } from '../common/plugin-events.ts';
-import { readTap, type ReportedCases } from './read-tap.ts';
+import { readTap, type ReportedCases, TAP_SEPARATOR } from './read-tap.ts';
 
 type Format = 'junit' | 'tap';
 
@@ -52,7 +52,14 @@ export async function readTogether(tests: readonly Test[], step: StepResult, for
 }
 
 function testOf({ suite, name, file }: CaseResult, ids: ReadonlyMap<string, string>, root: string): string | undefined {
-  const names = [...['#', '.', '::', ' '].map((separator) => suite + separator + name), file ?? suite, suite, name];
+  const [parent = name] = name.split(TAP_SEPARATOR, 1);
+  const names = [
+    ...['#', '.', '::', ' '].map((separator) => suite + separator + name),
+    file ?? suite,
+    suite,
+    name,
+    parent,
+  ];
   return names.map((one) => ids.get(normalize(one.replace(`${root}/`, '')))).find((id) => id !== undefined);
 }
 

@@ -46,6 +46,7 @@ test.each([
   ['Bail out! no database', 'a', ['failed a#a']],
   ['1..0 # SKIP no database', 'a', ['skipped a#a']],
   ['1..0', 'a\nb', []],
+  ['# Subtest: a\n    ok 1 - x\n    1..1\nok 1 - a\nok 2 - b\n1..2', 'a\nb', ['passed a#a > x', 'passed b#b']],
   ['ok then', 'a', ['passed a#a']],
 ])('reads the TAP %j', async (tap, names, summary) => {
   expect((await run(`: {tests}; echo '${tap}'`, names)).summary).toEqual(summary);
