@@ -189,7 +189,7 @@ function schedule(run: TestRun, listed: readonly Test[], pools: readonly string[
     pools,
     startupMs,
     batchTests,
-    sharesProcess,
+    sharesProcess: sharesProcess || configured.sharesProcess === true,
     claimsUnits,
     hasFinalCheck: run.framework.conclude !== undefined,
     history: (test) => history?.samplesOf(test) ?? [],
