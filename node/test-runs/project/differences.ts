@@ -3,8 +3,9 @@ import { basename, delimiter, join, relative } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { nameSome } from '../files/name-some.ts';
 import { editableReferences } from './corrections.ts';
+import { mayUse, uses } from './languages.ts';
 import { foldersFrom, isMissing, isWithin } from './places.ts';
-import { type ProjectFiles, type ProjectRequest, WITHOUT_PYTHON } from './project-files.ts';
+import { type ProjectFiles, type ProjectRequest } from './project-files.ts';
 import { environmentsInUse } from './python-environments.ts';
 import { missingNames } from './variables.ts';
 
@@ -79,7 +80,7 @@ function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: 
   const { env, command, framework, workers } = request;
   const read = new Set(code.matchAll(VARIABLE).flatMap(([, a, b, c]) => (a ?? b ?? c ?? '').split(/\W+/)));
   const present = [...Object.keys(files.env), ...(workers.secrets ?? []), 'VIRTUAL_ENV'];
-  const isJava = /^(?:maven|gradle)/.test(framework.name);
+  const isJava = uses(framework, 'java');
   const matters = (name: string): boolean =>
     read.has(name) || (files.withheld.includes(name) && isJava === /JAVA|MAVEN|GRADLE/.test(name));
   const { places, environments } = files.corrections;
@@ -87,7 +88,7 @@ function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: 
     ...environments.flatMap(({ source }) => editableReferences(source).match(/^\/.*|(?<=': ')\/[^']*/gm) ?? []),
     ...[files.env['PYTHONPATH'], files.env['NODE_PATH']].flatMap((list) => list?.split(delimiter) ?? []),
   ];
-  const usesPython = !WITHOUT_PYTHON.test(framework.name) && environments.length === 0;
+  const usesPython = mayUse(framework, 'python') && environments.length === 0;
   const unused = [
     ...(workers.image === undefined ? [] : environmentsInUse(request, command, env)),
     ...(env['CONDA_PREFIX'] ? [env['CONDA_PREFIX']] : []),
@@ -124,13 +125,13 @@ function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: 
 function settingsAbove({ root, framework, workers }: ProjectRequest): readonly string[] {
   const lacks = (names: readonly string[]): boolean => !names.some((name) => existsSync(join(root, name)));
   const names = [
-    ...(framework.name === 'pytest' && lacks(['pytest.ini', 'pyproject.toml', 'tox.ini', 'setup.cfg'])
+    ...(framework.name.includes('pytest') && lacks(['pytest.ini', 'pyproject.toml', 'tox.ini', 'setup.cfg'])
       ? ['pytest.ini', 'pyproject.toml', 'tox.ini']
       : []),
     ...(framework.installed?.includes('node_modules') && workers.prepare === undefined && lacks(['node_modules'])
       ? ['node_modules']
       : []),
-    ...(framework.name === 'go' ? ['go.work'] : []),
+    ...(uses(framework, 'go') ? ['go.work'] : []),
   ];
   return foldersFrom(root)
     .slice(1)

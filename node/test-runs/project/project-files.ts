@@ -6,6 +6,7 @@ import type { Framework } from '../frameworks/common/framework.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { type Corrections, editableReferences, findCorrections, namedIn } from './corrections.ts';
 import { entriesAt, findIgnored, includedPath, isImported } from './ignored-files.ts';
+import { mayUse, uses } from './languages.ts';
 import type { ProjectLocation } from './locate-project.ts';
 import { copyOf, foldersFrom, isWithin, type Place, realPathOf } from './places.ts';
 import { environmentsInUse, importPathsOf, isEnvironment } from './python-environments.ts';
@@ -48,9 +49,6 @@ export interface ProjectRequest extends ProjectLocation {
   readonly signal: AbortSignal;
 }
 
-/** Their runs should not wait for the upload of a virtual environment that happens to be active. */
-export const WITHOUT_PYTHON = /^(?:go|maven|gradle|nextest|cargo|gtest|vitest|jest|playwright|node)\b/;
-const WITHOUT_NODE = /^(?:pytest|unittest|go|maven|gradle|nextest|cargo|gtest)\b/;
 const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
 
 /** @throws UsageError for a path of `--include` that cannot be copied */
@@ -94,7 +92,7 @@ function environmentsToCopy(request: ProjectRequest): readonly string[] {
   const { root, command, site, framework, workers } = request;
   const inUse = environmentsInUse(request, command, { ...request.env, ...workers.env });
   const bringsItsOwn = workers.image !== undefined || CREATES_ENVIRONMENT.test(workers.prepare?.script ?? '');
-  if (site === 'cluster') return bringsItsOwn || WITHOUT_PYTHON.test(framework.name) ? [] : inUse;
+  if (site === 'cluster') return bringsItsOwn || !mayUse(framework, 'python') ? [] : inUse;
   const importsProject = (path: string): boolean =>
     rootNames(request).some((source) => namedIn(editableReferences(path))({ source }));
   return inUse.filter((path) => isWithin(real(path), root) || importsProject(path));
@@ -111,7 +109,7 @@ function namedPaths(
   const isWanted = (path: string): boolean =>
     site === 'local'
       ? isInstalled(root, path)
-      : basename(path) === 'node_modules' && workers.prepare === undefined && !WITHOUT_NODE.test(framework.name);
+      : basename(path) === 'node_modules' && workers.prepare === undefined && mayUse(framework, 'node');
   const packages = [...ignored, ...foldersFrom(relative(root, folder)).map((path) => join(path, 'node_modules'))];
   const present = [
     ...installed.map((path) => resolve(folder, path)),
@@ -134,11 +132,7 @@ async function exportsFor(request: ProjectRequest, passed: ProjectFiles['env'], 
     if (programs !== null) lines.push(`export PATH=${programs}:"$PATH"`);
     lines.push(...exportsOf({ VIRTUAL_ENV: env['VIRTUAL_ENV'] }, findCopy));
   }
-  if (
-    /^(?:pytest|unittest)\b/.test(framework.name) &&
-    !isActivated &&
-    (site === 'local' || workers.prepare === undefined)
-  ) {
+  if (uses(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
     // A Python that is not copied would import an editable installation from the original folder.
     const editable = (await importPathsOf(command, folder, env)).filter(
       (path) => !/\/lib\/python[\d.]*(?:\/|\.zip$|$)/.test(path),

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { quote } from '../../../src/base/quote.ts';
+import { uses } from './languages.ts';
 import { copyOf } from './places.ts';
 import type { ProjectFiles } from './project-files.ts';
 import { pythonOf } from './python-environments.ts';
@@ -15,12 +16,12 @@ interface VersionRequest {
 const ASK_TIMEOUT_MS = 10_000;
 /** The program behind each framework, its arguments, and the part of its version that decides what code means. */
 const TOOLS = [
-  { frameworks: /^(?:pytest|unittest)\b/, program: 'python', args: '--version', version: /Python (\d+\.\d+)/ },
-  { frameworks: /^(?:vitest|jest|playwright|node)\b/, program: 'node', args: '--version', version: /^v(\d+)\./m },
-  { frameworks: /^go\b/, program: 'go', args: 'version', version: /go version go(\d+\.\d+)/ },
-  { frameworks: /^(?:maven|gradle)\b/, program: 'java', args: '-version', version: /version "((?:1\.)?\d+)/ },
-  { frameworks: /^(?:nextest|cargo)\b/, program: 'rustc', args: '--version', version: /rustc (\d+\.\d+)/ },
-];
+  { language: 'python', program: 'python', args: '--version', version: /Python (\d+\.\d+)/ },
+  { language: 'node', program: 'node', args: '--version', version: /^v(\d+)\./m },
+  { language: 'go', program: 'go', args: 'version', version: /go version go(\d+\.\d+)/ },
+  { language: 'java', program: 'java', args: '-version', version: /version "((?:1\.)?\d+)/ },
+  { language: 'rust', program: 'rustc', args: '--version', version: /rustc (\d+\.\d+)/ },
+] as const;
 
 /** Compares the interpreter or compiler, and the time zone, of other machines with those of the user's shell. */
 export class ToolVersions {
@@ -32,7 +33,7 @@ export class ToolVersions {
 
   constructor(request: VersionRequest) {
     const { folder: cwd, command, framework, files, env } = request;
-    const tool = TOOLS.find(({ frameworks }) => frameworks.test(framework.name));
+    const tool = TOOLS.find(({ language }) => uses(framework, language));
     const isPython = tool?.program === 'python';
     // A virtual environment that is copied insists on its version.
     this.#tool = isPython && files.corrections.environments.length > 0 ? undefined : tool;

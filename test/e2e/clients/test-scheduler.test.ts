@@ -1,5 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { succeeds } from '../../node/test-runs/frameworks/suite-of.ts';
@@ -8,6 +9,7 @@ import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { shellSuite, UNTIL_GO } from '../../support/workloads/shell-suite.ts';
+import { expectCleanRetries } from '../../support/workloads/worker-files.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -29,10 +31,11 @@ describe('quorate test on three nodes', () => {
       { a: '[ "$(cat venv/bin/tool ~/x)" = "$PWD" ]', gone: ':' },
       env,
     );
-    const flags = [
-      '--prepare',
-      'echo >> $SHARED/runs; mkdir -p venv/bin; touch venv/pyvenv.cfg ~/x; pwd > venv/bin/tool',
-    ];
+    project.write({
+      'x/bin/virtualenv': 'echo >> $SHARED/runs; mkdir -p $1/bin; touch $1/pyvenv.cfg ~/x; pwd > $1/bin/tool',
+    });
+    chmodSync(join(project.path, 'x/bin/virtualenv'), 0o755);
+    const flags = ['--prepare', 'x/bin/virtualenv venv'];
     project.commit();
     await run(...flags);
     project.git('mv', 't/gone', 't/added');
@@ -41,6 +44,14 @@ describe('quorate test on three nodes', () => {
     project.write({ 'uv.lock': 'new' });
     await run(...flags);
     expect(shared.read('runs')).toBe('\n\n');
+    for (const [test, verdict] of [
+      [':', 'passed'],
+      ['false', 'failed'],
+    ] as const) {
+      project.write({ source: test });
+      await run('--retries', '0', '--prepare', 'x/bin/virtualenv venv && cp source t/added && cp source t/new');
+      expect(verdicts()).toEqual({ a: 'passed', added: verdict, new: verdict });
+    }
     expect(await run('--prepare', 'echo broken; exit 1')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('broken'),
@@ -64,14 +75,20 @@ describe('quorate test on three nodes', () => {
 
   it('masks secrets, passes on CI, and uploads ignored files only on request', async () => {
     await client.secrets.set({ name: 'KEY' }, 'a long s3cret');
-    const { run, project, report } = await shellSuite({ a: 'echo $KEY $CI *.dat; exit 1' }, { ...env, CI: 'yes' });
+    const { run, project, report } = await shellSuite(
+      { a: 'echo $KEY $CI *.dat | tee log; exit 1' },
+      { ...env, CI: 'yes' },
+    );
     project.write({ '.gitignore': '*.dat', 'a.dat': '', 'b.dat': '' });
     expect(await run('--secret', 'KEY', '--include', 'b.dat')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('*** yes b.dat'),
     });
     expect(JSON.stringify(report())).not.toContain('s3cret');
+    expect(readFileSync(`${project.path}/.quorate-test/attachments/1/log`, 'utf8')).toBe('*** yes b.dat\n');
   });
+
+  it('starts each retry from the uploaded files, and returns what tests write', () => expectCleanRetries(env));
 
   it('exits with 4 if the cluster refuses its workers', async () => {
     const { run } = await shellSuite({ a: ':' }, env);

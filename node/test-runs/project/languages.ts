@@ -1,0 +1,22 @@
+export type Language = 'python' | 'node' | 'go' | 'java' | 'rust' | 'native';
+type Named = { readonly name: string };
+
+const FRAMEWORKS: Readonly<Record<Language, RegExp>> = {
+  python: /^(?:pytest|unittest)$/,
+  node: /^(?:vitest|jest|playwright|node)\b/,
+  go: /^go$/,
+  java: /^(?:maven|gradle)$/,
+  rust: /^(?:nextest|cargo)\b/,
+  native: /^gtest$/,
+};
+
+/** The name of a command with several frameworks joins theirs with `+`. */
+export function uses({ name }: Named, language: Language): boolean {
+  return name.split('+').some((one) => FRAMEWORKS[language].test(one));
+}
+
+/** Also true for commands of which nothing is known. */
+export function mayUse(framework: Named, language: Language): boolean {
+  const isKnown = (name: string): boolean => Object.values(FRAMEWORKS).some((pattern) => pattern.test(name));
+  return uses(framework, language) || !framework.name.split('+').every(isKnown);
+}

@@ -1,0 +1,200 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, linkSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { hintsFor, noticesOf } from '../../../../node/test-runs/project/differences.ts';
+import { locateProject } from '../../../../node/test-runs/project/locate-project.ts';
+import { findProjectFiles } from '../../../../node/test-runs/project/project-files.ts';
+import { relocationOf } from '../../../../node/test-runs/project/relocate.ts';
+import { ToolVersions } from '../../../../node/test-runs/project/tool-versions.ts';
+import { workFolderOf } from '../../../../node/test-runs/project/upload-project.ts';
+import type { WorkerSettings } from '../../../../node/test-runs/settings/settings.ts';
+import { projectFolder } from '../../../support/workloads/project-folder.ts';
+
+const { signal } = new AbortController();
+const PATH = '/usr/bin:/bin';
+
+interface Run {
+  readonly env?: NodeJS.ProcessEnv;
+  readonly name?: string;
+  readonly command?: readonly string[];
+  readonly workers?: WorkerSettings;
+}
+
+/** `TOP` in the files stands for their folder. */
+async function machineWith(files: Readonly<Record<string, string>>, links: Readonly<Record<string, string>> = {}) {
+  const project = await projectFolder({});
+  const top = realpathSync(project.path);
+  project.write(Object.fromEntries(Object.entries(files).map(([name, text]) => [name, text.replaceAll('TOP', top)])));
+  for (const [name, target] of Object.entries(links)) symlinkSync(target.replace('TOP', top), join(top, name));
+  const open = async (cwd: string, { env, name = 'generic', command = ['sh'], workers = {} }: Run = {}) => {
+    const folder = join(top, cwd);
+    const location = await locateProject(folder, { PATH, HOME: top, ...env }, { command });
+    const request = { ...location, folder, site: 'cluster', framework: { name }, workers, signal } as const;
+    const found = await findProjectFiles(request);
+    const notices = [...noticesOf(request, found)];
+    const entries = await workFolderOf({
+      files: found,
+      signal,
+      onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),
+    });
+    const inWorker = async (script: string): Promise<string> => {
+      const work = join(realpathSync((await projectFolder({})).path), 'a&b [1]');
+      for (const entry of entries) {
+        const path = join(work, entry.path);
+        mkdirSync(entry.kind === 'directory' ? path : dirname(path), { recursive: true });
+        if (entry.kind === 'file') linkSync(entry.source, path);
+        if (entry.kind === 'symlink') symlinkSync(entry.target, path);
+      }
+      const run = (at: string, input: string) =>
+        execFileSync('/bin/sh', { cwd: at, input, env: { PATH, ...found.env }, stdio: 'pipe' });
+      // As after --prepare, the copy moves once more.
+      const relocation = relocationOf({ corrections: { ...found.corrections, environments: [] } });
+      run(work, relocation);
+      cpSync(work, `${work}2`, { recursive: true, verbatimSymlinks: true });
+      return run(`${work}2`, [relocation, relocation, found.exports, script].join('\n'))
+        .toString()
+        .replaceAll(`${work}2`, 'WORK')
+        .replaceAll(top, 'TOP');
+    };
+    return { request, files: found, notices, paths: entries.map(({ path }) => path), inWorker };
+  };
+  return { top, open, git: project.git };
+}
+
+describe('the root of a project', () => {
+  it.each([
+    ['the repository', { 'r/.git/x': '', 'r/a/b/package.json': '' }, 'r'],
+    ['the workspace', { 'r/pnpm-workspace.yaml': '', 'r/a/b/package.json': '' }, 'r'],
+    ['the nearest project', { 'r/package.json': '', 'r/a/pytest.ini': '', 'r/a/b/x': '' }, 'r/a'],
+    ['never the home folder', { '.git/x': '', 'go.work': '', 'r/a/b/x': '' }, 'r/a/b'],
+  ])('is %s', async (_, files, root) => {
+    const { top } = await machineWith(files);
+    expect((await locateProject(join(top, 'r/a/b'), { HOME: top }, { command: [] })).root).toBe(join(top, root));
+  });
+
+  it('must contain the folder of the command', async () => {
+    const { top } = await machineWith({ 'a/x': '', 'b/x': '' });
+    await expect(locateProject(join(top, 'a'), {}, { command: [], root: '../b' })).rejects.toThrow('does not contain');
+  });
+});
+
+describe('a worker on a cluster', () => {
+  it('has the packages of a workspace, and links and variables that lead to its own copy', async () => {
+    const { top, open } = await machineWith(
+      {
+        'r/pnpm-workspace.yaml': '',
+        'r/.gitignore': 'node_modules\ndist\n.env\n',
+        'r/.env': 'secret',
+        'r/lib/package.json': '{"exports": {".": "./dist/index.js"}}',
+        'r/lib/dist/index.js': '',
+        'r/node_modules/.pnpm/x': '',
+        'r/app/node_modules/.bin/tool': 'NODE_PATH="TOP/r/node_modules/.pnpm:TOP/r-other"\n',
+        'elsewhere/x': '',
+      },
+      {
+        'r/app/node_modules/lib': '../../lib',
+        'r/app/absolute': 'TOP/r/lib',
+        'r/app/around': '../../r/lib',
+        'r/app/out': '../../elsewhere',
+      },
+    );
+    const env = {
+      PATH: `${top}/r/app/node_modules/.bin:${top}/elsewhere:${PATH}`,
+      NODE_OPTIONS: `--require=${top}/r/lib/x.js --no-warnings`,
+    };
+    const { paths, notices, inWorker } = await open('r/app', { name: 'vitest', env });
+    expect(paths).toEqual(expect.arrayContaining(['project/node_modules/.pnpm/x', 'project/lib/dist/index.js']));
+    expect(paths).not.toContain('project/.env');
+    expect(notices).toEqual([expect.stringContaining('../.env'), expect.stringContaining('lead to: out;')]);
+    const script =
+      'cd project/app; for l in node_modules/lib absolute around; do (cd $l; pwd -P); done; cat node_modules/.bin/tool; echo "$PATH $NODE_OPTIONS"';
+    expect((await inWorker(script)).split('\n')).toEqual([
+      ...Array<string>(3).fill('WORK/project/lib'),
+      'NODE_PATH="WORK/project/node_modules/.pnpm:TOP/r-other"',
+      `WORK/project/app/node_modules/.bin:${PATH} --require=WORK/project/lib/x.js --no-warnings`,
+      '',
+    ]);
+  });
+
+  it.each([
+    ['r/.venv', 'project/.venv'],
+    ['r-env', 'outside/0'],
+  ])('uses its own copy of the virtual environment %s', async (venv, copy) => {
+    const pth = `${venv}/lib/python3.1/site-packages/shop.pth`;
+    const { top, open } = await machineWith({
+      'r/.gitignore': '.venv\n',
+      [`${venv}/pyvenv.cfg`]: '',
+      [`${venv}/bin/pytest`]: `#!TOP/${venv}/bin/python\n`,
+      [pth]: 'TOP/r/src\nTOP/r\n',
+    });
+    const { files, request, inWorker } = await open('r', {
+      command: [`${top}/${venv}/bin/pytest`, `--rootdir=${top}/r`],
+      env: { VIRTUAL_ENV: join(top, venv), PYTHONPATH: `${top}/r/lib:x` },
+    });
+    expect(request.command).toEqual([venv === 'r-env' ? 'pytest' : './.venv/bin/pytest', '--rootdir=./']);
+    expect(await inWorker('cat "$VIRTUAL_ENV"/bin/pytest "$VIRTUAL_ENV"/lib/*/*/*.pth; echo "$PYTHONPATH"')).toBe(
+      `#!WORK/${copy}/bin/python\nWORK/project/src\nWORK/project\nWORK/project/lib:x\n`,
+    );
+    expect(readFileSync(join(top, pth), 'utf8')).toBe(`${top}/r/src\n${top}/r\n`);
+    const start = `mkdir -p t/${copy}/lib/python3.1 && cd t\n${relocationOf(files)}`;
+    expect(() => execFileSync('/bin/sh', { cwd: top, input: start, stdio: 'pipe' })).toThrow(
+      'needs python3.1, which this machine lacks',
+    );
+  });
+
+  it('gets the settings of the shell and none of its secrets, and the user learns what it lacks', async () => {
+    const { open } = await machineWith({
+      'r/.gitignore': 'samples\n*.log\n',
+      'r/samples/x': '',
+      'r/run.log': '',
+      'r/test_a.py': `os.environ.get("DATABASE_URL"), "SLOW" in os.environ, os.getenv('GIVEN'), os.getenv('HOME'), exists("samples/x")`,
+    });
+    const settings = { CI: '1', TZ: 'UTC', PYTEST_ADDOPTS: '-W error' };
+    const secrets = {
+      DATABASE_URL: 'a',
+      SLOW: 'b',
+      AWS_SECRET_ACCESS_KEY: 'c',
+      GOFLAGS: '-ldflags=-X=token=d',
+      NODE_OPTIONS: '-r /editor.js',
+    };
+    const { files, notices } = await open('r', {
+      env: { ...settings, ...secrets, GIVEN: 'e' },
+      workers: { env: { GIVEN: 'f' } },
+    });
+    expect(files.env).toEqual({ ...settings, GIVEN: 'f' });
+    expect(notices).toEqual([
+      expect.stringMatching(/may read samples, .* --include/),
+      expect.stringMatching(/get DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW from your shell.* --env/),
+    ]);
+  });
+
+  it('fails with a hint at the file that it lacks, which --include adds', async () => {
+    const { open } = await machineWith({
+      'r/.git/HEAD': '',
+      'r/.gitignore': 'gen*\n',
+      'r/generated.py': '',
+      'r/genuine': '',
+      'r/a/x': '',
+    });
+    const output = "No module named 'generated'\nfatal: not a git repository";
+    const without = await open('r/a');
+    expect(hintsFor(without.request, without.files, output)[0]).toContain('get ../.git, ../generated.py; if');
+    const { request, files, paths } = await open('r/a', { workers: { include: ['../.git', '../generated.py'] } });
+    expect(paths).toEqual(expect.arrayContaining(['project/.git/HEAD', 'project/generated.py']));
+    expect(hintsFor(request, files, output).join()).not.toContain('--include');
+    await expect(open('r/a', { workers: { include: ['../..'] } })).rejects.toThrow('is not in');
+  });
+
+  it('is compared with the shell by its interpreter and time zone', async () => {
+    const { request, files } = await (
+      await machineWith({ 'r/x': '' })
+    ).open('r', { name: 'jest', env: { PATH: `${dirname(process.execPath)}:${PATH}`, TZ: 'UTC' } });
+    const versions = new ToolVersions({ ...request, files });
+    expect(await versions.differences(`+0000\n/bin/node\n${process.version}\n`)).toEqual([]);
+    expect(await versions.differences('+0900\n/bin/node\nv8.1.0\n')).toEqual([
+      expect.stringContaining('workers have node 8 and'),
+      expect.stringContaining('time zone +0900'),
+    ]);
+  });
+});
