@@ -29,7 +29,8 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   const runOnce = async (what: BuildStep, step: Step): Promise<void> => {
     onEvent({ kind: 'stepStarted', step: what, job: null });
     const folders = { project: quote(folder), build, in: inTemporary(`${what}/in`), out: inTemporary(`${what}/out`) };
-    const { exitCode, output } = await supervise(startShell(folder, envOf(0), scriptOf(step, folders)), { signal });
+    const script = `_root=${quote(request.files.root)}\n${scriptOf(step, folders)}`;
+    const { exitCode, output } = await supervise(startShell(folder, envOf(0), script), { signal });
     signal.throwIfAborted();
     if (exitCode !== 0) throw new StepFailed(`${what} failed with exit code ${exitCode}`, output);
   };
