@@ -1,8 +1,6 @@
 import { UsageError } from '../../client/usage-error.ts';
-import { literalWords, textOf } from './commands/shell-chain.ts';
-import { wholeCommand } from './commands/whole-command.ts';
+import { detectCommand, detectScriptOf } from './commands/detect-command.ts';
 import type { Detect, Framework, FrameworkRequest } from './common/framework.ts';
-import { shellWords } from './common/invocation.ts';
 import { placeholdersOf } from './generic/command-template.ts';
 import { genericFramework } from './generic/generic.ts';
 import { detectGo } from './go/go.ts';
@@ -14,10 +12,12 @@ import { detectPlaywright } from './javascript/playwright.ts';
 import { detectVitest } from './javascript/vitest.ts';
 import { detectPytest } from './pytest.ts';
 import { detectNextest } from './rust/nextest.ts';
+import { detectUnittest } from './unittest.ts';
 
 /** By their names for `--framework`, in the order in which they are tried. */
 const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   pytest: detectPytest,
+  unittest: detectUnittest,
   vitest: detectVitest,
   jest: detectJest,
   playwright: detectPlaywright,
@@ -38,15 +38,15 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
   const next = `use --framework with one of ${Object.keys(FRAMEWORKS).join(', ')}, or --list with a command that prints one test per line`;
   const candidates = Object.entries(FRAMEWORKS).filter(([known]) => name === null || known === name);
   if (candidates.length === 0) throw new UsageError(`unknown framework ${name}`, next);
-  for (const [, detect] of candidates) {
-    const framework = await detect(request);
-    if (framework !== null) return framework;
-  }
-  if (name !== null || placeholdersOf(command).size > 0)
-    throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);
-  const id = textOf(literalWords(command));
-  return wholeCommand(
-    { id, script: shellWords(command), source: id },
-    `its framework is unknown; to divide it, ${next}`,
-  );
+  const detect: Detect = async (inner) => {
+    for (const [, candidate] of candidates) {
+      const framework = await candidate(inner);
+      if (framework !== null) return framework;
+    }
+    return null;
+  };
+  if (name === null && placeholdersOf(command).size === 0) return await detectCommand(request, detect, next);
+  const framework = (await detectScriptOf(request, detect)) ?? (await detect(request));
+  if (framework !== null) return framework;
+  throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);
 }

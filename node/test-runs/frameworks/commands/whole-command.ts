@@ -1,3 +1,4 @@
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
@@ -8,6 +9,8 @@ import { observePytest } from '../pytest.ts';
 
 const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
+const HIDES_PLUGIN = /PYTHONPATH|python\S*['", ]+-[a-z]*[IE]|\b(tox|docker)\b/;
+const COVERAGE_SETTINGS = ['.coveragerc', 'pyproject.toml', 'setup.cfg', 'tox.ini'];
 
 export interface WholeCommand {
   /** The id of its test. */
@@ -15,6 +18,8 @@ export interface WholeCommand {
   readonly script: string;
   /** All that is known of what it runs, such as the text of a script or a Makefile. */
   readonly source: string;
+  /** Where it runs on this machine. */
+  readonly folder: string;
 }
 
 /** A command that runs unchanged as one test. */
@@ -27,7 +32,7 @@ export function wholeCommand(command: WholeCommand, reason: string): Framework {
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
     readList: async () => [test],
-    run: () => runWhole(command, mayObservePytest(command.source) ? 'pytest' : 'output'),
+    run: () => runWhole(command, mayObservePytest(command.source, command.folder) ? 'pytest' : 'output'),
     readResults: (_, result) => readWhole(test, result),
   };
 }
@@ -36,11 +41,22 @@ export function testOfCommand(id: string): Test {
   return { id, suite: id, name: null, group: id };
 }
 
-/** pytest would fail if it got the name of our plugin without the path to it. */
-export function mayObservePytest(source: string): boolean {
-  return (
-    /\bpy\.?test\b/.test(source) && !/PYTHONPATH|python\S*['", ]+-[a-z]*[IE]|\b(tox|pytester|docker)\b/.test(source)
-  );
+/**
+ * pytest would fail if it got the name of our plugin without the path to it, and coverage.py would count the lines of
+ * the plugin unless it is limited to the sources.
+ */
+export function mayObservePytest(source: string, folder: string): boolean {
+  if (!/\bpy\.?test\b/.test(source) || HIDES_PLUGIN.test(source)) return false;
+  if (!/\bcoverage\W+run\b|--cov\b(?![=-])/.test(source) || /--(source|include)\b/.test(source)) return true;
+  return /^source(_pkgs|_dirs)?\s*=|^run\.source/m.test(textOfFiles(folder, COVERAGE_SETTINGS));
+}
+
+/** Of those that exist. */
+export function textOfFiles(folder: string, names: readonly string[]): string {
+  const paths = names
+    .map((name) => join(folder, name))
+    .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+  return paths.map((path) => readFileSync(path, 'utf8')).join('\n');
 }
 
 /** Leaves the files `command.*`. A daemon that keeps the output open does not delay the end. */

@@ -8,7 +8,6 @@ const scripts = {
   unit: `A='b c' vitest watch --reporter dot -t "x|y"`,
   preunit: 'tsc',
   both: 'tsc && jest',
-  loop: 'npm run loop',
 };
 const FILES = { 'package.json': JSON.stringify({ scripts }), 'node_modules/.bin/vitest': 'echo "$A:" "$@"' };
 
@@ -46,7 +45,7 @@ test('follows the scripts of package.json, and runs what precedes them once', as
   const { root, framework, execute } = await suiteOf(FILES, ['npm', 'test', '--', 'src']);
   chmodSync(join(root, 'node_modules/.bin/vitest'), 0o755);
   expect((await execute(framework.list)).output).toMatch(/^b c: run -t x\|y src --run /);
-  expect(framework.build?.script).toBe("'npm' 'run' 'preunit'");
+  expect(framework.build?.script).toMatch(/\btsc\b/);
 });
 
 test('passes flags through a script that it cannot follow', async () => {
@@ -56,8 +55,6 @@ test('passes flags through a script that it cannot follow', async () => {
 
 test.each([
   ['pytest', { name: 'nose' }, /one of pytest/],
-  ['npm run both', {}, /--framework jest/],
-  ['coverage run -m pytest', {}, /--cov/],
   ['vitest --shard=1/2', {}, /remove/],
   ['run {test} {file}', { list: 'ls' }, /remove one/],
 ] as const)('rejects `%s` with %j', async (command, options, next) => {

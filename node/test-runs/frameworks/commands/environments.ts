@@ -1,0 +1,101 @@
+import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+import type { Framework, Step, StepResult } from '../common/framework.ts';
+import { linesOf } from '../common/step-files.ts';
+import { joinResults, joinSteps, resultOfSubStep } from './sub-steps.ts';
+import { readWhole, testOfCommand } from './whole-command.ts';
+
+/** tox or nox. */
+export interface EnvironmentTool {
+  readonly name: string;
+  /** What it calls an environment. */
+  readonly term: string;
+  readonly list: Step;
+  /** In the order in which they run. Those of one unit need the files of each other. */
+  readList(result: StepResult): Promise<readonly { readonly name: string; readonly unit?: string }[]>;
+  /** A step of `runWhole`. */
+  run(name: string): Step;
+  /** Why the tool has skipped the environment, if this line of its output says so. */
+  skipReason(line: string, name: string, exitCode: number | null): string | undefined;
+  readonly conclude?: NonNullable<Framework['conclude']>;
+}
+
+/** Each environment is one test, so it is created once, and all its commands run as the tool runs them. */
+export function environmentsFramework(tool: EnvironmentTool): Framework {
+  const { name, term, list, conclude } = tool;
+  const readOne = async (test: Test, key: number, batch: StepResult): Promise<BatchResults> => {
+    const result = await resultOfSubStep(batch, { key, folder: '.' });
+    if (result === null) return { results: new Map() };
+    const read = await readWhole(test, result);
+    const { ms = 0, cases = [] } = read.results.get(test.id) ?? {};
+    if (cases.length === 0) return read;
+    let message: string | undefined;
+    for await (const line of linesOf(result, 'command.log'))
+      message ??= tool.skipReason(line, test.id, result.exitCode);
+    const own = cases.map((one) => (one.suite === test.suite ? one : { ...one, suite: `[${test.id}] ${one.suite}` }));
+    const skipped = { suite: test.suite, name: test.id, status: 'skipped', ms, message: message ?? '' } as const;
+    return {
+      results: new Map([[test.id, { ms, cases: message === undefined || cases.length > 1 ? own : [skipped] }]]),
+    };
+  };
+  return {
+    name,
+    startupMs: 20,
+    needsOwnFolder: true,
+    notices: [
+      `each ${term} of ${name} runs as one test on one worker; to divide its tests, pass the command that it runs`,
+    ],
+    list,
+    readList: async (result) =>
+      (await tool.readList(result)).map(({ name: id, unit }) => ({
+        ...testOfCommand(id),
+        ...(unit !== undefined && { unit, group: unit }),
+      })),
+    run: (tests) => joinSteps(tests.map(({ id }, key) => ({ key, folder: '.', step: tool.run(id) }))),
+    readResults: async (tests, result) =>
+      joinResults(await Promise.all(tests.map((test, key) => readOne(test, key, result)))),
+    ...(conclude && { conclude }),
+  };
+}
+
+/** Whether these commands use or remove the coverage data that other environments write. */
+export function sharesCoverage(commands: string): boolean {
+  const uses = (names: string): boolean => new RegExp(String.raw`\bcoverage\W+(${names})\b`).test(commands);
+  const measures = uses('run') || /--cov\b/.test(commands);
+  return (
+    /--cov-append|--append\b/.test(commands) ||
+    uses('combine') ||
+    (uses('erase|report|xml|html|json|lcov') && !measures)
+  );
+}
+
+/**
+ * Divides the arguments of a tool by its flags. Null: it has others.
+ * @param flags patterns for a flag with its values, each word followed by a null byte
+ */
+export function sortArguments(
+  args: readonly string[],
+  flags: Readonly<Record<'selecting' | 'kept' | 'dropped', RegExp>>,
+): Readonly<Record<'selecting' | 'kept' | 'positional', readonly string[]>> | null {
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  const sorted = { selecting: [] as string[], kept: [] as string[], dropped: [] as string[] };
+  for (
+    let rest = args
+      .slice(0, end)
+      .map((word) => `${word}\0`)
+      .join('');
+    rest !== '';
+  ) {
+    const kind = (['selecting', 'kept', 'dropped'] as const).find((one) => flags[one].test(rest));
+    const [words] = (kind && flags[kind].exec(rest)) ?? [];
+    if (kind === undefined || words === undefined) return null;
+    sorted[kind].push(...words.split('\0').slice(0, -1));
+    rest = rest.slice(words.length);
+  }
+  return { ...sorted, positional: args.slice(end) };
+}
+
+/** A pattern for `sortArguments`. In the alternatives, a space separates words and `V` is a value. */
+export function flagsOf(...alternatives: string[]): RegExp {
+  const source = alternatives.join('|').replaceAll(' ', '\\0').replaceAll('V', '[^-\\0][^\\0]*');
+  return new RegExp(`^(?:${source})\\0`);
+}

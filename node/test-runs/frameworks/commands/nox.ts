@@ -1,0 +1,55 @@
+import { z } from 'zod';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import { findProgram, shellWords } from '../common/invocation.ts';
+import { listedLines } from '../common/step-files.ts';
+import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
+import { NotDivided } from './shell-chain.ts';
+import { mayObservePytest, runWhole, textOfFiles } from './whole-command.ts';
+
+const FLAGS = {
+  selecting: flagsOf('(-[septk]|--(sessions?|pythons?|tags))( V)+', '--keywords[ =]V', '--(sessions?|pythons?|tags)=V'),
+  kept: flagsOf(
+    '-[rRNv]',
+    '--(no-)?(reuse-existing-virtualenvs|error-on-missing-interpreters|error-on-external-run)',
+    '--(no-venv|no-install|verbose|non-interactive)',
+    '(-[df]b|--(default|force)-venv-backend|--reuse-venv)[ =]V',
+  ),
+  dropped: flagsOf('--(no|force)color'),
+};
+const Sessions = z.array(z.object({ session: z.string() }));
+
+/** Null: it is another command. @throws NotDivided */
+export function detectNox({ command, folder }: FrameworkRequest): Framework | null {
+  const found = findProgram(command, /^nox$/);
+  if (found === null) return null;
+  const args = sortArguments(found.args, FLAGS);
+  if (args === null) throw new NotDivided('not all of its arguments are understood');
+  const noxfile = textOfFiles(folder, ['noxfile.py']);
+  if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
+  // Each session is a function at the top level.
+  const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
+  const observed = mayObservePytest(noxfile, folder) ? 'pytest' : 'output';
+  const nox = (...own: string[]): string =>
+    shellWords([...found.program, '--nocolor', ...args.kept, ...own, ...args.positional]);
+  return environmentsFramework({
+    name: 'nox',
+    term: 'session',
+    list: { script: `${nox(...args.selecting, '--list', '--json')} >"$QUORATE_TEST_OUT/list"` },
+    async readList(result) {
+      const names = sessionsIn((await listedLines(result)).findLast((line) => line.startsWith('[')) ?? '');
+      return names.map((name) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
+    },
+    run: (id) => runWhole({ id, script: nox('--sessions', id) }, observed),
+    skipReason: (line, name, exitCode) =>
+      exitCode === 0 && line.startsWith(`nox > Session ${name} skipped`) ? line.replace('nox > ', '') : undefined,
+  });
+}
+
+function sessionsIn(json: string): readonly string[] {
+  try {
+    return Sessions.parse(JSON.parse(json)).map(({ session }) => session);
+  } catch {
+    throw new Rejection('invalidRequest', 'nox did not list its sessions');
+  }
+}

@@ -1,0 +1,114 @@
+import { readFileSync } from 'node:fs';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
+import { findProgram, shellWords } from '../common/invocation.ts';
+import { listedLines } from '../common/step-files.ts';
+import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
+import { NotDivided } from './shell-chain.ts';
+import { mayObservePytest, runWhole } from './whole-command.ts';
+import { matchesName } from './workspace-packages.ts';
+
+const TOX_PLUGIN = readFileSync(new URL('../plugins/python/quorate_tox.py', import.meta.url), 'utf8');
+
+const FLAGS = {
+  selecting: flagsOf('-e ?V', '-[mf]( V)+'),
+  kept: flagsOf(
+    '-(q+|v+|r)',
+    '--(recreate|develop|skip-pkg-install)',
+    '(-c|--conf|-x|--override|--installpkg)[ =]V',
+    '(-s|--skip-missing-interpreters)([ =](true|false|config))?',
+  ),
+  dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-o'),
+};
+/** tox finds its plugins through the metadata of the packages on PYTHONPATH. */
+const INSTALL_PLUGIN = `mkdir "$QUORATE_TEST_IN/quorate_tox-1.dist-info" || exit
+printf 'Name: quorate_tox\\nVersion: 1\\n' >"$QUORATE_TEST_IN/quorate_tox-1.dist-info/METADATA"
+printf '[tox]\\nquorate = quorate_tox\\n' >"$QUORATE_TEST_IN/quorate_tox-1.dist-info/entry_points.txt"`;
+const SKIPPED = String.raw`: SKIP \(`;
+const NOTE_SKIP = `if grep -Eq '^ +[^ ]+${SKIPPED}' "$QUORATE_TEST_OUT/command.log"; then echo skipped; else echo ran; fi >"$QUORATE_TEST_OUT/final"`;
+
+interface Environment {
+  readonly name: string;
+  readonly depends: readonly string[];
+  readonly commands: string;
+}
+
+/** tox 4. Null: it is another command. @throws NotDivided */
+export function detectTox({ command, folder }: FrameworkRequest): Framework | null {
+  const found = findProgram(command, /^tox$/);
+  if (found === null) return null;
+  const args = sortArguments(found.args.slice(/^(r|run|p|run-parallel)$/.test(found.args[0] ?? '') ? 1 : 0), FLAGS);
+  if (args === null) throw new NotDivided('not all of its arguments are understood');
+  const tox = (mode: string, selecting: readonly string[]): string =>
+    shellWords([...found.program, mode, '--colored', 'no', ...args.kept, ...selecting, ...args.positional]);
+  const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
+  const observed = new Set<string>();
+  return environmentsFramework({
+    name: 'tox',
+    term: 'environment',
+    list: {
+      script: `${tox('config', [...args.selecting, ...keys])} >"$QUORATE_TEST_OUT/list" || { cat "$QUORATE_TEST_OUT/list"; exit 1; }`,
+    },
+    async readList(result) {
+      const environments = environmentsIn(await listedLines(result));
+      // The paths in the commands lead to the folder `.tox`.
+      for (const { name, commands } of environments)
+        if (mayObservePytest(commands.replace(/\btox\b/g, ''), folder)) observed.add(name);
+      return inUnits(environments);
+    },
+    run(id): Step {
+      const script = tox('run', ['-e', id]);
+      const step = observed.has(id)
+        ? runWhole({ id, script: `${INSTALL_PLUGIN}\n${script}` }, 'pytest')
+        : runWhole({ id, script }, 'output');
+      return {
+        script: `(${step.script})\nquorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code`,
+        files: { ...step.files, 'quorate_tox.py': TOX_PLUGIN },
+      };
+    },
+    skipReason: (line, name) =>
+      new RegExp(`^ +${RegExp.escape(name)}${SKIPPED}`).test(line)
+        ? 'tox skipped it: its interpreter is missing, or it is for another platform'
+        : undefined,
+    conclude: (finals) =>
+      finals.some((files) => Object.values(files).includes('ran\n'))
+        ? null
+        : { script: 'echo tox has skipped all environments; exit 1' },
+  });
+}
+
+/** The output of `tox config`. Environments that build packages have none of the keys. */
+function environmentsIn(lines: readonly string[]): readonly Environment[] {
+  return lines
+    .join('\n')
+    .split(/^(?=\[testenv:)/m)
+    .flatMap((section) => {
+      const [, name] = /^\[testenv:(.+)\]/.exec(section) ?? [];
+      const [all = '', depends] = /^depends =(.*(?:\n .*)*)/m.exec(section) ?? [];
+      if (name === undefined || depends === undefined) return [];
+      return { name, depends: depends.split(/\s+/).filter(Boolean), commands: section.replace(all, '') };
+    });
+}
+
+/** Environments that `depends` connects are a unit, in which each follows those that it depends on. */
+function inUnits(all: readonly Environment[]): readonly { readonly name: string; readonly unit: string }[] {
+  const needs = (one: Environment): readonly Environment[] =>
+    all.filter((other) => other !== one && one.depends.some((pattern) => matchesName(other.name, pattern, '.*')));
+  const units = new Map(all.map((one) => [one, one.name]));
+  for (const one of all) {
+    // Without `depends`, only the order of the list shows which environments it needs.
+    const isImplicit = one.depends.length === 0 && sharesCoverage(one.commands);
+    const joined = new Set((isImplicit ? all : needs(one)).map((other) => units.get(other)));
+    const own = units.get(one) ?? one.name;
+    for (const [other, unit] of units) if (joined.has(unit)) units.set(other, own);
+  }
+  const ordered = new Set<Environment>();
+  while (ordered.size < all.length) {
+    const waiting = all.filter((one) => !ordered.has(one));
+    const next = waiting.find((one) => needs(one).every((other) => ordered.has(other)));
+    if (next === undefined)
+      throw new Rejection('invalidRequest', 'the environments of tox depend on each other in a cycle');
+    ordered.add(next);
+  }
+  return Array.from(ordered, (one) => ({ name: one.name, unit: units.get(one) ?? one.name }));
+}

@@ -1,0 +1,142 @@
+import { describe, expect, test } from 'vitest';
+import type { Detect } from '../../../../../node/test-runs/frameworks/common/framework.ts';
+import { detectCommand } from '../../../../../node/test-runs/frameworks/commands/detect-command.ts';
+import { CommandDivider } from '../../../../../node/test-runs/frameworks/commands/divide-command.ts';
+import { detectJest } from '../../../../../node/test-runs/frameworks/javascript/jest.ts';
+import { projectFolder } from '../../../../support/workloads/project-folder.ts';
+import { suiteOf } from '../suite-of.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+const manifest = (scripts: Files, rest: object = {}): string => JSON.stringify({ scripts, ...rest });
+const SCRIPTS = { lint: 'eslint . && prettier -c .', build: 'tsc', 'unit:a': 'jest a', 'unit:b': 'jest b' };
+const withTest = (script: string, others: Files = {}): Files => ({
+  'package.json': manifest({ ...SCRIPTS, test: script, ...others }),
+  'a.test.js': '',
+});
+
+/** `BEFORE | TESTS | AFTER`, or the notice of a command that runs whole. */
+async function planOf(command: string, files: Files): Promise<string> {
+  const { path: folder } = await projectFolder(files);
+  const request = { command: command.split(' '), folder, name: null, list: null, split: null };
+  const detect: Detect = detectJest;
+  const { name, notices } = await detectCommand(request, detect, 'use --list');
+  if (name === 'command' && notices?.[0]?.startsWith(`\`${command}\` runs as one`)) return notices.join('\n');
+  const plan = await new CommandDivider(detect, request).plan();
+  return [plan?.before, plan?.parts, plan?.after]
+    .map((pieces = []) =>
+      pieces.map(({ scope, text }) => (scope.folder === '.' ? text : `${scope.folder}: ${text}`)).join(', '),
+    )
+    .join(' | ')
+    .trim();
+}
+
+describe('scripts of a package', () => {
+  test.each([
+    ['pnpm test', 'pnpm lint && jest --coverage', 'pnpm lint | jest --coverage |'],
+    ['npm t -- -t x', 'tsc && cross-env A="b c" jest', 'tsc | jest -t x |'],
+    ['yarn test a', 'jest && yarn lint && tsc', '| jest | yarn lint, tsc a'],
+    ['npm run -s test', 'run-s build unit:*', 'npm run build | jest a, jest b |'],
+    ['npm test', 'cd sub && export A=b && jest # all', '| sub: jest |'],
+    ['xvfb-run -a npm test', 'tsc && jest', 'xvfb-run -a tsc | xvfb-run -a jest |'],
+  ])('divides `%s` with `%s`', async (command, script, plan) => {
+    expect(await planOf(command, withTest(script))).toBe(plan);
+  });
+
+  test('runs pre and post scripts, except for newer versions of Yarn', async () => {
+    const files = withTest('jest', { pretest: 'tsc', posttest: 'eslint .' });
+    expect(await planOf('yarn test', files)).toBe('tsc | jest | eslint .');
+    expect(await planOf('yarn test', { ...files, '.yarnrc.yml': '' })).toBe('| jest |');
+    expect(await planOf('npm test', { ...files, '.npmrc': 'ignore-scripts=true' })).toMatch(/setting ignore-scripts/);
+  });
+
+  test.each([
+    ['jest && node check-coverage.js', /check-coverage.js` must keep its place/],
+    ['jest a && tsc && jest b', /`tsc` must keep its place/],
+    ['jest || true', /more than simple commands/],
+    ['jest; eslint .', /more than simple commands/],
+    ['jest $FLAGS', /depends on variables/],
+    ['. ./env && jest', /affects the shell/],
+    ['c8 --100 node --test', /`c8 --100 node --test` is no framework/],
+    ['docker compose up -d && jest', /--setup/],
+    ['tsc && jest *.test.js', /after a build/],
+    ['run-p serve unit:a', /at the same time/],
+    ['jest --shard=1/2', /--shard/],
+    ['npm test', /calls itself/],
+  ])('runs `%s` whole', async (script, reason) => {
+    expect(await planOf('npm test', withTest(script, { serve: 'node server.js' }))).toMatch(reason);
+  });
+
+  test('says that an unknown command before the tests runs only once', async () => {
+    const { framework } = await suiteOf(withTest('node seed.js && jest'), ['npm', 'test']);
+    expect(framework.notices).toContainEqual(expect.stringMatching(/^`node seed.js` runs once/));
+  });
+});
+
+describe('workspaces', () => {
+  const files = {
+    'package.json': manifest({}, { workspaces: ['packages/*'] }),
+    'pnpm-workspace.yaml': 'packages: [packages/*]',
+    'packages/app/package.json': manifest({ test: 'jest && eslint .' }, { name: 'app', dependencies: { lib: '*' } }),
+    'packages/lib/package.json': manifest({ test: 'tsc && jest', other: 'node t.js' }, { name: 'lib' }),
+    'packages/old/package.json': manifest({ test: 'node t.js' }, { name: 'old' }),
+  };
+  const [app, lib] = ['packages/app: jest', 'packages/lib: jest'];
+
+  test.each([
+    [
+      'npm test --workspaces',
+      `packages/lib: tsc | ${app}, ${lib}, packages/old: npm run test | packages/app: eslint .`,
+    ],
+    ['pnpm -r --filter !old test', `packages/lib: tsc | ${lib}, ${app} | packages/app: eslint .`],
+    ['npm test -w packages/lib', `packages/lib: tsc | ${lib} |`],
+    ['yarn workspace lib test', `packages/lib: tsc | ${lib} |`],
+  ])('divides `%s`', async (command, plan) => {
+    expect(await planOf(command, files)).toBe(plan);
+  });
+
+  test.each([
+    ['npm run other --workspaces', /no script other/],
+    ['pnpm --filter app... test', /filter app... is not understood/],
+    ['pnpm -r exec jest', /exec in .* is not understood/],
+    ['npm test --workspaces --include-workspace-root', /is not understood/],
+  ])('runs `%s` whole', async (command, reason) => {
+    expect(await planOf(command, files)).toMatch(reason);
+  });
+});
+
+describe('make', () => {
+  const Makefile = (text: string): Files => ({ Makefile: text.replaceAll('\n  ', '\n\t'), 'test/a.js': '' });
+
+  test.each([
+    ['.PHONY: test\ntest:\n  @jest \\\n    a', '| jest a |'],
+    [
+      'X = $(shell date)\nJ ?= jest\nJ += $(ARGS)\n.PHONY: test lint\ntest: lint gen.js\n  $(J)\nlint:\n  eslint .',
+      'eslint ., make ARGS=b gen.js | jest b |',
+    ],
+    ['.PHONY: test unit\ntest:\n  $(MAKE) unit\n  eslint .\nunit:\n  cd test && jest', '| test: jest | eslint .'],
+  ])('divides %j', async (text, plan) => {
+    expect(await planOf('make test ARGS=b', Makefile(text))).toBe(plan);
+  });
+
+  test.each([
+    ['test:\n  jest', /up to date/],
+    ['.PHONY: test\ntest:\n  -jest', /ignores the failure/],
+    ['.PHONY: test\nX := $(wildcard *.js)\ntest:\n  jest $(X)', /only make understands/],
+    ['include other.mk\n.PHONY: test\ntest:\n  jest', /only make understands `include/],
+    ['.ONESHELL:\n.PHONY: test\ntest:\n  jest', /ONESHELL/],
+    ['.PHONY: test\ntest: export A=b\ntest:\n  jest', /only make understands/],
+  ])('runs %j whole', async (text, reason) => {
+    expect(await planOf('make test', Makefile(text))).toMatch(reason);
+  });
+});
+
+describe('a whole command', () => {
+  test.each([
+    ['exit 0', ['passed sh t#sh t']],
+    ['echo 1..1; echo ok 1 a; exit 3', ['passed sh t#a', 'failed sh t#sh t']],
+    ['echo 1..1; echo not ok 1 a', ['skipped sh t#a']],
+  ])('lets the exit code of `%s` decide', async (script, summary) => {
+    expect((await (await suiteOf({ t: script }, ['sh', 't'])).run()).summary).toEqual(summary);
+  });
+});
