@@ -8,6 +8,7 @@ import { detectGoogleTest } from './googletest.ts';
 import { detectGradle } from './java/gradle.ts';
 import { detectMaven } from './java/maven.ts';
 import { detectJest } from './javascript/jest.ts';
+import { detectNodeTest } from './javascript/node-test.ts';
 import { detectPlaywright } from './javascript/playwright.ts';
 import { detectVitest } from './javascript/vitest.ts';
 import { detectPytest } from './pytest.ts';
@@ -21,6 +22,7 @@ const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   vitest: detectVitest,
   jest: detectJest,
   playwright: detectPlaywright,
+  node: detectNodeTest,
   go: detectGo,
   maven: detectMaven,
   gradle: detectGradle,
