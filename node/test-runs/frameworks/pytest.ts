@@ -24,6 +24,7 @@ const READS_CACHE = /^--(lf|last-failed|ff|failed-first|nf|new-first|randomly-se
 const NOTICES: readonly (readonly [RegExp, string])[] = [
   [/^(-[qvsl]*x[qvsl]*|--exitfirst|--maxfail(=.*)?|--sw|--stepwise)$/, 'all tests run, also after the first failure'],
   [/^--(lf|last-failed)$/, '--lf selects the failures of the last run of pytest alone; this run does not update them'],
+  [/^--snapshot-update$/, 'snapshot files that no test uses any more are kept; pytest alone removes them'],
   [/^--cov-append$/, '--cov-append has no effect: the coverage is that of this run only'],
 ];
 

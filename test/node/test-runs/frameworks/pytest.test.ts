@@ -1,10 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { succeeds, suiteOf } from './suite-of.ts';
 
-const PYTEST = ['env', 'PYTEST_DISABLE_PLUGIN_AUTOLOAD=1', 'PYTHONPATH=lib', 'python3', '-m', 'pytest'];
-const hasModule = (name: string) => succeeds(`python3 -c 'import importlib.util as u; u.find_spec("${name}").name'`);
+const PYTHON = process.env['TEST_PYTHON'] ?? 'python3';
+const PYTEST = ['env', 'PYTEST_DISABLE_PLUGIN_AUTOLOAD=1', 'PYTHONPATH=lib', PYTHON, '-m', 'pytest'];
+const hasModule = (name: string) => succeeds(`${PYTHON} -c 'import importlib.util as u; u.find_spec("${name}").name'`);
 const isInstalled = hasModule('pytest');
 const FILES = {
   't/test_a.py': `import pytest
@@ -34,8 +35,9 @@ test('runs exactly the batch, within the selection of the user, continuing after
     'passed t.test_a#test_p[t/test_a.py]',
     'skipped t.test_a#test_skipped',
   ]);
-  expect(tests[4]).toMatchObject({ id: 't/test_a.py::test_skipped', group: 't/test_a.py', tags: ['skip'] });
-  expect(cases[0]).toMatchObject({ outside: true, output: expect.stringContaining("No module named 'missing'") });
+  expect(tests[4]).toMatchObject({ id: 't/test_a.py::test_skipped', unit: 't/test_a.py', tags: ['skip'] });
+  expect(cases[0]).toMatchObject({ outside: true, message: "ModuleNotFoundError: No module named 'missing'" });
+  expect(cases[1]).toMatchObject({ file: 't/test_a.py', selector: ['t/test_a.py::TestK::test_fails'] });
   expect(cases[1]).toMatchObject({ message: 'assert 1 == 2', output: expect.stringContaining('---\na clue') });
   expect(error).toBeUndefined();
   expect(existsSync(join(suite.root, 'own.xml'))).toBe(false);
@@ -56,7 +58,9 @@ test('keeps the results before a crash, and names its test', async () => {
 });
 
 test('distinguishes an empty suite from a wrong path', async () => {
-  expect(await (await suiteOf({}, PYTEST)).list()).toEqual([]);
+  const empty = await suiteOf({ 'test_a.py': 'import pytest\npytest.importorskip("missing")' }, PYTEST);
+  expect(await empty.list()).toEqual([]);
+  expect(empty.framework.configured?.()).toEqual({});
   await expect((await suiteOf({}, [...PYTEST, 'nowhere'])).list()).rejects.toThrow('exit code 4');
 });
 
@@ -82,4 +86,79 @@ def test_last(): pass`;
     summary: ['passed test_a#test_uses', 'failed test_a#test_own', 'passed test_a#test_last'],
     error: expect.stringMatching(/^the teardown of the fixture shared .*rows are left/s),
   });
+});
+
+test('ends with its usual teardown where another worker has taken over', async () => {
+  const files = {
+    'conftest.py': `import os, pytest
+@pytest.fixture(scope="session", autouse=True)
+def shared():
+    yield
+    raise RuntimeError("rows are left")`,
+    'test_a.py': 'import os\ndef test_a(): os.mkdir(os.environ["QUORATE_TEST_IN"] + "/claim-1")',
+    'test_b.py': 'def test_b(): pass',
+    'test_c.py': 'import missing',
+  };
+  const suite = await suiteOf(files, PYTEST);
+  const ran = await suite.run((await suite.list()).toSorted((a, b) => a.id.localeCompare(b.id)));
+  expect(ran).toMatchObject({ summary: ['passed test_a#test_a'], error: expect.stringContaining('rows are left') });
+  expect(ran.problem).toBeUndefined();
+});
+
+test.each([
+  ['a wrapper that only passes on the failure', '', '|| exit 2', false],
+  ['a later command of a wrapper', '', '&& false', true],
+  ['a plugin', 'def pytest_sessionfinish(session): session.exitstatus = 1', '', true],
+])('tells a failed test from the exit code of %s', async (_, conftest, rest, isError) => {
+  const files = { 'conftest.py': conftest, 'test_a.py': 'def test_a(): assert False' };
+  const suite = await suiteOf(files, ['sh', '-c', `${PYTEST.toSpliced(2, 1).join(' ')} ${rest}`], { name: 'pytest' });
+  const ran = await suite.run([{ id: 'test_a.py::test_a', suite: 'test_a', name: 'test_a', group: 'test_a.py' }]);
+  expect([ran.summary, 'error' in ran]).toEqual([['failed test_a#test_a'], isError]);
+});
+
+test.for([
+  ['-n2', [undefined, undefined, undefined]],
+  ['-n1', ['test_a.py', 'test_a.py', 'test_a.py']],
+  ['-n2 --dist=loadfile', ['test_a.py', 'test_a.py', 'test_a.py']],
+  ['-n2 --dist=loadscope', ['test_a.py::TestK', 'test_a.py::TestK', 'test_a.py']],
+  ['-n2 --dist=loadgroup', [undefined, '@g', '@g']],
+] as const)('divides a file as xdist does with %s', async ([flags, units], { skip }) => {
+  skip(!hasModule('xdist'), 'pytest-xdist is not installed');
+  const source = `import pytest
+class TestK:
+    def test_a(self): pass
+    @pytest.mark.xdist_group("g")
+    def test_b(self): pass
+@pytest.mark.xdist_group(name="g")
+def test_c(): pass`;
+  const suite = await suiteOf({ 'test_a.py': source }, [...PYTEST, '-pxdist.plugin', ...flags.split(' ')]);
+  expect((await suite.list()).map(({ unit }) => unit)).toEqual(units);
+});
+
+test('gives the listing and all batches one random seed', async ({ skip }) => {
+  skip(!hasModule('pytest_randomly'), 'pytest-randomly is not installed');
+  const source = `import pytest
+def pytest_generate_tests(metafunc): metafunc.parametrize("seed", [metafunc.config.option.randomly_seed])
+def test_a(seed): pass`;
+  const { cases } = await (await suiteOf({ 'test_a.py': source }, [...PYTEST, '-ppytest_randomly'])).run();
+  expect(cases[0]?.selector?.join(' ')).toMatch(/^test_a.py::test_a\[(\d+)\] --randomly-seed=\1$/);
+});
+
+test('updates and removes only the snapshots of its own files', async ({ skip }) => {
+  skip(!hasModule('syrupy'), 'syrupy is not installed');
+  const old = (name: string) => `# serializer version: 1\n# name: ${name}\n  0\n# ---\n# name: test_gone\n  0\n# ---\n`;
+  const files = {
+    'test_a.py': 'def test_a(snapshot): assert 1 == snapshot',
+    'test_b.py': 'def test_b(snapshot): assert 1 == snapshot',
+    '__snapshots__/test_a.ambr': old('test_a'),
+    '__snapshots__/test_b.ambr': old('test_b'),
+  };
+  const suite = await suiteOf(files, [...PYTEST, '-psyrupy', '--snapshot-update']);
+  await suite.run((await suite.list()).slice(0, 1));
+  const folder = join(suite.root, '__snapshots__');
+  expect(suite.framework.updatesFiles).toBe(true);
+  expect(readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'))).toEqual([
+    '# serializer version: 1\n# name: test_a\n  1\n# ---\n',
+    old('test_b'),
+  ]);
 });

@@ -11,6 +11,7 @@ import json
 import os
 import sys
 from collections import Counter
+from contextlib import suppress
 from functools import reduce
 from importlib import import_module
 from pathlib import Path
@@ -102,7 +103,7 @@ class Parts:
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         self.config = session.config
         self.has_warning_limit = take_warning_limit(self.config) is not None
-        edit_snapshot_report(self.config, self.record_snapshots)
+        edit_snapshot_report(self.config, self.edit_snapshots)
         plugin = coverage_of(self.config)
         self.has_threshold = plugin is not None and bool(plugin.options.cov_fail_under)
         if self.has_threshold:
@@ -121,29 +122,34 @@ class Parts:
             files = {portable(file): [read(file) or [], data.file_tracer(file)] for file in data.measured_files()}
             self.write("coverage", dict(has_arcs=data.has_arcs(), files=files))
 
+    def edit_snapshots(self, report: Any) -> None:
+        # Older versions look for unused snapshots only without xdist.
+        is_checked = self.mode is None or hasattr(self.config._syrupy, "add_worker_report")
+        if is_checked and self.config.option.update_snapshots:
+            return self.restrict_to_own_files(report)
+        if is_checked:
+            self.record_snapshots(report)
+        keep_discovered(report, lambda location: False)
+
     def record_snapshots(self, report: Any) -> None:
         def names(collections: Any) -> dict[str, list[str]]:
             return {portable(one.location): [snapshot.name for snapshot in one] for one in collections}
 
-        session = self.config._syrupy
-        # Older versions look for unused snapshots only without xdist.
-        if self.mode is not None and not hasattr(session, "add_worker_report"):
-            return keep_discovered(report, lambda location: False)
         outcomes = {test.replace(PROJECT, ""): one.value for test, one in report.selected_items.items() if one.value}
         self.write("outcomes", outcomes)
-        classes = {portable(at): type(one) for at, one in session._extensions.items()}
+        classes = {portable(at): type(one) for at, one in self.config._syrupy._extensions.items()}
         kinds = {at: [one.__module__, one.__qualname__] for at, one in classes.items()}
-        if any(True for _ in report.discovered):
+        if list(report.discovered):
             self.write("snapshots", dict(discovered=names(report.discovered), used=names(report.used), kinds=kinds))
-        # An update cleans the snapshot files that belong to whole files of this batch. The last step does the rest.
+
+    def restrict_to_own_files(self, report: Any) -> None:
+        """An update may remove only the snapshots of test files that have run here completely."""
         files = {item.path for item in self.batch.owners} - {item.path for item in self.batch.left_out}
-        stems = {file.stem for file in files if self.config.option.update_snapshots}
+        stems = {file.stem for file in files}
         keep_discovered(report, lambda at: at in report.used and bool(stems & {Path(at).stem, Path(at).parent.name}))
         report.collected_items = {item for item in report.collected_items if item.path in files}
-        own = {item.nodeid for item in report.collected_items}
+        report._collected_items_by_nodeid = own = {item.nodeid: item for item in report.collected_items}
         report.selected_items = {test: one for test, one in report.selected_items.items() if test in own}
-        if hasattr(report, "_collected_items_by_nodeid"):
-            report._collected_items_by_nodeid = {item.nodeid: item for item in report.collected_items}
 
 
 class Conclusion:
@@ -199,7 +205,7 @@ class Conclusion:
     def restore_snapshots(self, report: Any) -> None:
         from syrupy.data import Snapshot, SnapshotCollection, SnapshotCollections
 
-        report.discovered, unknown = SnapshotCollections(), set()
+        report.discovered = SnapshotCollections()
         for part in self.snapshots:
             for key in ("discovered", "used"):
                 for location, names in part[key].items():
@@ -208,14 +214,10 @@ class Conclusion:
                         collection.add(Snapshot(name=name))
                     getattr(report, key).update(collection)
             for location, (module, name) in part["kinds"].items():
-                try:
+                # A class that a function defines cannot be found. Its files are then matched by the usual names.
+                with suppress(AttributeError, ImportError):
                     kind = reduce(getattr, name.split("."), import_module(module))
                     self.config._syrupy._extensions[local(location)] = kind()
-                except (AttributeError, ImportError):
-                    unknown.add(local(location))
-        if self.config.option.update_snapshots:
-            # Without its extension, syrupy would delete a whole file for one unused snapshot.
-            keep_discovered(report, lambda at: at not in report.used and at not in unknown and os.path.exists(at))
 
     def finish(self, status: int) -> int:
         if self.has_failed is None:
