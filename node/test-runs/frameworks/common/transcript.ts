@@ -95,3 +95,25 @@ function caseOf({ test: { suite }, name, ms, output }: StartedCase, status: Case
 export function summaryOf(output: string): string {
   return output.trim().replace(/\n.*/s, '').slice(0, MESSAGE_LENGTH).toWellFormed();
 }
+
+/** Adds to each case what `detailsOf` returns. */
+export function withDetails(
+  read: BatchResults,
+  detailsOf: (one: CaseResult, id: string) => Partial<CaseResult>,
+): BatchResults {
+  const results = read.results.entries().map(([id, { ms, cases }]) => {
+    return [id, { ms, cases: cases.map((one) => ({ ...one, ...detailsOf(one, id) })) }] as const;
+  });
+  return { ...read, results: new Map(results) };
+}
+
+/** The results of several processes of one batch. */
+export function combined(parts: readonly BatchResults[]): BatchResults {
+  const [unfinished] = parts.flatMap((part) => part.unfinished ?? []);
+  const error = parts.flatMap((part) => part.error ?? []).join('\n');
+  return {
+    results: new Map(parts.flatMap(({ results }) => [...results])),
+    ...(unfinished && { unfinished }),
+    ...(error && { error }),
+  };
+}

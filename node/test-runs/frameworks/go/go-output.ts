@@ -1,5 +1,6 @@
 import type { Test } from '../../../../src/testing/test.ts';
-import { type StartedCase, Transcript } from '../common/transcript.ts';
+import { type StartedCase, summaryOf, Transcript } from '../common/transcript.ts';
+import { OWN_WORK } from './go-compilation.ts';
 
 /** With `-test.v=test2json`, this character distinguishes the lines of the package `testing` from those of tests. */
 const MARKER = '\u0016';
@@ -19,7 +20,7 @@ export async function readGoOutput(tests: readonly Test[], lines: AsyncIterable<
   const started = new Map<string, StartedCase>();
   for await (const line of lines) {
     const [text = '', ...events] = line.split(MARKER);
-    if (text !== '' || events.length === 0) transcript.print(text);
+    if (text !== '' || events.length === 0) transcript.print(text.replaceAll(`${OWN_WORK}/project/`, ''));
     for (const event of events) {
       const { action = '', name = '', seconds = '0' } = EVENT.exec(event)?.groups ?? {};
       const test = byName.get(name.replace(/\/.*/, ''));
@@ -31,6 +32,18 @@ export async function readGoOutput(tests: readonly Test[], lines: AsyncIterable<
     }
   }
   return transcript;
+}
+
+/** The line that explains a failure. `t.Log` looks like `t.Error`, so the last one is the best guess. */
+export function reasonIn(output: string): string | undefined {
+  const lines = output.split('\n').map((line) => line.trim());
+  const testify = lines.find((line) => /^Error: +\t/.test(line))?.replace(/^Error:/, '');
+  const compiler = lines.find((line) => /^\S+\.go:\d+:\d+: /.test(line));
+  const logged = lines.findLast((line) => /^\S+\.go:\d+: \S/.test(line));
+  const example = lines[0] === 'got:' ? 'the output of the example differs' : undefined;
+  const reason =
+    lines.find((line) => /^(?:panic|fatal error): /.test(line)) ?? testify ?? logged ?? compiler ?? example;
+  return reason && summaryOf(reason);
 }
 
 function update(one: StartedCase, action: string, seconds: number): void {

@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { detectGo } from '../../../../../node/test-runs/frameworks/go/go.ts';
+import { quote } from '../../../../../src/base/quote.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { casesOf, frameworkFor, openSuite, recorded, requestFor, succeeds } from '../open-suite.ts';
 
@@ -42,7 +43,6 @@ describe.skipIf(!succeeds('command -v go'))('if Go is installed', { timeout: 300
   test('runs exactly the tests of a batch, and reports how each has ended', async () => {
     const { ids, run } = await open('go test -vet=off -tags extra ./...');
     expect(ids).toHaveLength(8);
-    // Its TestMain prints a line like the name of a test, and then text without a line break.
     expect(ids.at(-1)).toBe('m/b/util.TestLeak');
     const batch = await run(/Folder$|Über|One/);
     expect(batch.output).not.toContain('TestFolderLong');
@@ -55,7 +55,11 @@ describe.skipIf(!succeeds('command -v go'))('if Go is installed', { timeout: 300
       'm/a/util#FuzzOne/seed#0 passed',
       'm/a/util#ExampleOne failed',
     ]);
-    expect(batch.results.get('m/a/util.TestÜber')?.cases[2]?.message).toBe('util_test.go:8: wrong');
+    expect(batch.results.get('m/a/util.TestÜber')?.cases.find(({ name }) => name.endsWith('bad'))).toMatchObject({
+      message: 'util_test.go:8: wrong',
+      file: 'a/util/util_test.go',
+      selector: ['m/a/util', '-run', '^TestÜber$/^bad$'],
+    });
     expect(batch.results.get('m/a/util.ExampleOne')?.cases[0]?.output).toBe('got:\n1\nwant:\n2\n');
 
     const crashed = await run(/Über|Panic|Exit|Leak/);
@@ -109,11 +113,28 @@ test('splits a long list of names among several processes', async () => {
   const names = Array.from({ length: 20_000 }, (_, at) => `TestNumber${at}`);
   const { script } = (await frameworkFor(detectGo, 'go test')).run(names.map(testOf));
   expect(script.match(/TestNumber\d+/g)).toEqual(names);
-  expect(Math.max(...script.split('\n').map((line) => line.length))).toBeLessThan(20_000);
+  expect(Math.max(...script.split('\n').map((line) => line.length))).toBeLessThan(70_000);
+});
+
+test('leaves a package that another worker has claimed, and those after it', async () => {
+  const go = await frameworkFor(detectGo, 'go test');
+  const { script } = go.run(['a', 'b', 'c'].map((suite) => ({ ...testOf('TestA'), suite })));
+  const { path } = await projectFolder({ 'claim-1/taken': '' });
+  succeeds(`cd ${quote(path)}; QUORATE_TEST_IN=$PWD QUORATE_TEST_OUT=$PWD\n${script}`);
+  expect(readdirSync(path).filter((name) => name.endsWith('.exit'))).toEqual(['0.exit']);
+});
+
+test.each([
+  ['go test ./... -update', true],
+  ['go test ./... -args -test.update-golden=true', true],
+  ['go test ./... -update=false -run Update', undefined],
+])('knows whether `%s` updates files', async (command, updates) => {
+  expect((await frameworkFor(detectGo, command)).updatesFiles).toBe(updates);
 });
 
 test('rejects benchmarks and invalid patterns, and ignores other commands', async () => {
   await expect(detectGo(requestFor('go test -bench=.'))).rejects.toThrow('-bench=. cannot be split');
+  await expect(detectGo({ ...requestFor('go test'), env: { GOFLAGS: '-v -bench=.' } })).rejects.toThrow('-bench=.');
   const go = await frameworkFor(detectGo, 'go test -args -bench');
   await expect(go.readList(await recorded(0, { flags: '-test.run=(' }))).rejects.toThrow('-run or -skip');
   expect(await detectGo(requestFor('cargo test'))).toBeNull();

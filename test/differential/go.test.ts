@@ -1,0 +1,78 @@
+import { describe } from 'vitest';
+import { succeeds } from '../node/test-runs/frameworks/open-suite.ts';
+import { compareWithFramework } from './compare-with-framework.ts';
+
+function source(name: string, imports: string, body: string): string {
+  return `package ${name}\nimport (${imports.replaceAll(/\S+/g, '"$&";')})\n${body}\n`;
+}
+
+const STATE = source(
+  'state',
+  'testing',
+  `var dirty bool
+func TestFirst(t *testing.T) { dirty = true }
+func TestClean(t *testing.T) { if dirty { t.Error("left by a neighbour") } }
+func TestNeedsFirst(t *testing.T) { if !dirty { t.Error("alone") } }`,
+);
+const FILES = source(
+  'files',
+  'flag os path/filepath runtime testing time',
+  `func TestCaller(t *testing.T) {
+  _, file, _, _ := runtime.Caller(0)
+  here, _ := os.Getwd()
+  if filepath.Dir(file) != here { t.Error(file, here) }
+  os.WriteFile("written", nil, 0o600)
+  if _, err := os.Stat(filepath.Join(filepath.Dir(file), "written")); err != nil { t.Error(err) }
+  os.Remove("written")
+  seen := 0
+  filepath.Walk(filepath.Dir(filepath.Dir(file)), func(string, os.FileInfo, error) error { seen++; return nil })
+  if seen < 3 { t.Error(seen) }
+}
+func TestMissingGolden(t *testing.T) {
+  if _, err := os.Stat("golden"); err != nil { os.WriteFile("golden", nil, 0o600); t.Error("written") }
+}
+func TestFlags(t *testing.T) { if !testing.Short() || flag.Lookup("test.timeout").Value.String() != "7m0s" { t.Fail() } }
+func TestTogether(t *testing.T) {
+  meet := make(chan bool)
+  for _, name := range []string{"a", "b"} {
+    t.Run(name, func(t *testing.T) {
+      t.Parallel()
+      select { case meet <- true: case <-meet: case <-time.After(time.Minute): t.Error("alone") }
+    })
+  }
+}`,
+);
+const MODULE = { 'go.mod': 'module m\ngo 1.20\n', 'files/a_test.go': FILES };
+
+function read(_folder: string, output: string): readonly string[] {
+  const statuses: Readonly<Record<string, string>> = { PASS: 'passed', FAIL: 'failed', SKIP: 'skipped' };
+  return [
+    ...Array.from(output.matchAll(/--- (\w+): (\S+)/g), ([, status = '', name]) => `${name} ${statuses[status]}`),
+    ...Array.from(output.matchAll(/^FAIL\s(\S+) \[\w+ failed\]/gm), ([, name]) => `${name} failed`),
+  ];
+}
+
+describe.skipIf(!succeeds('command -v go'))('if Go is installed', () => {
+  const common = { env: { GOFLAGS: '-short', GOMAXPROCS: '2' }, reference: { args: ['-v'], read } };
+  compareWithFramework('go test with planted failures', {
+    ...common,
+    files: {
+      ...MODULE,
+      'state/a_test.go': STATE,
+      'vetted/a_test.go': source('vetted', 'testing', 'func TestVetted(t *testing.T) { t.Logf("%d", "text") }'),
+      'untested/a.go': 'package untested\nvar one int = "text"\n',
+    },
+    command: ['go', 'test', '-timeout', '7m', './...'],
+    flags: ['--retries', '1'],
+    ends: 'failed',
+  });
+
+  compareWithFramework('go test in which only the TestMain of a package without tests fails', {
+    ...common,
+    files: { ...MODULE, 'main/a_test.go': source('a', 'os testing', 'func TestMain(*testing.M) { os.Exit(3) }') },
+    command: ['go', 'test', '-vet=off', '-run', 'Caller', './...'],
+    env: { QUORATE_TEST_REAL_PATHS: '1' },
+    nameOf: ({ name }) => (name === 'm/main' ? null : name),
+    ends: 'failed',
+  });
+});
