@@ -1,0 +1,107 @@
+import { stripVTControlCharacters } from 'node:util';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { CaseResult, TestResult } from '../../../../src/testing/test.ts';
+import { clipOutput } from '../../results/clip-output.ts';
+import { summaryOf } from '../common/transcript.ts';
+
+const MODE = / - (?:should panic|compile fail|compile)$/;
+const SECTION = /^---- (?<name>.+?)(?: stdout)? ----$/;
+const SUMMARY = /^test result: .*finished in (?<seconds>[\d.]+)s/;
+/** In which order lines explain a failure. */
+const REASONS = [
+  /^(?:note: test did not panic|note: panic did not contain|Test compiled successfully|Test executable succeeded).*/m,
+  /^thread '[^\n]{0,1000} panicked at [^\n]*:\n(.+)/m,
+  /^(?:[Ee]rror|fatal runtime error)\b.*/m,
+];
+
+interface Case {
+  /** Null: its status has not followed its name. */
+  status: CaseResult['status'] | null;
+  output: string;
+}
+
+interface Output {
+  readonly cases: Map<string, Case>;
+  /** Everything that the program has printed. */
+  readonly all: { output: string };
+  /** Null: it has printed no summary. */
+  ms: number | null;
+}
+
+/**
+ * The result of a program that has ended. One with `harness = false` may print anything, and is then one case.
+ * Stable Rust has no other format for the results than this one.
+ */
+export async function readLibtestOutput(
+  suite: string,
+  lines: AsyncIterable<string>,
+  exitCode: number,
+): Promise<TestResult> {
+  const { cases: found, all, ms } = await scan(lines);
+  const cases = Array.from(found, ([name, { status, output }]): CaseResult => {
+    if (exitCode === 0 || status === 'passed' || status === 'skipped')
+      return { suite, name, status: status === 'skipped' ? status : 'passed', ms: 0 };
+    return { suite, name, ...failure(output || all.output, exitCode) };
+  });
+  const whole = { suite, name: suite };
+  if (exitCode !== 0 && !cases.some(({ status }) => status === 'failed'))
+    cases.push({ ...whole, ...failure(all.output, exitCode), ...(found.size > 0 && { outside: true }) });
+  else if (ms === null && found.size === 0) cases.push({ ...whole, status: 'passed', ms: 0 });
+  return { ms: ms ?? 0, cases };
+}
+
+/** The line that explains the failure of a test, which is usually the message of its panic. */
+export function panicIn(output: string): string | undefined {
+  const [line, detail] = REASONS.map((reason) => reason.exec(output)).find((match) => match !== null) ?? [];
+  return line && summaryOf(detail ?? line);
+}
+
+function failure(output: string, exitCode: number): Omit<CaseResult, 'suite' | 'name'> {
+  const message = panicIn(output) ?? `the test program ended with exit code ${exitCode}`;
+  return { status: 'failed', ms: 0, message, output: clipOutput(output) };
+}
+
+/** Tests and their children print between a name and its status, so the list of failures at the end decides. */
+async function scan(lines: AsyncIterable<string>): Promise<Output> {
+  const read: Output = { cases: new Map(), all: { output: '' }, ms: null };
+  let [section, listed]: [Case | undefined, Case[] | null] = [undefined, null];
+  let unsettled: Case[] = [];
+  for await (const raw of lines) {
+    const line = stripVTControlCharacters(raw);
+    append(read.all, line);
+    const seconds = SUMMARY.exec(line)?.groups?.['seconds'];
+    const heading = read.cases.get(SECTION.exec(line)?.groups?.['name'] ?? '');
+    // Captured output may contain that of another test program.
+    const isEnd = seconds !== undefined && (section === undefined || (listed?.length ?? 0) > 0);
+    if (isEnd) {
+      for (const one of unsettled) one.status ??= 'passed';
+      for (const one of listed ?? []) one.status = 'failed';
+      read.ms = (read.ms ?? 0) + (Math.round(Number(seconds) * 1000) || 0);
+      [section, listed, unsettled] = [undefined, null, []];
+    } else if (line === 'failures:') listed = [];
+    else if (heading !== undefined) [section, listed] = [heading.status === 'passed' ? undefined : heading, null];
+    else if (listed !== null && read.cases.has(line.slice(4))) listed.push(read.cases.get(line.slice(4)) as Case);
+    else if (section !== undefined) append(section, line);
+    else unsettled.push(...startCase(read, line));
+  }
+  return read;
+}
+
+function startCase({ cases }: Output, line: string): readonly Case[] {
+  const end = line.indexOf(' ... ');
+  const start = end === -1 ? -1 : line.indexOf('test ');
+  if (start === -1 || start + 'test '.length >= end) return [];
+  const name = line.slice(start + 'test '.length, end).trimEnd();
+  // Other text that looks similar has spaces, which only the names of doctests contain.
+  if (start > 0 && name.replace(MODE, '').includes(' ')) return [];
+  const word = /^(?:ok$|FAILED$|ignored\b)/.exec(line.slice(end + ' ... '.length))?.[0];
+  const status = word === undefined ? null : word === 'ok' ? 'passed' : word === 'FAILED' ? 'failed' : 'skipped';
+  const one: Case = { status, output: '' };
+  cases.set(name.replace(MODE, ''), one);
+  return [one];
+}
+
+function append(target: { output: string }, line: string): void {
+  target.output += `${line}\n`;
+  if (target.output.length > 2 * LIMITS.testOutputLength) target.output = clipOutput(target.output);
+}
