@@ -77,6 +77,12 @@ export class TerminalReport implements Disposable {
     this.#print(this.#context.stderr, linesOf(text));
   }
 
+  /** With `--json`, an error is all that a run without a report prints, so its text includes the notices. */
+  withNotices(error: string): string {
+    const notices = this.#warnings.filter(({ code }) => code === 'notice').map(({ detail }) => detail);
+    return this.#context.format === 'json' ? [error, ...notices].join('\n') : error;
+  }
+
   /** Waits until the final report is printed. */
   flush(): Promise<void> {
     return this.#written;

@@ -17,7 +17,7 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
   using terminal = new TerminalReport(context, options);
   await using run = await openTestRun({ client, env: context.env, onEvent: (event) => terminal.show(event) }, settings);
   const fail = (what: string, code: string, exitCode: number, next: string | null = null): Promise<number> =>
-    printReport(context.stderr, { what, code, exitCode, next }, context.format);
+    printReport(context.stderr, { what: terminal.withNotices(what), code, exitCode, next }, context.format);
   const work = async (signal: AbortSignal): Promise<number> => {
     try {
       const report = await runTests(run, signal);

@@ -11,14 +11,14 @@ const INCIDENTAL = new RegExp(
     String.raw`(?<=duration_ms:? )[\d.]+`,
     String.raw`\b0x[\da-f]{6,}`,
     String.raw`(?<=\w@)[\da-f]{6,8}\b`,
-    String.raw`(?<=localhost:|127\.0\.0\.1:|goroutine |\(node:|/pytest-)\d+`,
+    String.raw`(?<=localhost:|127\.0\.0\.1:|goroutine |\(node:|/pytest-|/batch-)\d+`,
     String.raw`(?<=' )\(\d+\)(?= panicked)`,
   ].join('|'),
   'g',
 );
 const PATH = /\/[^\s'"():]*/g;
 /** Everything up to the copy of the project, in a job or on this machine. */
-const WORKER_FOLDER = new RegExp(String.raw`^.*/(?:${PROJECT}|worker-\d+)(?=/|$)`);
+const WORKER_FOLDER = new RegExp(String.raw`^.*/${PROJECT}(?=/|$)`);
 
 /** `number` counts from 1. */
 export interface NumberedAttempt extends Attempt {

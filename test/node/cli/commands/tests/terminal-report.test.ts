@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { summaryOf } from '../../../../../node/cli/commands/tests/terminal-report.ts';
+import { startHere } from '../../../../support/command-line/command-here.ts';
+import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { caseOf, failure, PASS, runOf } from '../../../test-runs/results/report-builders.ts';
 
 it('lists each failure with its reason and the arguments that select it', () => {
@@ -29,4 +31,15 @@ it('lists each failure with its reason and the arguments that select it', () => 
     '',
     'failed: 1 passed, 1 flaky, 2 failed',
   ]);
+});
+
+it('has the notices in its JSON, also if the run ends without a report', async () => {
+  const { path } = await projectFolder({});
+  const run = (...flags: readonly string[]) =>
+    startHere(['test', '-C', path, '--local', '--no-history', '--json', ...flags, '--', 'sh', '-c', 'exit 0'], {
+      PATH: process.env['PATH']!,
+    }).ended;
+  const notice = expect.stringContaining('runs as one test') as string;
+  expect(JSON.parse((await run()).stdout)).toMatchObject({ notices: [notice], warnings: [{ detail: notice }] });
+  expect(JSON.parse((await run('--prepare', 'false')).stderr)).toMatchObject({ detail: notice });
 });

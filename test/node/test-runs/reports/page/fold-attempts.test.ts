@@ -9,7 +9,7 @@ it.each([
   ['2026-03-01T23:59:59.123Z took 5 ms', '2026-03-02T00:00:01.456Z took 17 ms'],
   ['<Cart at 0x7f3a1c0> Cart@1b6d3586 localhost:4001', '<Cart at 0x7f99ee0> Cart@4554617c localhost:39000'],
   ['at /data/a/17/project/a.js:3', 'at /srv/b/4/project/a.js:3'],
-  ['File "/var/x/worker-0/a.py"', 'File "/var/x/worker-11/a.py"'],
+  ['File "/var/x/worker-0/project/batch-17/a.py"', 'File "/var/x/worker-11/project/batch-4/a.py"'],
 ])('folds %s', (...outputs) => expect(groupsOf(...outputs)).toBe(1));
 
 it.each([
