@@ -169,7 +169,9 @@ function openSite(
 ): Promise<Site> {
   const { folder, suite, framework, targets } = run;
   const [{ client, onEvent }, { command, env }] = [run.dependencies, run.location];
-  const { project, poolBy = [], workers } = run.settings;
+  const { project, poolBy = [] } = run.settings;
+  const count = run.settings.workers.count ?? (framework.isOneTest && poolBy.length === 0 ? 1 : undefined);
+  const workers = { ...run.settings.workers, count };
   const findFiles = (): Promise<ProjectFiles> => findProjectFiles(projectRequestOf(run, signal));
   const given = { folder, files, findFiles, command, suite, framework, project, poolBy, workers, env };
   const request = { ...given, cleanup, signal, onEvent };

@@ -62,10 +62,11 @@ export function reasonOf(one: CaseReport): string {
   return line.length > REASON_LENGTH ? `${line.slice(0, REASON_LENGTH).toWellFormed()}…` : line;
 }
 
-/** The arguments that select the case in the framework's command, quoted for a shell. Null: it is not a test. */
+/** The arguments that select the case in the framework's command, quoted for a shell. Null: nothing selects it. */
 export function selectorOf({ selector, test }: CaseReport): string | null {
-  const words = selector?.length ? selector : test === null ? null : [test];
-  return words?.map((word) => (UNPRINTABLE.test(word) ? escapedWord(word) : formatCommand([word]))).join(' ') ?? null;
+  const words = selector ?? (test === null ? [] : [test]);
+  if (words.length === 0) return null;
+  return words.map((word) => (UNPRINTABLE.test(word) ? escapedWord(word) : formatCommand([word]))).join(' ');
 }
 
 /** A terminal would drop or obey these characters, so they are written as bytes. */

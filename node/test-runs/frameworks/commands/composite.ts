@@ -171,7 +171,9 @@ class Member {
       : readWhole(this.#standIn, step));
     const labelled = results
       .entries()
-      .map(([id, one]) => [this.#label + id, { ...one, cases: one.cases.map((own) => this.#caseOf(own)) }] as const);
+      .map(
+        ([id, one]) => [this.#label + id, { ...one, cases: one.cases.map((own) => this.#caseOf(id, own)) }] as const,
+      );
     return {
       ...notes,
       results: new Map(labelled),
@@ -183,11 +185,12 @@ class Member {
     return tests.flatMap(({ id }) => this.#tests.get(id) ?? []);
   }
 
-  #caseOf(one: CaseResult): CaseResult {
+  #caseOf(id: string, one: CaseResult): CaseResult {
     const rebased = (path: string): string => (path.startsWith('/') ? path : join(this.folder, path));
     return {
       ...one,
       suite: this.#label + one.suite,
+      selector: one.selector ?? [id],
       ...(one.file !== undefined && { file: rebased(one.file) }),
       ...(one.attachments && { attachments: one.attachments.map(({ name, path }) => ({ name, path: rebased(path) })) }),
     };

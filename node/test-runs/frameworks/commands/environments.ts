@@ -31,7 +31,9 @@ export function environmentsFramework(tool: EnvironmentTool): Framework {
     let message: string | undefined;
     for await (const line of linesOf(result, 'command.log'))
       message ??= tool.skipReason(line, test.id, result.exitCode);
-    const own = cases.map((one) => (one.suite === test.suite ? one : { ...one, suite: `[${test.id}] ${one.suite}` }));
+    const own = cases.map((one) =>
+      one.suite === test.suite ? { ...one, selector: ['-e', test.id] } : { ...one, suite: `[${test.id}] ${one.suite}` },
+    );
     const skipped = { suite: test.suite, name: test.id, status: 'skipped', ms, message: message ?? '' } as const;
     return {
       results: new Map([[test.id, { ms, cases: message === undefined || cases.length > 1 ? own : [skipped] }]]),

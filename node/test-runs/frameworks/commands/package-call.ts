@@ -99,7 +99,8 @@ export function readPackageCall(manager: Manager, command: readonly Word[]): Pac
   // npm reads all flags before `--`.
   if (manager === 'npm')
     for (takeFlags(); words.length > 0 && words[0]?.value !== '--'; takeFlags()) args.push(...words.splice(0, 1));
-  if (words[0]?.value === '--' && manager !== 'npm' && manager !== 'yarn') unknown.push('--');
+  if (words[0]?.value === '--' && manager !== 'npm' && manager !== 'yarn')
+    throw new NotDivided('this package manager passes `--` on to the script; remove it to divide the tests');
   // The versions of pnpm differ in who gets these after the name of a script.
   if (manager === 'pnpm')
     unknown.push(

@@ -28,6 +28,7 @@ export function wholeCommand(command: WholeCommand, reason: string): Framework {
   return {
     name: 'command',
     startupMs: 20,
+    isOneTest: true,
     notices: [`\`${command.id}\` runs as one test on one worker, because ${reason}`],
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
@@ -91,7 +92,7 @@ export async function readWhole(test: Test, result: StepResult): Promise<BatchRe
   if (exitCode === null) return { results: new Map(), unfinished: { test: test.id } };
   const ms = await durationOf(result);
   const reported = await reportedCases(test, result);
-  const own = { suite: test.suite, name: test.id, ms };
+  const own = { suite: test.suite, name: test.id, ms, selector: [] };
   const failure = { message: `the exit code was ${exitCode}`, output: result.output, outside: true } as const;
   const cases: CaseResult[] =
     exitCode === 0 ? reported.map(excused) : [...reported, { ...own, status: 'failed', ...failure }];
@@ -101,7 +102,7 @@ export async function readWhole(test: Test, result: StepResult): Promise<BatchRe
 async function reportedCases(test: Test, result: StepResult): Promise<readonly CaseResult[]> {
   const observed = (await readResults([test], result)).results.get(test.id)?.cases ?? [];
   const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? [];
-  return [...observed, ...printed.map((one) => ({ ...one, suite: one.suite || test.suite }))];
+  return [...observed, ...printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }))];
 }
 
 function excused(one: CaseResult): CaseResult {

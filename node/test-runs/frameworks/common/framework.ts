@@ -50,6 +50,8 @@ export interface Framework {
   readonly updatesFiles?: true;
   /** Shown before the run: where the result may differ from that of the command alone. */
   readonly notices?: readonly string[];
+  /** It always lists one test, so one worker is enough. */
+  readonly isOneTest?: true;
   /** Two batches cannot run in the same folder at the same time. */
   readonly needsOwnFolder?: true;
   /** Paths in the project that it needs although git ignores them. They are uploaded unless there is a `--prepare`. */
