@@ -54,6 +54,7 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
         'reporter.cjs': JEST_REPORTER,
       },
       options: {
+        allowsEmpty: isSet(/^(-o|--(pass-?with-?no-?tests|only-?changed|last-?commit|changed-?since))$/i),
         config: valueOf(found.args, /^(-c|--config)$/),
         sequencer: valueOf(found.args, /^--test-?[sS]equencer$/),
         workers: isSet(/^(-i|--run-?[iI]n-?[bB]and)$/) ? '1' : valueOf(found.args, /^(-w|--max-?[wW]orkers)$/),

@@ -11,14 +11,22 @@ const ofJest = createRequire(Object.keys(require.cache).find((path) => /\/@jest\
 /** @type {(file: Test) => string} */
 const idOf = ({ context, path }) => batch.groupOf(context.config.displayName?.name, path);
 
-/** The settings that our flags have replaced. */
-async function usersSettings({ rootDir }) {
+/** The configuration without our flags. */
+async function usersSettings() {
   const { config: path, sequencer, workers } = batch.options;
   const { readInitialOptions, normalize } = ofJest('jest-config');
-  const config = path?.startsWith('{') ? JSON.parse(path) : (await readInitialOptions(path)).config;
-  const own = { rootDir, preset: config.preset, testSequencer: sequencer ?? config.testSequencer };
+  // With `--projects`, there may be no configuration above them.
+  const orNone = (error) => {
+    if (!error.message.startsWith('Could not find a config file')) throw error;
+    return { config: {} };
+  };
+  const { config } = path?.startsWith('{')
+    ? { config: JSON.parse(path) }
+    : await readInitialOptions(path).catch(orNone);
+  const { rootDir = process.cwd(), preset, testSequencer, maxWorkers, passWithNoTests } = config;
+  const own = { rootDir, preset, testSequencer: sequencer ?? testSequencer };
   const { options } = await normalize(JSON.parse(JSON.stringify(own)), {});
-  return { sequencer: options.testSequencer, workers: workers ?? config.maxWorkers };
+  return { sequencer: options.testSequencer, workers: workers ?? maxWorkers, passWithNoTests };
 }
 
 module.exports = class {
@@ -46,8 +54,7 @@ module.exports = class {
 
   /** @param {Test[]} found */
   async list(found) {
-    const { globalConfig } = this.options;
-    const { sequencer, workers } = await usersSettings(globalConfig);
+    const { sequencer, workers, passWithNoTests } = await usersSettings();
     const isCustom = !sequencer.includes('/@jest/test-sequencer/');
     const inBand = String(workers) === '1' && '--runInBand or `maxWorkers: 1`';
     const serial = !batch.split && (isCustom ? 'a sequencer' : inBand);
@@ -55,12 +62,11 @@ module.exports = class {
     const Sequencer = (serial || isCustom) && (await ofJest('jest-util').requireOrImportModule(sequencer));
     const files = Sequencer ? await new Sequencer(this.options).sort(found) : found;
     const unit = serial ? batch.SERIAL : undefined;
-    const { passWithNoTests, onlyChanged, lastCommit } = globalConfig;
     batch.list(
       files.map((one) => ({ id: idOf(one), group: idOf(one), suite: batch.pathOf(one.path), name: null, unit })),
       {
         notices: [serial && batch.serialNotice(serial)],
-        allowsEmpty: Boolean(passWithNoTests || onlyChanged || lastCommit),
+        allowsEmpty: Boolean(passWithNoTests || batch.options.allowsEmpty),
       },
     );
   }

@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest';
+import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
+import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
+import { compareWithFramework } from './compare-with-framework.ts';
+import { coveredLibrary, expectSameThresholds } from './javascript-suites.ts';
+
+const IMPORT = `const { test, describe, before, after } = require('node:test');\n`;
+const FILES = {
+  'setup.js': 'globalThis.isSetUp = true',
+  'test/[id].js': `${IMPORT} let state;
+    describe('outer', () => {
+      describe('inner', () => test('leaves state', () => { state = isSetUp; }));
+      test('is a victim', () => { if (state) throw new Error('polluted'); });
+    });
+    test('parent', async (t) => { await t.test('good', () => {}); await t.test('bad', () => { throw 1; }); });
+    test('skipped', { skip: 'why' }, () => {});
+    test('unfinished', { todo: true }, () => { throw new Error('no'); });`,
+  'test/hooks.js': `${IMPORT}
+    describe('cannot start', () => { before(() => { throw new Error('no'); }); test('cancelled', () => {}); });
+    describe('cannot end', () => { after(() => { throw new Error('no'); }); test('ran', () => {}); });`,
+  'test/late.js': `${IMPORT} test('early', () => { process.on('exit', () => { process.exitCode = 3; }); });`,
+  'test/plain.js': '',
+  'broken.test.js': 'missing()',
+};
+
+compareWithFramework('node --test', {
+  files: FILES,
+  command: ['node', '--require', './setup.js', '--test'],
+  ends: 'failed',
+  reference: {
+    args: ['--test-reporter=tap', '--test-reporter-destination=own.tap'],
+    read: async (folder) =>
+      (await readTap(`${folder}/own.tap`))?.cases.map((one) => `${one.name.replace(`${folder}/`, '')} ${one.status}`) ??
+      [],
+  },
+});
+
+test('checks thresholds on the merged coverage', async () => {
+  const files = {
+    ...coveredLibrary('module.exports ='),
+    'a.test.js': `require('./src/sign.js')(1)`,
+    'b.test.js': `require('./src/sign.js')(-1)`,
+  };
+  const flags = ['--experimental-test-coverage', '--test-coverage-lines', '100', '--test-coverage-branches=100'];
+  await expectSameThresholds(files, ['node', '--test', ...flags, '*.test.js'], /Error: .*/g);
+});
+
+test('keeps files together that share a process', async () => {
+  const files = {
+    'a.test.js': `${IMPORT} test('a', () => { globalThis.polluted = true; })`,
+    'b.test.js': `${IMPORT} test('b', () => { if (polluted) throw new Error('polluted'); })`,
+  };
+  const suite = await suiteOf(files, ['node', '--test', '--test-isolation=none']);
+  const tests = await suite.list();
+  expect(tests.map(({ unit }) => unit)).toEqual(['serial files', 'serial files']);
+  expect((await suite.run(tests)).cases).toMatchObject([
+    { file: 'a.test.js', status: 'passed' },
+    { file: 'b.test.js', message: 'polluted', selector: ['--test-name-pattern=^b$', 'b.test.js'] },
+  ]);
+});
