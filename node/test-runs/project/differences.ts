@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, delimiter, join, relative } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { nameSome } from '../files/name-some.ts';
-import { editableReferences } from './corrections.ts';
+import { editableReferences, namedIn } from './corrections.ts';
 import { mayUse, uses } from './languages.ts';
 import { foldersFrom, isMissing, isWithin } from './places.ts';
 import { type ProjectFiles, type ProjectRequest } from './project-files.ts';
@@ -29,7 +29,14 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
     settingsAbove(request),
     (list) => `workers do not get ${list}; add --root with a folder that contains it`,
   );
-  if (request.site === 'local') return above;
+  const { root, command, workers, site } = request;
+  const scripts = [...command, workers.setup, site === 'local' ? '' : workers.prepare?.script].join(' ');
+  const original = root !== '/' && namedIn(scripts)({ source: root }) ? [root] : [];
+  const everywhere = [
+    ...above,
+    ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
+  ];
+  if (site === 'local') return everywhere;
   const { tests, settings } = readCode(files);
   const isNamed = (path: string): boolean => new RegExp(`["'\`/]${RegExp.escape(basename(path))}["'\`/]`).test(tests);
   const isRebuilt = (path: string): boolean => /^(?:node_modules|target|build|\.?venv)$/.test(basename(path));
@@ -41,7 +48,7 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
       fromCommand(files, needed),
       (list) => `the tests may read ${list}, which workers do not get; add --include PATH`,
     ),
-    ...above,
+    ...everywhere,
     ...environmentNotices(request, files, `${tests}\n${settings}`),
   ];
 }

@@ -44,6 +44,26 @@ export function inputsOfPreparation(script: string, project: Project): Inputs {
   return together([lockFiles, ...inputs]);
 }
 
+/** Separates the leading commands that only install dependencies from the rest. Null: the script has not both. */
+export function dividePreparation(
+  script: string,
+  project: Project,
+): { readonly install: string; readonly rest: string } | null {
+  const commands = script.split('&&');
+  if (/[;|&\n]/.test(commands.join(''))) return null;
+  const end = commands.findIndex(
+    (_, at) => inputsOfPreparation(commands.slice(0, at + 1).join('&&'), project) === null,
+  );
+  // The rest may run on another machine, so it must not need what was installed into the system.
+  if (end <= 0 || /corepack|--with-deps/.test(script) || (/\bpip/.test(script) && !/venv|virtualenv/.test(script)))
+    return null;
+  const activating = commands.slice(0, end).filter((command) => /^\s*(?:\.|source) /.test(command));
+  return {
+    install: commands.slice(0, end).join('&&').trim(),
+    rest: [...activating, ...commands.slice(end)].join('&&').trim(),
+  };
+}
+
 function inputsOfCommand(command: string, project: Project): Inputs {
   if (command === '') return [];
   const unquoted = command.replaceAll(/'[^']*'|"[^"$`\\]*"/g, '');

@@ -1,11 +1,13 @@
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { retryRequest } from '../../client/retry-request.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
+import { UsageError } from '../../client/usage-error.ts';
 import { nameSome } from '../files/name-some.ts';
 import type { TestRunListener } from '../results/test-run-event.ts';
 import { DigestCache } from './digest-cache.ts';
@@ -21,12 +23,18 @@ interface UploadRequest {
 }
 
 const FILES_PER_EVENT = 256;
+/** The files of a virtual environment in which users keep passwords. */
+const PRIVATE = /^(?:pip\.conf|bin\/(?:pre|post)(?:de)?activate)$/;
 
 /** Uploads what the cluster lacks of a work folder. @returns the digest of its root */
 export async function uploadProject(client: QuorateClient, request: UploadRequest): Promise<string> {
   const { files, env, signal, onEvent } = request;
   const cache = await DigestCache.open(env, files.root, Date.now());
   const entries = await workFolderOf(request);
+  if (entries.length > LIMITS.treeEntries) {
+    const what = `${files.root} has more than ${LIMITS.treeEntries} files, folders and links with its dependencies`;
+    throw new UsageError(what, 'choose a smaller folder with --root, or install the dependencies with --prepare');
+  }
   const total = entries.filter(({ kind }) => kind === 'file').length;
   let done = 0;
   onEvent({ kind: 'uploading', phase: 'read', done, total });
@@ -70,7 +78,7 @@ export async function workFolderOf({
       return { ...entry, path, target };
     };
   const shared = await Array.fromAsync(folders, async (folder) =>
-    (await entriesAt(folder.source, '', signal)).map(inCopy(folder)),
+    (await entriesAt(folder.source, '', signal)).filter(({ path }) => !PRIVATE.test(path)).map(inCopy(folder)),
   );
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...shared.flat()];
   if (leadingOut.length > 0)

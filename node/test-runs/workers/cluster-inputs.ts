@@ -7,6 +7,7 @@ import { describeEnd } from '../../client/job-exit.ts';
 import { logLines } from '../../client/log-lines.ts';
 import { retryRequest } from '../../client/retry-request.ts';
 import type { Step } from '../frameworks/common/framework.ts';
+import { dividePreparation } from '../project/preparation.ts';
 import { relocationOf } from '../project/relocate.ts';
 import { uploadProject } from '../project/upload-project.ts';
 import type { BuildStep } from '../results/test-run-event.ts';
@@ -51,25 +52,30 @@ export class ClusterInputs {
     return framework.buildsOutsideProject ? retryRequest(() => overlay(this.#client, prepared, built), signal) : built;
   }
 
-  /** Only the files that the command has added are cached, so that they can be combined with newer sources. */
+  /** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
   async #prepared(preparation: Preparation, template: JobTemplate): Promise<string> {
     const [client, { signal }] = [this.#client, this.#request];
-    const prepare = (): Promise<string> =>
-      this.#run('preparing', { script: preparation.script }, this.#sources, { ...template, outputs: KEPT });
+    const { files } = this.#request;
+    const prepare = (script: string, from: string): Promise<string> =>
+      this.#run('preparing', { script }, from, { ...template, outputs: KEPT });
+    // Installing into an uploaded environment also changes and removes files.
+    if (files.corrections.environments.length > 0) return prepare(preparation.script, this.#sources);
+    const parts = dividePreparation(preparation.script, files);
+    if (parts !== null)
+      return prepare(parts.rest, await this.#prepared({ ...preparation, script: parts.install }, template));
     const key = await keyOfPreparation(this.#request, preparation, [
       template.constraints,
       template.image,
       template.isolation,
     ]);
-    // Installing into an uploaded environment also changes and removes files.
-    if (key === null || this.#request.files.corrections.environments.length > 0) return prepare();
+    if (key === null) return prepare(preparation.script, this.#sources);
     const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}` };
     const cached =
       preparation.cache === 'refresh'
         ? null
         : await retryRequest(() => client.names.find(name).catch(nullIfMissing), signal);
     if (cached !== null) return retryRequest(() => overlay(client, cached.digest, this.#sources), signal);
-    const whole = await prepare();
+    const whole = await prepare(preparation.script, this.#sources);
     return retryRequest(async () => {
       const digest = await addedTo(client, this.#sources, whole);
       await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -35,7 +36,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     if (exitCode !== 0) throw new StepFailed(`${what} failed with exit code ${exitCode}`, output);
   };
   const { prepare } = workers;
-  const key = prepare?.cache === 'use' ? await keyOfPreparation(request, prepare, folder) : null;
+  const key = prepare?.cache === 'use' ? await keyOfPreparation(request, prepare, placeOf(request)) : null;
   const isPrepared =
     prepare === undefined || (key !== null && (await readFile(stamp, 'utf8').catch(() => null)) === key);
   if (!isPrepared) {
@@ -45,7 +46,11 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   if (framework.build !== undefined) await runOnce('compiling', framework.build);
   const isUnchanged = isPrepared && (framework.build === undefined || framework.buildsOutsideProject);
   const files = isUnchanged ? request.files : await request.findFiles();
-  if (!isPrepared) await writeFile(stamp, (await keyOfPreparation({ ...request, files }, prepare, folder)) ?? '');
+  if (!isPrepared)
+    await writeFile(
+      stamp,
+      (await keyOfPreparation({ ...request, files }, prepare, placeOf({ ...request, files }))) ?? '',
+    );
   const copies = await LocalCopies.snapshot({ ...request, files }, temporary, dirname(stamp));
   const slotOf = (at: number): Slot => ({
     pool: '',
@@ -66,6 +71,11 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     },
   });
   return { pools: [''], slots: Array.from({ length }, (_, at) => slotOf(at)) };
+}
+
+/** The user may have chosen other tools, or installed other packages, since the last preparation. */
+function placeOf({ folder, env, files }: SiteRequest): unknown {
+  return [folder, env['PATH'], files.dependencies.map((path) => statSync(join(files.root, path)).mtimeMs)];
 }
 
 /** Tests may have left folders that are not writable. The modes of files stay, because other runs share some. */

@@ -52,6 +52,7 @@ describe('quorate test on three nodes', () => {
       await run('--retries', '0', '--prepare', 'x/bin/virtualenv venv && cp source t/added && cp source t/new');
       expect(verdicts()).toEqual({ a: 'passed', added: verdict, new: verdict });
     }
+    expect(shared.read('runs')).toBe('\n\n');
     expect(await run('--prepare', 'echo broken; exit 1')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('broken'),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { folderRepository } from '../../../../node/client/folder-repository.ts';
-import { inputsOfPreparation } from '../../../../node/test-runs/project/preparation.ts';
+import { dividePreparation, inputsOfPreparation } from '../../../../node/test-runs/project/preparation.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
 const EDITABLE = `python3 -m venv .venv && .venv/bin/pip install -e ".[test]"`;
@@ -15,6 +15,20 @@ async function inputsOf(script: string, files: Readonly<Record<string, string>>)
 }
 
 describe('a preparation', () => {
+  it.each([
+    ['npm ci && npm run build && npm i', { install: 'npm ci', rest: 'npm run build && npm i' }],
+    [
+      'uv venv v && . v/bin/activate && pip install .',
+      { install: 'uv venv v && . v/bin/activate', rest: '. v/bin/activate && pip install .' },
+    ],
+    ['npm ci && make || true', null],
+    ['make && npm ci', null],
+    ['pip install cython && make', null],
+    ['npm ci', null],
+  ])('is divided after its installations: %s', (script, parts) => {
+    expect(dividePreparation(script, { root: '/', cwd: '', sources: [] })).toEqual(parts);
+  });
+
   it.each([
     ['npm ci', scripts('prepare', 'husky'), ['a/package.json']],
     ['npm ci --ignore-scripts && npx playwright install chromium', scripts('prepare', 'tsc'), ['a/package.json']],

@@ -125,13 +125,15 @@ describe('a worker on a cluster', () => {
     const { top, open } = await machineWith({
       'r/.gitignore': '.venv\n',
       [`${venv}/pyvenv.cfg`]: '',
+      [`${venv}/pip.conf`]: 'password',
       [`${venv}/bin/pytest`]: `#!TOP/${venv}/bin/python\n`,
       [pth]: 'TOP/r/src\nTOP/r\n',
     });
-    const { files, request, inWorker } = await open('r', {
+    const { files, request, paths, inWorker } = await open('r', {
       command: [`${top}/${venv}/bin/pytest`, `--rootdir=${top}/r`],
       env: { VIRTUAL_ENV: join(top, venv), PYTHONPATH: `${top}/r/lib:x` },
     });
+    expect(paths.join()).not.toContain('pip.conf');
     expect(request.command).toEqual([venv === 'r-env' ? 'pytest' : './.venv/bin/pytest', '--rootdir=./']);
     expect(await inWorker('cat "$VIRTUAL_ENV"/bin/pytest "$VIRTUAL_ENV"/lib/*/*/*.pth; echo "$PYTHONPATH"')).toBe(
       `#!WORK/${copy}/bin/python\nWORK/project/src\nWORK/project\nWORK/project/lib:x\n`,
