@@ -12,6 +12,7 @@ import { detectNodeTest } from './javascript/node-test.ts';
 import { detectPlaywright } from './javascript/playwright.ts';
 import { detectVitest } from './javascript/vitest.ts';
 import { detectPytest } from './pytest.ts';
+import { detectCargoTest } from './rust/cargo-test.ts';
 import { detectNextest } from './rust/nextest.ts';
 import { detectUnittest } from './unittest.ts';
 
@@ -26,6 +27,7 @@ const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   go: detectGo,
   maven: detectMaven,
   gradle: detectGradle,
+  cargo: detectCargoTest,
   nextest: detectNextest,
   gtest: detectGoogleTest,
 };
