@@ -74,7 +74,9 @@ async function scan(lines: AsyncIterable<string>): Promise<Output> {
     // Captured output may contain that of another test program.
     const isEnd = seconds !== undefined && (section === undefined || (listed?.length ?? 0) > 0);
     if (isEnd) {
-      for (const one of unsettled) one.status ??= 'passed';
+      const isListed = listed !== null || line.startsWith('test result: ok');
+      for (const one of unsettled)
+        if (one.status === null || (isListed && one.status === 'failed')) one.status = 'passed';
       for (const one of listed ?? []) one.status = 'failed';
       read.ms = (read.ms ?? 0) + (Math.round(Number(seconds) * 1000) || 0);
       [section, listed, unsettled] = [undefined, null, []];

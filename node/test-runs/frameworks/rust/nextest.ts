@@ -1,21 +1,26 @@
-import { basename } from 'node:path';
+import { readFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+import { compileStep, withCompiled } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
-import { type StartedCase, Transcript } from '../common/transcript.ts';
+import { type StartedCase, Transcript, withDetails } from '../common/transcript.ts';
+import { cargoCompilation } from './cargo-compilation.ts';
+import { panicIn } from './libtest-output.ts';
 import { type NextestFlags, sortNextestFlags } from './nextest-flags.ts';
+import { updatesSnapshots } from './updates-snapshots.ts';
 
 /** Each test is an argument, and macOS allows 1 MiB for all of them. */
 const BATCH_TESTS = 1000;
-const FROM_ARCHIVE = [
-  '--binaries-metadata "$QUORATE_TEST_BUILD/target/nextest/binaries-metadata.json"',
-  '--cargo-metadata "$QUORATE_TEST_BUILD/target/nextest/cargo-metadata.json"',
-  '--target-dir-remap "$QUORATE_TEST_BUILD/target"',
-  '--workspace-remap "$(cat "$QUORATE_TEST_BUILD/workspace")"',
+const COMPILED = [
+  '--binaries-metadata "$kept/target/nextest/binaries-metadata.json"',
+  '--cargo-metadata "$kept/target/nextest/cargo-metadata.json"',
+  '--target-dir-remap "$kept/target"',
+  '--workspace-remap "$root/$(cat "$kept/workspace")"',
 ].join(' ');
 /** Without capturing, tests run one at a time and their start is reported. The listing has applied the filters. */
 const RUN_FLAGS = [
@@ -33,38 +38,51 @@ const LISTING = z.object({
   ),
 });
 
-export async function detectNextest({ command, name }: FrameworkRequest): Promise<Framework | null> {
+export async function detectNextest(request: FrameworkRequest): Promise<Framework | null> {
+  const { command, name, folder } = request;
   const at = command.indexOf('nextest');
   if (name !== 'nextest' && !/^cargo(?:-nextest)?$/.test(basename(command[0] ?? ''))) return null;
   if (at === -1 || !['run', 'r'].includes(command[at + 1] ?? '')) return null;
   const flags = sortNextestFlags(command.slice(at + 2));
   const nextest = shellWords([...command.slice(0, at + 1), ...flags.config]);
+  const compilation = cargoCompilation(buildCommand(nextest, flags), folder);
+  const list = `${nextest} list ${COMPILED} -T json ${shellWords(flags.filter)} >"$QUORATE_TEST_OUT/list"`;
   return {
     name: 'nextest',
     startupMs: 200,
     batchTests: BATCH_TESTS,
-    build: { script: buildScript(nextest, flags) },
-    list: { script: `${nextest} list ${FROM_ARCHIVE} -T json ${shellWords(flags.filter)} >"$QUORATE_TEST_OUT/list"` },
+    notices: await noticesOf(flags, folder),
+    ...((await updatesSnapshots(request)) && { updatesFiles: true }),
+    build: compileStep(compilation),
+    list: withCompiled(compilation, list),
+    configured: () => (/--no-tests[ =](?:pass|warn)/.test(flags.replaced.join(' ')) ? { allowsEmpty: true } : {}),
     readList,
     run(tests) {
       const args = shellWords([...flags.run, ...tests.flatMap((test) => ['-E', filterOf(test)])]);
-      return { script: logged(`${nextest} run ${FROM_ARCHIVE} ${RUN_FLAGS} ${args}`, 'nextest') };
+      return withCompiled(compilation, logged(`${nextest} run ${COMPILED} ${RUN_FLAGS} ${args}`, 'nextest'));
     },
     readResults,
   };
 }
 
-/** The archive has only what tests need. It is extracted here, so that batches need not do that. */
-function buildScript(nextest: string, { build }: NextestFlags): string {
+/** Batches run the binaries where they were built, or in a copy of that folder. */
+function buildCommand(nextest: string, { build }: NextestFlags): string {
   return `set -e
-if [ -n "$QUORATE_TEST_CACHE" ]; then
-  export CARGO_HOME="\${CARGO_HOME:-$QUORATE_TEST_CACHE}" CARGO_TARGET_DIR="$QUORATE_TEST_IN/target"
-fi
-archive="$QUORATE_TEST_IN/tests.tar.zst"
-${nextest} archive --archive-file "$archive" --zstd-level=-7 ${shellWords(build)}
-${nextest} list --archive-file "$archive" --extract-to "$QUORATE_TEST_BUILD" --list-type binaries-only
+mkdir -p "$kept/target/nextest"
+${nextest} list --list-type binaries-only -T json ${shellWords(build)} >"$kept/target/nextest/binaries-metadata.json"
+cargo metadata --format-version 1 --all-features >"$kept/target/nextest/cargo-metadata.json"
 manifest=$(cargo locate-project --workspace --message-format plain)
-dirname "\${manifest#"$(pwd -P)"/}" >"$QUORATE_TEST_BUILD/workspace"`;
+dirname "\${manifest#"$root"/}" >"$kept/workspace"`;
+}
+
+/** Limits that nextest applies to the tests of one process. */
+async function noticesOf({ replaced }: NextestFlags, folder: string): Promise<readonly string[]> {
+  const config = await readFile(join(folder, '.config/nextest.toml'), 'utf8').catch(() => '');
+  const isSerial = /(?:^| )(?:-j|--jobs|--test-threads)[ =]?1(?: |$)/.test(replaced.join(' '));
+  if (!isSerial && !/^[ \t]*(?:test-group|threads-required|test-threads *= *1\b)/m.test(config)) return [];
+  return [
+    'the test groups and thread limits of nextest do not hold between workers; use --workers 1 if tests need them',
+  ];
 }
 
 async function readList(result: StepResult): Promise<readonly Test[]> {
@@ -77,7 +95,7 @@ async function readList(result: StepResult): Promise<readonly Test[]> {
   );
 }
 
-function filterOf({ suite, name }: Test): string {
+function filterOf({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
   return `binary_id(=${suite}) & test(=${name?.replaceAll(/[\\),]/g, '\\$&')})`;
 }
 
@@ -99,5 +117,8 @@ async function readResults(tests: readonly Test[], result: StepResult): Promise<
     if (test === transcript.current?.test && seconds !== undefined)
       transcript.end(PASSED.test(status) ? 'passed' : 'failed', Math.round(Number(seconds) * 1000));
   }
-  return transcript.conclude(await exitCodeOf(result, 'nextest'));
+  return withDetails(transcript.conclude(await exitCodeOf(result, 'nextest')), (one) => {
+    const message = panicIn(one.output ?? '');
+    return one.status === 'failed' ? { selector: ['-E', filterOf(one)], ...(message && { message }) } : {};
+  });
 }

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { detectNextest } from '../../../../../node/test-runs/frameworks/rust/nextest.ts';
-import { projectFolder } from '../../../../support/workloads/project-folder.ts';
-import { casesOf, frameworkFor, openSuite, recorded, succeeds } from '../open-suite.ts';
+import { casesOf, frameworkFor, recorded } from '../open-suite.ts';
 
 const LOG = `       START [         ] (1/3) demo flaky
   TRY 1 FAIL [   0.017s] (───) demo flaky
@@ -20,17 +19,4 @@ test('reads retries, signals and the test that hangs', async () => {
   expect(casesOf(read)).toEqual(['demo#flaky passed', 'demo#abort failed']);
   expect(read.results.get('demo flaky')?.ms).toBe(61_018);
   expect(read.unfinished?.test).toBe('demo hang');
-});
-
-test('runs the selected tests of a real crate', { timeout: 300_000 }, async ({ skip }) => {
-  skip(!succeeds('command -v cargo-nextest'), 'cargo-nextest is not installed');
-  const { path } = await projectFolder({
-    'Cargo.toml': '[package]\nname = "demo"\nversion = "0.1.0"',
-    'src/lib.rs': '#[test] fn a() {} #[test] fn a_more() {} #[test] fn bad() { panic!() } #[test] fn other() {}',
-  });
-  const { ids, run } = await openSuite(detectNextest, 'cargo nextest run --lib -P default a', path);
-  expect(ids).toEqual(['demo a', 'demo a_more', 'demo bad']);
-  const batch = await run(/a$|bad/);
-  expect(casesOf(batch)).toEqual(['demo#a passed', 'demo#bad failed']);
-  expect(batch.output).not.toContain('a_more');
 });

@@ -1,0 +1,80 @@
+import { describe } from 'vitest';
+import { succeeds } from '../node/test-runs/frameworks/open-suite.ts';
+import { compareWithFramework } from './compare-with-framework.ts';
+
+const manifest = (name: string): string => `[package]\nname = "${name}"\nversion = "0.1.0"\nedition = "2021"\n`;
+
+const LIBRARY = `/// \`\`\`
+/// assert_eq!(one::one(), 2);
+/// \`\`\`
+pub fn one() -> u8 { 1 }
+#[cfg(test)] mod tests {
+  use std::{env, fs, process::Command, sync::atomic::*};
+  static DIRTY: AtomicBool = AtomicBool::new(false);
+  #[test] fn a_first() { DIRTY.store(true, Ordering::SeqCst) }
+  #[test] fn b_clean() { assert!(!DIRTY.load(Ordering::SeqCst)) }
+  #[test] #[should_panic] fn panics() { panic!() }
+  #[test] #[should_panic] fn does_not_panic() {}
+  #[test] #[ignore = "slow"] fn slow() {}
+  #[test] fn excluded() { panic!() }
+  #[test] fn noisy() { Command::new("echo").arg("FAILED").status().unwrap(); }
+  #[test] fn missing_snapshot() { if fs::read("snap").is_err() { fs::write("snap", "").unwrap(); panic!() } }
+  #[test] fn variables() {
+    assert_eq!(env::current_dir().unwrap().to_str().unwrap(), env::var("CARGO_MANIFEST_DIR").unwrap());
+    assert_eq!(env::var("CARGO_PKG_NAME").unwrap() + &env::var("CONFIGURED").unwrap(), "oneit's");
+  }
+}`;
+const PATHS = `#[test] fn paths() {
+  assert_eq!(std::env::current_dir().unwrap().to_str().unwrap(), env!("CARGO_MANIFEST_DIR"));
+  assert!(std::process::Command::new(env!("CARGO_BIN_EXE_two")).status().unwrap().success());
+}`;
+
+function read(_folder: string, output: string): readonly string[] {
+  const failed = new Set(Array.from(output.matchAll(/^---- (.+) stdout ----$/gm), ([, name]) => name));
+  const cases = output.matchAll(/^test (.+?)(?: - should panic)? \.\.\. (ignored)?/gm);
+  return [
+    ...Array.from(cases, ([, name, off]) => `${name} ${off ? 'skipped' : failed.has(name) ? 'failed' : 'passed'}`),
+    ...(output.includes('--test own`') ? ['one tests/own.rs failed'] : []),
+  ];
+}
+
+const WITH_PATHS = { 'Cargo.toml': manifest('two'), 'src/main.rs': 'fn main() {}', 'tests/paths.rs': PATHS };
+
+describe.skipIf(!succeeds('cargo --version'))('if Cargo is installed', () => {
+  compareWithFramework('cargo test in a workspace with planted failures', {
+    files: {
+      'Cargo.toml': '[workspace]\nmembers = ["one"]\nresolver = "2"\n',
+      '.cargo/config.toml': `[env]\nCONFIGURED = "it's"\n`,
+      'one/Cargo.toml': `${manifest('one')}[[test]]\nname = "own"\nharness = false\n`,
+      'one/src/lib.rs': LIBRARY,
+      'one/tests/own.rs': 'fn main() { std::process::exit(3) }',
+    },
+    command: ['cargo', 'test', '--workspace', '--no-fail-fast', '--', '--skip', 'excluded', '--test-threads=1'],
+    flags: ['--retries', '1'],
+    reference: { read },
+    ends: 'failed',
+  });
+
+  compareWithFramework('cargo test with paths that are compiled in', {
+    files: WITH_PATHS,
+    command: ['cargo', 'test', '--test', 'paths'],
+    reference: { read },
+    ends: 'passed',
+  });
+});
+
+describe.skipIf(!succeeds('command -v cargo-nextest'))('if cargo-nextest is installed', () => {
+  compareWithFramework('cargo nextest with planted failures', {
+    files: { ...WITH_PATHS, 'src/lib.rs': LIBRARY },
+    command: ['cargo', 'nextest', 'run', '--no-fail-fast', '-P', 'default', '-E', 'not test(excluded)'],
+    flags: ['--retries', '1'],
+    reference: {
+      args: ['--color', 'never', '--final-status-level', 'none'],
+      read: (_folder, output) =>
+        Array.from(output.matchAll(/^ +(PASS|FAIL) \[.* (\S+)$/gm), ([, status, name]) => {
+          return `${name} ${status === 'PASS' ? 'passed' : 'failed'}`;
+        }),
+    },
+    ends: 'failed',
+  });
+});
