@@ -1,10 +1,11 @@
+import { randomInt } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import type { BatchResults, Test, TestResult } from '../../../src/testing/test.ts';
+import type { BatchResults, CaseResult, Test, TestResult } from '../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, StepResult } from './common/framework.ts';
 import { shellWords } from './common/invocation.ts';
 import { exitCodeOf, linesOf, listedLines, logged } from './common/step-files.ts';
-import { Transcript } from './common/transcript.ts';
+import { summaryOf, Transcript, withDetails } from './common/transcript.ts';
 
 /** A program has the help text of the library, or loads it. */
 const SIGNATURE = /--gtest_list_tests|libgtest/;
@@ -14,21 +15,32 @@ unset GTEST_TOTAL_SHARDS GTEST_SHARD_INDEX`;
 const EVENT = /\[ +(?<action>RUN|OK|FAILED|SKIPPED) +\] (?<id>[^\s,]+)(?:.* \((?<ms>\d+) ms\))?/;
 const STATUSES: Readonly<Record<string, 'passed' | 'skipped'>> = { OK: 'passed', SKIPPED: 'skipped' };
 const FAILED_ASSERTION = /: Failure$/;
+/** The place of an assertion, and the lines that explain it. */
+const ASSERTION = /^(.+):\d+: Failure\n((?:.+\n){0,5})/m;
+const LARGEST_SEED = 99_999;
 
-export async function detectGoogleTest({ command, folder, name }: FrameworkRequest): Promise<Framework | null> {
+export async function detectGoogleTest(request: FrameworkRequest): Promise<Framework | null> {
+  const { command, folder, name, split } = request;
   const [program = '', ...args] = command;
   const path = program.includes('/') ? resolve(folder, program) : null;
   const isNamed = name === 'gtest' || args.some((word) => word.startsWith('--gtest_'));
   if (!isNamed && (path === null || !(await hasSignature(path)))) return null;
   const inProject = path?.startsWith(`${folder}/`) ? relative(folder, path) : null;
   const words = [inProject === null ? program : `./${inProject}`, ...args.filter((word) => !REPLACED_FLAG.test(word))];
-  const start = `${ENVIRONMENT}\n${shellWords(words)}`;
+  // A retry in another order would hide the failure that `--gtest_shuffle` has found.
+  const seed = `export GTEST_RANDOM_SEED=\${GTEST_RANDOM_SEED:-${randomInt(1, LARGEST_SEED)}}`;
+  const start = `${ENVIRONMENT}\n${seed}\n${shellWords(words)}`;
   return {
     name: 'gtest',
     startupMs: 50,
+    sharesProcess: true,
     installed: inProject === null ? [] : [inProject],
     list: { script: `${start} --gtest_list_tests >"$QUORATE_TEST_OUT/list"` },
-    readList,
+    readList: async (result) =>
+      (await readList(result)).map((test) => (split === 'test' ? test : { ...test, unit: test.suite })),
+    configured: () => ({
+      ...(!args.some((word) => word.startsWith('--gtest_fail_if_no_test')) && { allowsEmpty: true }),
+    }),
     run: (tests) => ({
       script: logged(`${start} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
       files: { flags: `--gtest_filter=${tests.map(({ id }) => id).join(':')}\n` },
@@ -61,10 +73,18 @@ async function readList(result: StepResult): Promise<readonly Test[]> {
 
 async function readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults> {
   const exitCode = await exitCodeOf(result, 'gtest');
-  const read = (await readOutput(tests, linesOf(result, 'gtest.log'))).conclude(exitCode);
-  if (exitCode !== 0) return read;
+  const read = withDetails((await readOutput(tests, linesOf(result, 'gtest.log'))).conclude(exitCode), detailsOf);
+  // A crash has another exit code, and may have prevented tests that `--gtest_also_run_disabled_tests` selects.
+  if (exitCode !== 0 && exitCode !== 1) return read;
   const disabled = tests.filter(({ id }) => /(?:^|[./])DISABLED_/.test(id));
   return { ...read, results: new Map([...disabled.map(skipped), ...read.results]) };
+}
+
+function detailsOf({ status, output = '' }: CaseResult, id: string): Partial<CaseResult> {
+  if (status !== 'failed') return {};
+  const [, file, reason] = ASSERTION.exec(output) ?? [];
+  const message = reason && summaryOf(reason.replaceAll(/\s+/g, ' '));
+  return { selector: [`--gtest_filter=${id}`], ...(file && { file }), ...(message && { message }) };
 }
 
 function skipped({ id, suite, name }: Test): readonly [string, TestResult] {
