@@ -3,7 +3,8 @@ import { basename } from 'node:path';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { readGradleEvents } from './gradle-events.ts';
-import { LIST_CLASSES, readClasses, selectionOf } from './java-classes.ts';
+import { selectionOf } from './java-classes.ts';
+import { javaSuite } from './java-suite.ts';
 
 const GRADLE_INIT_SCRIPT = readFileSync(new URL('../plugins/quorate.gradle', import.meta.url), 'utf8');
 
@@ -24,15 +25,15 @@ export async function detectGradle({ command, name }: FrameworkRequest): Promise
   return {
     name: 'gradle',
     startupMs: 3000,
-    needsOwnFolder: true,
     build: { script: buildScript(gradle), files: { 'quorate.gradle': GRADLE_INIT_SCRIPT } },
-    list: LIST_CLASSES,
-    readList: readClasses,
     run: (tests) => ({
       script: `[ ! -d ${WORKER_HOME} ] || export GRADLE_USER_HOME=${WORKER_HOME}\n${gradle} --offline --no-parallel`,
       files: { tests: selectionOf(tests) },
     }),
-    readResults: readGradleEvents,
+    ...javaSuite({
+      readResults: readGradleEvents,
+      selectorOf: (className, method) => ['--tests', method === null ? className : `${className}.${method}`],
+    }),
   };
 }
 
@@ -41,6 +42,7 @@ function buildScript(gradle: string): string {
   return `set -e
 cp "$QUORATE_TEST_IN/quorate.gradle" "$QUORATE_TEST_BUILD"
 : >"$QUORATE_TEST_BUILD/list"
+: >"$QUORATE_TEST_BUILD/facts"
 [ -n "$QUORATE_TEST_CACHE" ] || exec ${gradle}
 GRADLE_USER_HOME="$QUORATE_TEST_CACHE" ${gradle} --no-daemon
 rm -rf "$QUORATE_TEST_CACHE/daemon"

@@ -6,7 +6,9 @@ import { listedLines } from '../common/step-files.ts';
  * Maven and Gradle list their tests while they compile, as lines `GROUP CLASS`. A group is an execution of Surefire
  * in a module, or a task.
  */
-export const LIST_CLASSES: Step = { script: 'sort "$QUORATE_TEST_BUILD/list" >"$QUORATE_TEST_OUT/list"' };
+export const LIST_CLASSES: Step = {
+  script: 'cd "$QUORATE_TEST_BUILD" && cp facts "$QUORATE_TEST_OUT" && sort list >"$QUORATE_TEST_OUT/list"',
+};
 
 /** A build tool ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
 export const QUICK_JVM = '-XX:TieredStopAtLevel=1';

@@ -6,7 +6,8 @@ import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { logged } from '../common/step-files.ts';
-import { LIST_CLASSES, QUICK_JVM, readClasses, selectionOf } from './java-classes.ts';
+import { QUICK_JVM, selectionOf } from './java-classes.ts';
+import { javaSuite } from './java-suite.ts';
 import { readSurefireReports } from './surefire-reports.ts';
 
 const MAVEN_EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
@@ -26,10 +27,11 @@ export async function detectMaven({ command, name }: FrameworkRequest): Promise<
     name: 'maven',
     startupMs: 2500,
     build: buildStep(program, maven),
-    list: LIST_CLASSES,
-    readList: readClasses,
     run: (tests) => runStep(tests, maven),
-    readResults: readSurefireReports,
+    ...javaSuite({
+      readResults: readSurefireReports,
+      selectorOf: (className, method) => [`-Dtest=${className}${method === null ? '' : `#${method}`}`],
+    }),
   };
 }
 
@@ -47,14 +49,19 @@ function mavenFunction(command: readonly string[]): string {
 function buildStep(program: string, maven: string): Step {
   const script = `set -e
 ${maven}
-version=$(${quote(program)} -B --version)
-home=$(printf '%s\\n' "$version" | sed -n 's/^Maven home: //p')
+home=$(readlink -f "$(command -v ${quote(program)})" 2>/dev/null) || :
+home=\${home%/bin/mvn}
+if [ ! -f "$home/bin/m2.conf" ]; then
+  version=$(${quote(program)} -B --version)
+  home=$(printf '%s\\n' "$version" | sed -n 's/^Maven home: //p')
+fi
 extension="$QUORATE_TEST_BUILD/extension"
 mkdir -p "$extension/META-INF/sisu"
 echo QuorateExtension >"$extension/META-INF/sisu/javax.inject.Named"
 "\${JAVA_HOME:+$JAVA_HOME/bin/}javac" -J${QUICK_JVM} -nowarn -proc:none -source 8 -target 8 \\
   -cp "$home/lib/*" -d "$extension" "$QUORATE_TEST_IN/QuorateExtension.java"
 : >"$QUORATE_TEST_BUILD/list"
+: >"$QUORATE_TEST_BUILD/facts"
 ${maven.includes('maven.repo.local=') ? '' : '[ -z "$QUORATE_TEST_CACHE" ] || set -- -Dmaven.repo.local="$QUORATE_TEST_CACHE"'}
 maven compile "$@"
 maven resolve "$@"`;

@@ -2,6 +2,7 @@ import java.io.*;
 import java.lang.reflect.*;
 import java.nio.file.*;
 import java.util.*;
+import java.util.function.*;
 import java.util.regex.*;
 import javax.inject.*;
 import org.apache.maven.eventspy.AbstractEventSpy;
@@ -15,7 +16,8 @@ import org.eclipse.aether.RepositoryEvent;
  * An extension for Maven, which has no flags to list tests or to run nothing but Surefire. The property
  * `quorate.step` is one of:
  *
- * - `compile`: all plugins run, but Surefire only lists its classes, as lines `MODULE@EXECUTION CLASS`.
+ * - `compile`: all plugins run, but Surefire only lists its classes, as lines `MODULE@EXECUTION CLASS`. The file
+ *   `facts` gets what batches cannot honour.
  * - `resolve`: like a batch without tests. On a cluster it copies the artifacts that it needs for the workers.
  * - `batch`: Surefire runs the listed lines in the file `tests`. Its reports become `MODULE@EXECUTION TEST-….xml`. The
  *   file `events` gets the lines `MODULE@EXECUTION started`, and then `passed` or `failed`.
@@ -64,13 +66,53 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
   }
 
   @Override public synchronized void beforeMojoExecution(MojoExecutionEvent event) throws MojoExecutionException {
-    if (!event.getExecution().getArtifactId().equals(SUREFIRE)) return;
     try {
-      if (step.equals("compile")) list(event);
-      else select(event.getMojo(), groupOf(event));
+      if (!event.getExecution().getArtifactId().equals(SUREFIRE)) refuseCoverageCheck(event);
+      else if (step.equals("compile")) list(event);
+      else {
+        select(event.getMojo(), groupOf(event));
+        numberFork(event);
+      }
     } catch (IOException | ReflectiveOperationException error) {
       throw new MojoExecutionException("Quorate cannot control Surefire: " + error, error);
     }
+  }
+
+  /** It would run before the tests, and pass for lack of data. */
+  void refuseCoverageCheck(MojoExecutionEvent event) throws MojoExecutionException, IllegalAccessException {
+    if (!event.getExecution().getArtifactId().equals("jacoco-maven-plugin")) return;
+    if (!event.getExecution().getGoal().equals("check") || isOn(event.getMojo(), "skip")) return;
+    if (isOn(event.getMojo(), "haltOnFailure"))
+      throw new MojoExecutionException("Quorate does not merge JaCoCo's data, so it cannot be checked; add -Djacoco.skip");
+  }
+
+  void describe(Object mojo, String group) throws IOException, IllegalAccessException {
+    Path facts = build.resolve("facts");
+    boolean isSpecified = !Objects.toString(get(mojo, "test"), "").trim().isEmpty();
+    // Surefire 2 leaves these two null unless they are set.
+    Object needsSpecified = get(mojo, "failIfNoSpecifiedTests") == null ? get(mojo, "failIfNoTests") : get(mojo, "failIfNoSpecifiedTests");
+    if (isSpecified ? !Boolean.FALSE.equals(needsSpecified) : isOn(mojo, "failIfNoTests")) append(facts, "required " + group);
+    if (isOn(mojo, "testFailureIgnore"))
+      append(facts, "notice testFailureIgnore is set in Maven, but failed tests fail this run; list them in a --quarantine file");
+    if (has(mojo, "failOnFlakeCount") && (Integer) get(mojo, "failOnFlakeCount") > 1)
+      append(facts, "notice failOnFlakeCount counts the flaky tests of each batch, not those of the whole run");
+    String order = Objects.toString(get(mojo, "runOrder"), "filesystem");
+    if (!order.equals("filesystem"))
+      append(facts, "notice runOrder=" + order + " holds within each batch, but classes of different batches run in different JVMs");
+  }
+
+  /** Each worker has one fork, which Surefire would give the number 1. */
+  @SuppressWarnings("unchecked")
+  void numberFork(MojoExecutionEvent event) throws IllegalAccessException {
+    String worker = System.getenv().getOrDefault("QUORATE_TEST_WORKER", "1");
+    UnaryOperator<String> numbered = text -> text.replaceAll("[$][{]surefire[.](fork|thread)Number[}]", worker);
+    Object mojo = event.getMojo(), argLine = get(mojo, "argLine"), folder = get(mojo, "workingDirectory");
+    if (argLine != null) set(mojo, "argLine", numbered.apply(argLine.toString()));
+    if (folder != null) set(mojo, "workingDirectory", new File(numbered.apply(folder.toString())));
+    for (Object values : Arrays.asList(get(mojo, "systemPropertyVariables"), get(mojo, "systemProperties"),
+        get(mojo, "environmentVariables"), event.getSession().getUserProperties(), event.getProject().getProperties()))
+      if (values != null)
+        ((Map<Object, Object>) values).replaceAll((key, value) -> value instanceof String ? numbered.apply((String) value) : value);
   }
 
   void list(MojoExecutionEvent event) throws IOException, ReflectiveOperationException {
@@ -80,6 +122,9 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     if (suites != null && suites.length > 0 && get(mojo, "test") == null)
       throw new IOException("suiteXmlFiles cannot be split; select classes with -Dtest");
     Object found = call(mojo, "scanForTestClasses");
+    // Surefire decides whether that is a failure.
+    if ((Integer) call(found, "size") == 0) return;
+    describe(mojo, groupOf(event));
     Method nameAt = found.getClass().getMethod("getClassName", int.class);
     for (int at = 0; at < (Integer) call(found, "size"); at++)
       append(build.resolve("list"), groupOf(event) + " " + nameAt.invoke(found, at));
@@ -146,7 +191,7 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     Properties saved = new Properties();
     project.getProperties().forEach((key, value) -> saved.put(key, value.toString()
         .replace(session.getLocalRepository().getBasedir(), "<quorate-repository>")
-        .replace(System.getProperty("user.dir"), "<quorate-project>")));
+        .replace(session.getRequest().getMultiModuleProjectDirectory().getPath(), "<quorate-project>")));
     try (Writer file = Files.newBufferedWriter(propertiesOf(session, project))) { saved.store(file, null); }
   }
 
@@ -159,7 +204,7 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
       while (jars.find()) keep(repository, repository.resolve(jars.group(1)));
       project.getProperties().put(key, saved.getProperty(key)
           .replace("<quorate-repository>", repository.toString())
-          .replace("<quorate-project>", System.getProperty("user.dir")));
+          .replace("<quorate-project>", session.getRequest().getMultiModuleProjectDirectory().getPath()));
     }
   }
 
@@ -210,6 +255,10 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
 
   static Object get(Object mojo, String parameter) throws IllegalAccessException {
     return has(mojo, parameter) ? ReflectionUtils.getValueIncludingSuperclasses(parameter, mojo) : null;
+  }
+
+  static boolean isOn(Object mojo, String parameter) throws IllegalAccessException {
+    return Boolean.TRUE.equals(get(mojo, parameter));
   }
 
   static void set(Object mojo, String parameter, Object value) throws IllegalAccessException {

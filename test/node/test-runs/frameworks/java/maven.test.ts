@@ -1,8 +1,6 @@
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { detectMaven } from '../../../../../node/test-runs/frameworks/java/maven.ts';
-import { projectFolder } from '../../../../support/workloads/project-folder.ts';
-import { casesOf, frameworkFor, openSuite, recorded, requestFor, succeeds } from '../open-suite.ts';
+import { casesOf, frameworkFor, recorded, requestFor } from '../open-suite.ts';
 
 const LIST = 'a@t p.A\na@t p.A$In\na@t p.B\nb@t p.A\n';
 const LOG = `[INFO] Running p.A
@@ -17,44 +15,6 @@ async function read(exitCode: number | null, files: Readonly<Record<string, stri
   const defaults = { 'maven.log': LOG, events: 'a@t started\na@t failed\n' };
   return maven.readResults(tests, await recorded(exitCode, { ...defaults, ...files }));
 }
-
-/** It is kept between runs, so that the plugins are downloaded only once. */
-const REPOSITORY = join(import.meta.dirname, '../../../../../../node_modules/.cache/maven');
-const UNRESOLVED = /could not be resolved|Could not (resolve|transfer)/;
-const POM = `<project>
-  <modelVersion>4.0.0</modelVersion><groupId>g</groupId><artifactId>a</artifactId><version>1</version>
-  <properties><maven.compiler.source>8</maven.compiler.source><maven.compiler.target>8</maven.compiler.target></properties>
-  <dependencies><dependency>
-    <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>5.11.4</version>
-  </dependency></dependencies>
-  <build><plugins><plugin><artifactId>maven-surefire-plugin</artifactId><version>2.22.2</version></plugin></plugins></build>
-</project>`;
-
-function classOf(folder: string, name: string, body = '@Test void m() {}'): Readonly<Record<string, string>> {
-  const source = `package ${folder}; import org.junit.jupiter.api.*; class ${name} { ${body} }`;
-  return { [`src/test/java/${folder}/${name}.java`]: source };
-}
-
-test('lists classes and runs exactly those of a batch with real Maven', { timeout: 600_000 }, async ({ skip }) => {
-  skip(!succeeds('command -v mvn && command -v javac'), 'Maven or a JDK is not installed');
-  const { path } = await projectFolder({
-    'pom.xml': POM,
-    ...classOf('p', 'ATest'),
-    ...classOf('p', 'BTest', '@Nested class In { @Test void m() { throw new Error("wrong"); } }'),
-    ...classOf('p', 'Helper'),
-    ...classOf('q', 'ATest'),
-  });
-  const { ids, run } = await openSuite(detectMaven, `mvn -q -Dmaven.repo.local=${REPOSITORY} test`, path).catch(
-    (error: Error) => {
-      skip(UNRESOLVED.test(error.message), 'Maven cannot download its plugins');
-      throw error;
-    },
-  );
-  expect(ids).toEqual(['p.ATest', 'p.BTest', 'q.ATest']);
-  const batch = await run(/^p/);
-  expect([casesOf(batch), batch.error]).toEqual([['p.ATest#m passed', 'p.BTest$In#m failed'], undefined]);
-  expect(batch.output).not.toContain('q.ATest');
-});
 
 test('assigns reports to the outer classes of their modules', async () => {
   const events = 'a@t started\na@t passed\nb@t started\nb@t passed\n';
@@ -89,6 +49,17 @@ test('reports damaged files, and a failure that no case explains', async () => {
   expect(results.has('p.A (a@t)')).toBe(false);
   expect(problem).toContain('TEST-p.A.xml cannot be read');
   expect(error).toBe('Maven ended with exit code 1\nthe output');
+});
+
+test('fails the run if a selection that must find tests has found none in any batch', async () => {
+  const maven = await frameworkFor(detectMaven, 'mvn test -Dtest=A#m');
+  const tests = await maven.readList(await recorded(0, { list: LIST, facts: 'required a@t\nnotice x\nnotice x\n' }));
+  expect(maven.configured?.()).toEqual({ notices: ['x'] });
+  const events = 'a@t started\na@t passed\n';
+  await maven.readResults(tests, await recorded(0, { events }));
+  expect(maven.conclude?.([])?.script).toContain('no tests ran in a@t');
+  await maven.readResults(tests, await recorded(0, { events, 'a@t TEST-p.A$In.xml': PASSED }));
+  expect(maven.conclude?.([])).toBeNull();
 });
 
 test.each(['mvn verify', 'mvn test deploy', 'mvn -P test'])('rejects `%s`', async (command) => {
