@@ -5,6 +5,9 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 
+/** Linking to a copy changes its ctime. A run that is starting may still need one without links. */
+const UNUSED_MS = 60 * 60 * 1000;
+
 /**
  * Read-only copies of the dependencies of one project, which the workers of this machine link to. A link to the user's
  * own file would let a test change it. Runs may use a store at the same time.
@@ -42,10 +45,13 @@ export class DependencyStore {
     return path;
   }
 
-  /** Removes the copies that this run has not added. */
+  /** Removes the copies that no run uses. */
   async trim(): Promise<void> {
-    for (const name of await readdir(this.#folder))
-      if (!this.#used.has(name)) await rm(join(this.#folder, name), { force: true });
+    for (const name of await readdir(this.#folder).catch(() => [])) {
+      const stats = this.#used.has(name) ? null : await stat(join(this.#folder, name)).catch(() => null);
+      if (stats?.nlink === 1 && Date.now() - stats.ctimeMs > UNUSED_MS)
+        await rm(join(this.#folder, name), { force: true });
+    }
   }
 }
 

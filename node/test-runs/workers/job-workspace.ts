@@ -30,8 +30,10 @@ export async function jobWorkspace(
   signal: AbortSignal,
 ): Promise<Workspace> {
   const names = ['QUORATE_DEVICE_LABELS', 'QUORATE_TOKEN', ...(job.spec.secrets ?? [])];
+  const shells = new Shells(client, job.id);
   try {
     signal.throwIfAborted();
+    shells.openNext();
     const hold = await client.jobs.exec(job.id, { command: ['sh', '-c', ATTACH, 'sh', ...names] });
     const [work = '', device, ...values] = await readFields(hold, names.length + 1);
     // printenv adds a newline.
@@ -47,8 +49,9 @@ export async function jobWorkspace(
         return Buffer.concat([mask.push(Buffer.from(text)), mask.end()]).toString();
       },
       scriptOf: (step, number) => scriptInJob(step, number, job.spec, files),
-      start: (script, sink) => startIn(client, job.id, script, sink),
+      start: (script, sink) => shells.start(script, sink),
       async [Symbol.asyncDispose]() {
+        shells.close();
         hold.endInput();
         // Reading to its end closes the connection. Nothing waits for that, because the machine may be gone.
         void Array.fromAsync(hold.output).catch(() => undefined);
@@ -61,6 +64,7 @@ export async function jobWorkspace(
       signal,
     );
   } catch (error) {
+    shells.close();
     await client.jobs.cancel(job.id).catch(() => undefined);
     throw asLoss(error);
   }
@@ -69,7 +73,7 @@ export async function jobWorkspace(
 /** What a script prints in a running job. Empty if that fails, which the worker reports. */
 export async function outputIn(client: QuorateClient, job: string, script: string): Promise<string> {
   try {
-    const { output } = await startIn(client, job, script, async () => undefined);
+    const { output } = await startIn(openShell(client, job), script, async () => undefined);
     return Buffer.concat(await Array.fromAsync(output)).toString();
   } catch (error) {
     if (error instanceof WorkerLost) return '';
@@ -77,8 +81,47 @@ export async function outputIn(client: QuorateClient, job: string, script: strin
   }
 }
 
-async function startIn({ jobs }: QuorateClient, job: string, script: string, sink: Sink): Promise<Shell> {
-  const session = await jobs.exec(job, { command: ['sh', '-s'] }).catch((error: unknown) => {
+/** Opens the shell for the next script while the results of the last one are being read. */
+class Shells {
+  readonly #client: QuorateClient;
+  readonly #job: string;
+  #next: Promise<ExecSession> | 'none' | 'closed' = 'none';
+  #running = 0;
+
+  constructor(client: QuorateClient, job: string) {
+    this.#client = client;
+    this.#job = job;
+  }
+
+  /** A machine limits its number of shells, so none waits while another runs. */
+  openNext(): void {
+    if (this.#next !== 'none' || this.#running > 0) return;
+    this.#next = openShell(this.#client, this.#job);
+    this.#next.catch(() => undefined);
+  }
+
+  start(script: string, sink: Sink): Promise<Shell> {
+    const next = this.#next;
+    if (next !== 'closed') this.#next = 'none';
+    this.#running += 1;
+    return startIn(typeof next === 'string' ? openShell(this.#client, this.#job) : next, script, sink, () => {
+      this.#running -= 1;
+      this.openNext();
+    });
+  }
+
+  close(): void {
+    if (typeof this.#next !== 'string') void this.#next.then((session) => session.close()).catch(() => undefined);
+    this.#next = 'closed';
+  }
+}
+
+function openShell({ jobs }: QuorateClient, job: string): Promise<ExecSession> {
+  return jobs.exec(job, { command: ['sh', '-s'] });
+}
+
+async function startIn(opened: Promise<ExecSession>, script: string, sink: Sink, onEnd?: () => void): Promise<Shell> {
+  const session = await opened.catch((error: unknown) => {
     throw asLoss(error);
   });
   void session.write(Buffer.from(script));
@@ -92,6 +135,7 @@ async function startIn({ jobs }: QuorateClient, job: string, script: string, sin
       throw asLoss(error);
     } finally {
       session.close();
+      onEnd?.();
     }
   }
   return {

@@ -2,6 +2,7 @@ import { existsSync, linkSync, mkdirSync, realpathSync, symlinkSync } from 'node
 import { cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { askGit } from '../../client/git.ts';
 import { nameSome } from '../files/name-some.ts';
 import { PROJECT } from '../project/project-files.ts';
@@ -17,6 +18,9 @@ export class LocalCopies {
   readonly #snapshot: string;
   /** Their sources are in the snapshot or in the store. */
   readonly #entries: readonly LocalEntry[];
+
+  /** One after another, so that the first worker can start early. */
+  readonly #filling = new Semaphore(1);
 
   private constructor(snapshot: string, entries: readonly LocalEntry[]) {
     this.#snapshot = snapshot;
@@ -55,7 +59,11 @@ export class LocalCopies {
     return new LocalCopies(snapshot, entries);
   }
 
-  async fill(work: string, signal: AbortSignal): Promise<void> {
+  fill(work: string, signal: AbortSignal): Promise<void> {
+    return this.#filling.run(() => this.#fill(work, signal));
+  }
+
+  async #fill(work: string, signal: AbortSignal): Promise<void> {
     for (const [at, entry] of this.#entries.entries()) {
       place(entry, work);
       if (at % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });

@@ -22,6 +22,9 @@ export interface LeftOut {
 /** In a large folder that the build needs, files of this size are shared like dependencies. */
 const SHARED_FILE_BYTES = 1024 * 1024;
 
+/** Their contents name the original folder, and their tools create them again, as Cargo does with `target`. */
+const RECREATED = ['__pycache__', '.tox', '.nox'];
+
 /** `dependency`: all files but caches are shared. `large`: large files are. */
 type Sharing = 'none' | 'large' | 'dependency';
 
@@ -53,8 +56,7 @@ export function* localEntries(request: SiteRequest, results: string): Generator<
     if (stats === undefined) return;
     if (stats.isSymbolicLink()) return yield { kind: 'symlink', path, target: targetInCopy(source, path, request) };
     if (!isWhole && !wanted.has(inRoot) && !isDependency) {
-      // The bytecode of pytest names the original files.
-      if (name === '__pycache__') return;
+      if (RECREATED.includes(name) || (name === 'target' && /cargo|nextest/.test(framework.name))) return;
       if (isLarge(source)) {
         if (!isBuiltHere || existsSync(join(source, 'CACHEDIR.TAG'))) return yield { kind: 'leftOut', path: inRoot };
         sharing = shared === 'none' ? 'none' : 'large';

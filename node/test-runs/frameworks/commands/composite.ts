@@ -77,8 +77,7 @@ function combined(parts: readonly Part[], frameworks: readonly Framework[]): Fra
     });
     return found.length === 0 ? null : joinSteps(found);
   };
-  const any = (name: 'sharesProcess' | 'updatesFiles' | 'needsOwnFolder') =>
-    frameworks.some((one) => one[name]) && { [name]: true };
+  const any = (name: 'sharesProcess' | 'updatesFiles') => frameworks.some((one) => one[name]) && { [name]: true };
   const build = steps(({ framework }) => framework.build);
   return {
     name: [...new Set(frameworks.map(({ name }) => name))].join('+'),
@@ -86,7 +85,6 @@ function combined(parts: readonly Part[], frameworks: readonly Framework[]): Fra
     batchTests: Math.min(...frameworks.map(({ batchTests = Infinity }) => batchTests)),
     ...any('sharesProcess'),
     ...any('updatesFiles'),
-    ...any('needsOwnFolder'),
     notices: [...new Set(frameworks.flatMap(({ notices = [] }) => notices))],
     installed: members.flatMap(({ folder, framework }) =>
       (framework.installed ?? []).map((path) => join(folder, path)),

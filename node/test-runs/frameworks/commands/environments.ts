@@ -42,7 +42,6 @@ export function environmentsFramework(tool: EnvironmentTool): Framework {
   return {
     name,
     startupMs: 20,
-    needsOwnFolder: true,
     notices: [
       `each ${term} of ${name} runs as one test on one worker; to divide its tests, pass the command that it runs`,
     ],

@@ -11,8 +11,9 @@ import type { BatchResults, Test } from '../../../../src/testing/test.ts';
  *
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  *
- * On a cluster each worker has a copy of the project, of `$HOME` and of the build folder as `build` left them, at
- * another path and without the times of the files.
+ * Each worker has a copy of the project as `build` left it, at another path. Existing files in `node_modules` and
+ * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and no file keeps
+ * its time. Without a cluster, `build` runs in the user's folder, and all workers share the build folder.
  */
 export interface Step {
   readonly script: string;
@@ -52,8 +53,6 @@ export interface Framework {
   readonly notices?: readonly string[];
   /** It always lists one test, so one worker is enough. */
   readonly isOneTest?: true;
-  /** Two batches cannot run in the same folder at the same time. */
-  readonly needsOwnFolder?: true;
   /** Paths in the project that it needs although git ignores them. They are uploaded unless there is a `--prepare`. */
   readonly installed?: readonly string[];
   /** Compiles the tests, once for all workers of a pool. */
