@@ -21,7 +21,14 @@ const SOURCES = [
  */
 export async function detectCommand(request: FrameworkRequest, detect: Detect, advice: string): Promise<Framework> {
   const { command, folder } = request;
-  const detectAny: Detect = async (inner) => detectTox(inner) ?? detectNox(inner) ?? (await detect(inner));
+  const detectAny: Detect = async (inner) => {
+    const measuring = findProgram(inner.command, /^(c8|nyc)$/)?.program.at(-1);
+    if (measuring !== undefined)
+      throw new NotDivided(
+        `${measuring} needs the coverage of all tests; use the framework's own coverage to divide them`,
+      );
+    return detectTox(inner) ?? detectNox(inner) ?? (await detect(inner));
+  };
   const divider = new CommandDivider(detectAny, request);
   const whole = (reason: string): Framework => {
     const id = textOf(literalWords(command));

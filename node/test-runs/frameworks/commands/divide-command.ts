@@ -14,7 +14,7 @@ const ASSIGNMENT = /^[A-Za-z_]\w*=/;
 /** Programs before a package manager that may as well stand before each command of its script. */
 const WRAPPER = /^(dotenv|nice|time|timeout|xvfb-run)$/;
 const SHELL_STATE =
-  /^(\.|source|set|unset|export|cd|pushd|popd|eval|exec|exit|trap|umask|ulimit|alias|!|if|for|while|case)$/;
+  /^(\.|source|set|unset|export|cd|pushd|popd|eval|exec|exit|trap|umask|ulimit|alias|!|\[\[|if|for|while|case)$/;
 const LAUNCHED = String.raw`^((npx|pnpm( exec)?|yarn( exec)?|(uv|poetry|pdm) run|\S*python[\d.]* -m) )?(\S*/)?`;
 const program = (names: string): RegExp => new RegExp(`${LAUNCHED}(${names})( |$)`);
 
@@ -47,7 +47,8 @@ export class CommandDivider {
   readonly #request: FrameworkRequest;
   readonly #divide: Divide = (script, scope) => this.#chain(script, scope);
   #wrapper: readonly Word[] = [];
-  #hasPatterns = false;
+  /** The folders in which patterns for test files were expanded. */
+  readonly #searched: string[] = [];
   /** The scripts that were read. */
   readonly sources: string[] = [];
 
@@ -77,7 +78,9 @@ export class CommandDivider {
       throw new NotDivided(
         `its tests may need what ${service} starts; start that with --setup, and pass only the command of the tests`,
       );
-    if (this.#hasPatterns && plan.before.some(({ role }) => role !== 'check'))
+    const isSearched = ({ scope: { folder } }: Piece): boolean =>
+      this.#searched.some((other) => [folder, other].includes('.') || `${other}/`.startsWith(`${folder}/`));
+    if (plan.before.some((piece) => piece.role !== 'check' && isSearched(piece)))
       throw new NotDivided(
         'a shell looks for its test files after a build; quote the pattern to leave it to the framework',
       );
@@ -131,7 +134,7 @@ export class CommandDivider {
     );
     if (framework === null)
       return [{ scope, text, role: 'other', reason: `\`${text}\` is no framework that can be divided` }];
-    this.#hasPatterns ||= words.some(({ expands }) => expands === 'pattern');
+    if (words.some(({ expands }) => expands === 'pattern')) this.#searched.push(scope.folder);
     return [{ scope, text, role: 'tests', framework }];
   }
 }

@@ -2,7 +2,7 @@ import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { linesOf } from '../common/step-files.ts';
 import { joinResults, joinSteps, resultOfSubStep } from './sub-steps.ts';
-import { readWhole, testOfCommand } from './whole-command.ts';
+import { ASKS_FOR_UPDATE, readWhole, testOfCommand } from './whole-command.ts';
 
 /** tox or nox. */
 export interface EnvironmentTool {
@@ -20,7 +20,7 @@ export interface EnvironmentTool {
 }
 
 /** Each environment is one test, so it is created once, and all its commands run as the tool runs them. */
-export function environmentsFramework(tool: EnvironmentTool): Framework {
+export function environmentsFramework(command: readonly string[], tool: EnvironmentTool): Framework {
   const { name, term, list, conclude } = tool;
   const readOne = async (test: Test, key: number, batch: StepResult): Promise<BatchResults> => {
     const result = await resultOfSubStep(batch, { key, folder: '.' });
@@ -42,6 +42,7 @@ export function environmentsFramework(tool: EnvironmentTool): Framework {
   return {
     name,
     startupMs: 20,
+    ...(ASKS_FOR_UPDATE.test(command.join(' ')) && { updatesFiles: true }),
     notices: [
       `each ${term} of ${name} runs as one test on one worker; to divide its tests, pass the command that it runs`,
     ],

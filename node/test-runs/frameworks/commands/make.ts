@@ -44,7 +44,7 @@ export const readMake: Reader = async (words, outer, divide) => {
       if (script.startsWith('-')) throw new NotDivided(`make ignores the failure of \`${script.slice(1)}\``);
       if (assignments.length > 0 && /(^|&& )g?make /.test(script) && !script.includes(make))
         throw new NotDivided(`make passes its variables on to \`${script}\``);
-      pieces.push(...(await dividedOrKept(scope, script, () => divide(script, scope))));
+      pieces.push(...(await divide(script, scope)));
     }
     // A file is left to make, which knows when to build it.
     if (!phony.includes(target) && !pieces.some(({ role }) => role === 'tests') && !goals.includes(target))

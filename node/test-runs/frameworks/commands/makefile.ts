@@ -28,7 +28,7 @@ export class Makefile {
     this.#overrides = overrides;
     let current: readonly Rule[] = [];
     let recipe: string[] = [];
-    for (const line of text.replace(/\s*\\\n\s*/g, ' ').split('\n')) {
+    for (const line of text.replace(/[ \t]?\\\n[ \t]*/g, ' ').split('\n')) {
       const code = line.replace(/#.*/s, '').trim();
       if (line.startsWith('\t') && current.length > 0) {
         recipe.push(line);

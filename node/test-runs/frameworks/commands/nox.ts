@@ -32,7 +32,7 @@ export function detectNox({ command, folder }: FrameworkRequest): Framework | nu
   const observed = mayObservePytest(noxfile, folder) ? 'pytest' : 'output';
   const nox = (...own: string[]): string =>
     shellWords([...found.program, '--nocolor', ...args.kept, ...own, ...args.positional]);
-  return environmentsFramework({
+  return environmentsFramework(command, {
     name: 'nox',
     term: 'session',
     list: { script: `${nox(...args.selecting, '--list', '--json')} >"$QUORATE_TEST_OUT/list"` },

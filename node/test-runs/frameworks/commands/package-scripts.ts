@@ -140,21 +140,30 @@ function argsFor(manager: Manager, args: readonly Word[]): readonly Word[] {
   return manager === 'npm' && args.length > 0 ? [...literalWords(['--']), ...args] : args;
 }
 
-/** What precedes the tests of a package runs before all tests. A package that cannot be divided is one test, unless others may need its files. */
+/**
+ * What precedes the tests of a package runs before all tests. A package that cannot be divided is one test.
+ * @throws NotDivided if others may need its files
+ */
 function arranged(
   pieces: readonly Piece[],
   call: Pick<Piece, 'scope' | 'text'>,
   use: 'needed' | 'independent',
 ): readonly Piece[] {
   const first = pieces.findIndex(({ role }) => role === 'tests');
-  const rest = pieces.slice(Math.max(first, 0));
-  const obstacle = rest.findLast(({ role }) => role === 'other' || (role === 'build' && use === 'needed'));
-  if (obstacle === undefined && first >= 0)
-    return pieces.map((piece, at) => (at < first ? { ...piece, isHoisted: true } : piece));
-  if (pieces.every(({ role }) => role === 'check')) return pieces;
+  const last = pieces.findLastIndex(({ role }) => role === 'tests');
+  if (first < 0 && pieces.every(({ role }) => role === 'check' || (role === 'build' && use === 'needed')))
+    return pieces.map((piece) => ({ ...piece, isHoisted: true }));
+  const obstacle = pieces.findLast(
+    ({ role }, at) => at > first && (role === 'other' || (role === 'build' && (use === 'needed' || at < last))),
+  );
+  if (obstacle === undefined && first >= 0) {
+    // Nothing reads what it builds after its tests.
+    const placed = (piece: Piece): Piece => (piece.role === 'build' ? { ...piece, role: 'check' } : piece);
+    return pieces.map((piece, at) => (at < first ? { ...piece, isHoisted: true } : placed(piece)));
+  }
   if (use === 'needed')
     throw new NotDivided(`other packages may need what \`${call.text}\` builds in ${call.scope.folder}`);
-  const reason = obstacle?.role === 'other' ? obstacle.reason : 'it runs no tests of a known framework';
+  const reason = obstacle?.role === 'other' ? obstacle.reason : 'its script cannot be divided';
   const whole = {
     id: call.text,
     script: call.text,

@@ -43,7 +43,7 @@ export function detectTox({ command, folder }: FrameworkRequest): Framework | nu
     shellWords([...found.program, mode, '--colored', 'no', ...args.kept, ...selecting, ...args.positional]);
   const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
   const observed = new Set<string>();
-  return environmentsFramework({
+  return environmentsFramework(command, {
     name: 'tox',
     term: 'environment',
     list: {

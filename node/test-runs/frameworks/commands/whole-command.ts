@@ -7,7 +7,7 @@ import { exitCodeOf, linesOf } from '../common/step-files.ts';
 import { readTap } from '../generic/read-tap.ts';
 import { observePytest } from '../pytest.ts';
 
-const ASKS_FOR_UPDATE =
+export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
 const HIDES_PLUGIN = /PYTHONPATH|python\S*['", ]+-[a-z]*[IE]|\b(tox|docker)\b/;
 const COVERAGE_SETTINGS = ['.coveragerc', 'pyproject.toml', 'setup.cfg', 'tox.ini'];

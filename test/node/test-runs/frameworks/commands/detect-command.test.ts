@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import type { Detect } from '../../../../../node/test-runs/frameworks/common/framework.ts';
 import { detectCommand } from '../../../../../node/test-runs/frameworks/commands/detect-command.ts';
 import { CommandDivider } from '../../../../../node/test-runs/frameworks/commands/divide-command.ts';
 import { detectJest } from '../../../../../node/test-runs/frameworks/javascript/jest.ts';
@@ -19,10 +18,9 @@ const withTest = (script: string, others: Files = {}): Files => ({
 async function planOf(command: string, files: Files): Promise<string> {
   const { path: folder } = await projectFolder(files);
   const request = { command: command.split(' '), folder, name: null, list: null, split: null };
-  const detect: Detect = detectJest;
-  const { name, notices } = await detectCommand(request, detect, 'use --list');
+  const { name, notices } = await detectCommand(request, detectJest, 'use --list');
   if (name === 'command' && notices?.[0]?.startsWith(`\`${command}\` runs as one`)) return notices.join('\n');
-  const plan = await new CommandDivider(detect, request).plan();
+  const plan = await new CommandDivider(detectJest, request).plan();
   return [plan?.before, plan?.parts, plan?.after]
     .map((pieces = []) =>
       pieces.map(({ scope, text }) => (scope.folder === '.' ? text : `${scope.folder}: ${text}`)).join(', '),
@@ -57,7 +55,8 @@ describe('scripts of a package', () => {
     ['jest; eslint .', /more than simple commands/],
     ['jest $FLAGS', /depends on variables/],
     ['. ./env && jest', /affects the shell/],
-    ['c8 --100 node --test', /`c8 --100 node --test` is no framework/],
+    ['npx c8 --100 jest', /c8 needs the coverage of all tests/],
+    ['node t.js', /`node t.js` is no framework/],
     ['docker compose up -d && jest', /--setup/],
     ['tsc && jest *.test.js', /after a build/],
     ['run-p serve unit:a', /at the same time/],
@@ -77,18 +76,15 @@ describe('workspaces', () => {
   const files = {
     'package.json': manifest({}, { workspaces: ['packages/*'] }),
     'pnpm-workspace.yaml': 'packages: [packages/*]',
-    'packages/app/package.json': manifest({ test: 'jest && eslint .' }, { name: 'app', dependencies: { lib: '*' } }),
+    'packages/app/package.json': manifest({ test: 'jest && tsc' }, { name: 'app', dependencies: { lib: '*' } }),
     'packages/lib/package.json': manifest({ test: 'tsc && jest', other: 'node t.js' }, { name: 'lib' }),
     'packages/old/package.json': manifest({ test: 'node t.js' }, { name: 'old' }),
   };
   const [app, lib] = ['packages/app: jest', 'packages/lib: jest'];
 
   test.each([
-    [
-      'npm test --workspaces',
-      `packages/lib: tsc | ${app}, ${lib}, packages/old: npm run test | packages/app: eslint .`,
-    ],
-    ['pnpm -r --filter !old test', `packages/lib: tsc | ${lib}, ${app} | packages/app: eslint .`],
+    ['npm test --workspaces', `packages/lib: tsc | ${app}, ${lib}, packages/old: npm run test | packages/app: tsc`],
+    ['pnpm -r --filter !old test', `packages/lib: tsc | ${lib}, ${app} | packages/app: tsc`],
     ['npm test -w packages/lib', `packages/lib: tsc | ${lib} |`],
     ['yarn workspace lib test', `packages/lib: tsc | ${lib} |`],
   ])('divides `%s`', async (command, plan) => {
