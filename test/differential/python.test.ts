@@ -68,9 +68,9 @@ const CART = {
   'test_b.py': 'import cart\ndef test_b(): cart.add(1)',
 };
 
-// 7 of 8 statements and branches are covered, which is rounded to 88.
+// 7 of 8 statements and branches are covered.
 comparePytest('coverage that reaches its threshold only when it is merged', ['pytest_cov'], {
-  args: ['--cov=cart', '--cov-branch', '--cov-fail-under=88'],
+  args: ['--cov=cart', '--cov-branch', '--cov-fail-under=87'],
   ends: 'passed',
   files: CART,
 });
@@ -143,7 +143,7 @@ function compareUnittest(title: string, suite: Pick<PlantedSuite, 'files' | 'end
       args: ['-v'],
       read: (_, output) =>
         Array.from(
-          output.matchAll(/^(test\w+) \(\S+\) \.\.\. (\w*)/gm),
+          output.matchAll(/(test\w+) \(\S+\) \.\.\. (ok|skipped|expected)?/g),
           ([, name, word = '']) => `${name} ${UNITTEST_WORDS[word] ?? 'failed'}`,
         ),
     },

@@ -1,9 +1,10 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Test } from '../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, Step } from './framework.ts';
+import type { Configured, Framework, FrameworkRequest, Step } from './framework.ts';
 import { findProgram, shellWords } from './invocation.ts';
 import { readList, readResults } from './plugin-events.ts';
+import { linesOf } from './step-files.ts';
 
 export const STEP_MODULE = {
   'quorate_step.py': readFileSync(new URL('../plugins/python/quorate_step.py', import.meta.url), 'utf8'),
@@ -11,6 +12,8 @@ export const STEP_MODULE = {
 export const FIND_MODULES = 'export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$QUORATE_TEST_IN"';
 
 const SEEDS = 2 ** 32;
+/** Of the output of a final check, such as a table of the coverage. */
+const CONCLUSION_LINES = 100;
 const COVERAGE_RUN = 'export QUORATE_TEST_COVERAGE_RUN=1 COVERAGE_FILE="$QUORATE_TEST_IN/.coverage"';
 
 export interface PythonPlugin {
@@ -50,7 +53,7 @@ export function pythonFramework(plugin: PythonPlugin, split: FrameworkRequest['s
     const text = JSON.stringify({ ...common, step, tests });
     return { script, files: { ...files, ...STEP_MODULE, ...modules, 'request.json': text } };
   };
-  let allowsEmpty = false;
+  let configured: Configured = {};
   return {
     sharesProcess: true,
     claimsUnits: true,
@@ -62,12 +65,19 @@ export function pythonFramework(plugin: PythonPlugin, split: FrameworkRequest['s
       const isEmpty =
         result.exitCode !== 0 && (await readList({ ...result, exitCode: 0 }).catch(() => null))?.length === 0;
       const tests = isEmpty ? [] : await readList(result);
-      allowsEmpty = tests.length === 0 && result.exitCode === 0;
+      const notices = await Array.fromAsync(linesOf(result, 'notes'));
+      configured = { notices, ...(tests.length === 0 && result.exitCode === 0 && { allowsEmpty: true }) };
       return tests;
     },
-    configured: () => (allowsEmpty ? { allowsEmpty } : {}),
+    configured: () => configured,
     run: (tests) => stepFor('batch', tests),
-    concludeWith: (files) => stepFor('conclude', [], files),
+    concludeWith: (files) => ({ ...stepFor('conclude', [], files), script: withNotesFirst(script) }),
     readResults,
   };
+}
+
+/** The first line of a failure is its reason in the reports. */
+function withNotesFirst(script: string): string {
+  const [log, notes] = ['"$QUORATE_TEST_OUT"/log', '"$QUORATE_TEST_OUT"/notes'];
+  return `(${script}\n) >${log} 2>&1; code=$?; cat ${notes} 2>/dev/null; tail -n ${CONCLUSION_LINES} ${log}; exit $code`;
 }

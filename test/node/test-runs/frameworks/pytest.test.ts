@@ -60,7 +60,7 @@ test('keeps the results before a crash, and names its test', async () => {
 test('distinguishes an empty suite from a wrong path', async () => {
   const empty = await suiteOf({ 'test_a.py': 'import pytest\npytest.importorskip("missing")' }, PYTEST);
   expect(await empty.list()).toEqual([]);
-  expect(empty.framework.configured?.()).toEqual({});
+  expect(empty.framework.configured?.().allowsEmpty).toBeUndefined();
   await expect((await suiteOf({}, [...PYTEST, 'nowhere'])).list()).rejects.toThrow('exit code 4');
 });
 
@@ -161,4 +161,13 @@ test('updates and removes only the snapshots of its own files', async ({ skip })
     '# serializer version: 1\n# name: test_a\n  1\n# ---\n',
     old('test_b'),
   ]);
+});
+
+test('allows an empty suite if a hook does, and names that hook', async () => {
+  const suite = await suiteOf({ 'conftest.py': 'def pytest_sessionfinish(session): session.exitstatus = 0' }, PYTEST);
+  expect(await suite.list()).toEqual([]);
+  expect(suite.framework.configured?.()).toEqual({
+    allowsEmpty: true,
+    notices: [expect.stringContaining('pytest_sessionfinish of conftest')],
+  });
 });

@@ -139,6 +139,8 @@ class Batch:
         # The events report these failures. So the exit status shows whether anything else has failed.
         session.testsfailed = max(session.testsfailed - self.reported_failures, 0)
         session.testscollected = max(session.testscollected, 1)
+        if self.is_between_tests:
+            emit("finished")
 
     def claim_in_teardown(self, state: Any) -> None:
         """That is the last moment at which a test can become the last one, which tears down the shared fixtures."""
@@ -200,8 +202,3 @@ class Batch:
         # A plugin may have run the teardown in another process.
         if nextitem is not None:
             self.may_start(nextitem)
-
-    def finish(self, status: int) -> int:
-        if self.is_between_tests:
-            emit("finished")
-        return status

@@ -15,11 +15,11 @@ from contextlib import suppress
 from functools import reduce
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
 import pytest
 from quorate_cases import HookWrapper, id_of
-from quorate_step import IN, OUT, PROJECT, create
+from quorate_step import IN, OUT, PROJECT, create, note
 
 XDIST_VARIABLES = ("PYTEST_XDIST_WORKER", "PYTEST_XDIST_WORKER_COUNT")
 
@@ -167,7 +167,7 @@ class Conclusion:
     @pytest.hookimpl(trylast=True)
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         self.config = session.config
-        self.config.option.verbose = -1
+        vars(self.config.option).update(verbose=-1, include_snapshot_details=True)
         self.warning_limit = take_warning_limit(self.config)
         edit_snapshot_report(self.config, self.restore_snapshots)
 
@@ -192,7 +192,9 @@ class Conclusion:
             return
         if not parts:
             plugin.options.cov_fail_under = 0
-        data = plugin.cov_controller.cov.get_data()
+        coverage = plugin.cov_controller.cov
+        coverage._warn_no_data = coverage._warn_unimported_source = False
+        data = coverage.get_data()
         for part in parts:
             files = {local(name): value for name, value in part["files"].items()}
             if part["has_arcs"]:
@@ -219,15 +221,24 @@ class Conclusion:
                     kind = reduce(getattr, name.split("."), import_module(module))
                     self.config._syrupy._extensions[local(location)] = kind()
 
-    def finish(self, status: int) -> int:
-        if self.has_failed is None:
-            return status or pytest.ExitCode.INTERNAL_ERROR
-        has_failed = self.has_failed or bool(getattr(getattr(self.config, "_syrupy", None), "status", 0))
+    def failures(self) -> Iterator[str]:
+        plugin, syrupy = coverage_of(self.config), getattr(self.config, "_syrupy", None)
+        if self.has_failed and plugin is not None:
+            total, threshold = plugin.cov_total, plugin.options.cov_fail_under
+            yield "the coverage of %.2f%% is below the threshold of %g%%" % (total, threshold)
+        if getattr(syrupy, "status", 0):
+            yield "unused snapshots: %d" % syrupy.report.num_unused
         if self.warning_limit is not None:
             of_tests = {test: count for part in self.warnings for test, count in part.items()}
             stats = self.config.pluginmanager.get_plugin("terminalreporter").stats
             count = sum(of_tests.values()) + len(stats.get("warnings", []))
             if count > self.warning_limit:
-                print("ERROR: %d warnings are more than the limit of %d" % (count, self.warning_limit))
-                has_failed = True
-        return int(has_failed)
+                yield "%d warnings are more than the limit of %d" % (count, self.warning_limit)
+
+    def finish(self, status: int) -> int:
+        if self.has_failed is None:
+            return status or pytest.ExitCode.INTERNAL_ERROR
+        failures = list(self.failures())
+        if failures:
+            note("; ".join(failures))
+        return pytest.ExitCode.TESTS_FAILED if failures else pytest.ExitCode.OK

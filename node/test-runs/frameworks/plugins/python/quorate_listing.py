@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 from argparse import Namespace
 from typing import Any, Iterable, Iterator
@@ -10,10 +11,11 @@ import pytest
 from _pytest.junitxml import mangle_test_address
 from quorate_cases import group_of, id_of, names_of
 from quorate_checks import hide_unused_snapshots
-from quorate_step import REQUEST, emit
+from quorate_step import REQUEST, emit, note
 
 # The markers of pytest-dependency, pytest-depends, pytest-order and pytest-ordering.
 RELATIONS = ("dependency", "depends", "order", "run")
+KNOWN_PLUGINS = ("_pytest", "syrupy", "xdist", "pytest_rerunfailures")
 ORDERED, DEPENDENT = "<ordered>", "<dependent>"
 
 
@@ -41,6 +43,15 @@ def imports_dependency(module: object) -> bool:
     plugin = sys.modules.get("pytest_dependency")
     values = getattr(module, "__dict__", {}).values() if plugin and module is not plugin else ()
     return any(value is plugin or value is plugin.depends for value in values)
+
+
+def note_own_checks(config: pytest.Config) -> None:
+    for hook in config.hook.pytest_sessionfinish.get_hookimpls() + config.hook.pytest_terminal_summary.get_hookimpls():
+        code = getattr(hook.function, "__code__", None)
+        if code and {"exitstatus", "exit"} & set(code.co_names):
+            if hook.function.__module__.partition(".")[0] not in KNOWN_PLUGINS:
+                place = "%s of %s" % (code.co_name, hook.function.__module__)
+                note("%s may set the exit status; it sees one batch at a time, and cannot excuse a failure" % place)
 
 
 class Units:
@@ -73,6 +84,15 @@ class Listing:
     @pytest.hookimpl(trylast=True)
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         hide_unused_snapshots(session.config)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_unconfigure(self, config: pytest.Config) -> None:
+        note_own_checks(config)
+        if getattr(config.option, "update_snapshots", False) and not REQUEST["updates"]:
+            note("updated snapshots reach the working copy only if --snapshot-update is in the command itself")
+        # All workers wait for the end of this process, which would search all items for garbage several times.
+        if hasattr(gc, "freeze"):
+            gc.freeze()
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if not report.passed:

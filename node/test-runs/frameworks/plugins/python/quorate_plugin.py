@@ -75,8 +75,23 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     if STEP == "batch":
         register(Parts(step, mode))
     outcome = yield
-    if outcome.excinfo is None:
+    if outcome.excinfo is None and not isinstance(step, Batch):
         outcome.force_result(step.finish(outcome.get_result()))
+
+
+def remember_ignored_paths(config: Any) -> None:
+    """pytest resolves the whole `collect_ignore` again for each file, which can take a fifth of the collection."""
+    resolve, known = getattr(config, "_getconftest_pathlist", None), {}
+
+    def resolve_once(name: str, path: object, **options: object) -> object:
+        lists = [getattr(conftest, name, ()) for conftest in config.pluginmanager._conftest_plugins]
+        key = (name, path, *(tuple(paths) for paths in lists if paths))
+        if key not in known:
+            known[key] = resolve(name, path, **options)
+        return known[key]
+
+    if resolve is not None:
+        config._getconftest_pathlist = resolve_once
 
 
 class Worker:
@@ -117,6 +132,7 @@ class Worker:
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_collection(self) -> HookWrapper:
+        remember_ignored_paths(self.config)
         # Collecting creates many objects and little garbage. Looking for garbage would take a quarter of its time.
         thresholds = gc.get_threshold()
         gc.set_threshold(COLLECTION_THRESHOLD)

@@ -29,6 +29,12 @@ def emit(event: str, **fields: object) -> None:
     EVENTS.write(json.dumps(dict(fields, event=event)) + "\n")
 
 
+def note(text: str) -> None:
+    """Adds a line for the user: a notice of the listing, or why the last step fails the run."""
+    with open(os.path.join(OUT, "notes"), "a", encoding="utf-8") as file:
+        print(text, file=file)
+
+
 def create(name: str) -> bool:
     """Creates a folder among the files of the step. Returns False if it was there already."""
     try:
