@@ -7,7 +7,7 @@ import type { BatchOutcome } from '../../../src/testing/scheduler.ts';
 import type { Attachment, CaseResult } from '../../../src/testing/test.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
 import type { FinishedStep, StepFiles, Workspace } from '../workers/workspace.ts';
-import { nameSome } from './name-some.ts';
+import { nameSome } from '../results/name-some.ts';
 import { Updates } from './updates.ts';
 
 /** Caches, bytecode and raw coverage data, which are of no use to the reader of a report. */

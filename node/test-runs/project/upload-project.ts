@@ -8,7 +8,7 @@ import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { retryRequest } from '../../client/retry-request.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import { nameSome } from '../files/name-some.ts';
+import { nameSome } from '../results/name-some.ts';
 import type { TestRunListener } from '../results/test-run-event.ts';
 import { DigestCache } from './digest-cache.ts';
 import { entriesAt } from './ignored-files.ts';

@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { askGit } from '../../client/git.ts';
-import { nameSome } from '../files/name-some.ts';
+import { nameSome } from '../results/name-some.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { copyWithTime, DependencyStore } from './dependency-store.ts';
 import { BASE } from './job-layout.ts';
