@@ -67,6 +67,8 @@ export class Steps {
       });
       if (listed.length > LIMITS.tests)
         throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
+      // The batches of this worker start from the same files as those of the others.
+      if ((ran.files?.written.length ?? 0) + (ran.files?.deleted.length ?? 0) > 0) await workspace.reset(signal);
       return [...new Map(listed.map((test) => [test.id, test])).values()];
     });
   }

@@ -3,7 +3,7 @@ import { copyFile, chmod, lstat, mkdir, mkdtempDisposable, readFile, writeFile }
 import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { BatchOutcome } from '../../../src/testing/scheduler.ts';
+import type { BatchOutcome } from '../../../src/testing/batch-outcome.ts';
 import type { Attachment, CaseResult } from '../../../src/testing/test.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
 import type { FinishedStep, StepFiles, Workspace } from '../workers/workspace.ts';
@@ -135,7 +135,7 @@ export class ReturnedFiles {
           path,
           source: target,
           original: join(originals, path),
-          mode: files.listing.get(path)!.mode,
+          mode: files.listing.get(path)?.mode ?? 0o644,
         });
     }
     return stored;

@@ -102,7 +102,8 @@ _code=$?
 exec >/dev/null 2>&1
 ${finish(`if cmp -s ${own}/${LISTING} listing; then echo ${UNCHANGED} >${own}/${LISTING}; else cp ${own}/${LISTING} listing; fi`)}
 exit "$_code"`;
-    const claims = (this.#claims = []);
+    const claims: Promise<number>[] = [];
+    this.#claims = claims;
     const ended = await this.#unpack(script, folder, resultFiles(), limits).finally(() => (this.#claims = null));
     await Promise.all(claims);
     // A step that was stopped or killed has not sent its files.
@@ -197,7 +198,9 @@ exit "$_code"`;
   async #keep(signal: AbortSignal): Promise<void> {
     if (this.#saved !== null) return;
     const current = this.#current;
-    const paths = differing(current, this.#start).filter((path) => /^(?:file|symlink)$/.test(current.get(path)!.kind));
+    const paths = differing(current, this.#start).filter((path) =>
+      /^(?:file|symlink)$/.test(current.get(path)?.kind ?? ''),
+    );
     this.#saved = new Set(paths);
     this.#start =
       paths.length === 0 ? current : await this.#change('saving files', copying(paths, PROJECT, SAVED), signal);
@@ -245,10 +248,14 @@ exit "$_code"`;
     const sink: Sink = async (chunk) => {
       await Promise.race([new Promise((resolve) => archive.write(chunk, resolve)), unpacked]);
     };
-    const ended = await this.#host
-      .start(`${script}\n`, sink)
-      .then((shell) => supervise(shell, limits ?? { signal: new AbortController().signal }))
-      .finally(() => (archive.end(), unpacked));
+    let ended: Ended;
+    try {
+      const shell = await this.#host.start(`${script}\n`, sink);
+      ended = await supervise(shell, limits ?? { signal: new AbortController().signal });
+    } finally {
+      archive.end();
+      await unpacked;
+    }
     const error = await unpacked;
     if (error instanceof Error && 'syscall' in error) throw error;
     return ended;

@@ -45,7 +45,8 @@ export function* localEntries(request: SiteRequest, results: string): Generator<
   // `--setup` may install packages, which writes into their files.
   const shared: Sharing = workers.setup === undefined ? 'dependency' : 'none';
 
-  function* visit(source: string, path: string, sharing: Sharing, isWhole: boolean): Generator<LocalEntry | LeftOut> {
+  function* visit(source: string, path: string, outer: Sharing, isWhole: boolean): Generator<LocalEntry | LeftOut> {
+    let sharing = outer;
     const inRoot = relative(PROJECT, path) || '.';
     const name = basename(path);
     if (source === results || (name === '.git' && sharing !== 'dependency')) return;

@@ -36,7 +36,7 @@ export async function expectCleanRetries(
     writeFileSync(at(path), text);
   }
   symlinkSync('a', at('data/link'));
-  const ended = await suite.run('--workers', '1', '--retries', '2', ...flags);
+  const ended = await suite.run('--workers', '1', '--retries', '2', '--list', ': >made; ls t', ...flags);
   expect(suite.verdicts(), JSON.stringify(ended)).toEqual({ changes: 'failed' });
   const starts = suite.shared.read('clean starts').trim().split('\n');
   expect(starts).toEqual([starts[0], starts[0], starts[0]]);
