@@ -21,6 +21,9 @@ const VARIABLE =
   /(?:\benv\.|\benv:|\$[{(]?|(?:env|environ|Env|Variable|var|var_os|env!)(?:\.get)?\s*[([]\s*(?:named\s*=\s*)?["'`])(\w+)|["'](\w+)["'] (?:not )?in (?:os\.)?environ|\{([\w\s,]{1,200})\}\s*=\s*process\.env/g;
 const NOT_FOUND =
   /no such file|ENOENT|not found|NotFound|cannot find|can't open|could not (?:find|resolve)|failed to (?:load|resolve)|no module named|does not exist/i;
+const NO_REGISTRY =
+  /name resolution|ENOTFOUND|EAI_AGAIN|no such host|could not resolve host|no matching distribution|certificate.verify|\bE40[134]\b/i;
+const OF_REGISTRIES = /PROXY$|INDEX|REGISTRY|CA_BUNDLE|CA_CERTS|^(?:SSL_CERT_|GOPRIVATE$|NPM_TOKEN$)/i;
 const NEEDS_GIT = /not a git repository|setuptools.scm was unable|InvalidGitRepository/i;
 
 /** The differences that can change a result without any sign, to be shown before the run. */
@@ -65,6 +68,8 @@ export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: s
   const paths = [...files.omitted.filter(isMentioned), ...(NEEDS_GIT.test(output) ? gitFolder(files) : [])];
   const lacksModule = /no module named/i.test(lines) && files.corrections.environments.length === 0;
   const programs = [...lines.matchAll(/([\w.+-]{1,64}): (?:command )?not found/g)];
+  const present = [...Object.keys(files.env), ...(request.workers.secrets ?? [])];
+  const registries = missingNames(request.env, present).filter((name) => OF_REGISTRIES.test(name));
   const here = (request.env['PATH'] ?? '').split(delimiter);
   const installed = programs.flatMap(([, name = '']) => here.map((bin) => join(bin, name)).find(existsSync) ?? []);
   return [
@@ -77,6 +82,11 @@ export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: s
       (list) =>
         `workers have the programs of their machines, not ${list}; use --image or --prepare, or --env PATH if they have the same folders`,
     ),
+    ...(NO_REGISTRY.test(output)
+      ? [
+          `workers do not have your settings for registries and proxies, such as ${nameSome([...registries, 'files in HOME'])}; add --env NAME or --secret NAME`,
+        ]
+      : []),
     ...(lacksModule
       ? ['workers use the Python of their machines; activate a virtual environment, or create one with --prepare']
       : []),

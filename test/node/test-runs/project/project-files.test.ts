@@ -188,6 +188,15 @@ describe('a worker on a cluster', () => {
     await expect(open('r/a', { workers: { include: ['../..'] } })).rejects.toThrow('is not in');
   });
 
+  it('names the settings for registries that it lacks when an installation fails', async () => {
+    const { request, files } = await (
+      await machineWith({ 'r/x': '' })
+    ).open('r', { env: { PIP_INDEX_URL: 'hidden', OTHER: '' } });
+    expect(hintsFor(request, files, 'No matching distribution found for shop')).toEqual([
+      expect.stringContaining('such as PIP_INDEX_URL, files in HOME; add --env'),
+    ]);
+  });
+
   it('is compared with the shell by its interpreter and time zone', async () => {
     const { request, files } = await (
       await machineWith({ 'r/x': '' })
