@@ -10,6 +10,7 @@ import { GoSelection } from '../../node/test-runs/frameworks/go/go-selection.ts'
 import { readGradleEvents } from '../../node/test-runs/frameworks/java/gradle-events.ts';
 import { readClasses } from '../../node/test-runs/frameworks/java/java-classes.ts';
 import { readSurefireReports } from '../../node/test-runs/frameworks/java/surefire-reports.ts';
+import { readLibtestOutput } from '../../node/test-runs/frameworks/rust/libtest-output.ts';
 import { readMarathonfile } from '../../node/test-runs/marathon/read-marathonfile.ts';
 import { readJunit } from '../../node/test-runs/results/read-junit.ts';
 import { readQuarantine } from '../../node/test-runs/settings/quarantine.ts';
@@ -22,6 +23,8 @@ const CASE = { suite: 'Suite', name: 'TestA', status: 'failed', ms: 1 } as const
 const framework = (...command: string[]): Promise<Framework> =>
   detectFramework({ command, folder: '/project', name: null, list: null, split: null });
 const gtest = await framework('tests', '--gtest_shuffle');
+const go = await framework('go', 'test');
+const cargo = await framework('cargo', 'test');
 const nextest = await framework('cargo', 'nextest', 'run');
 
 function ofStep(name: string, read: (step: StepResult) => unknown, others?: Record<string, string>): Parser['parse'] {
@@ -100,6 +103,23 @@ describeParsers([
     name: 'the output of GoogleTest',
     samples: ['[ RUN      ] Suite.TestA\na.cc:1: Failure\nb\n[  FAILED  ] Suite.TestA, where GetParam() = 1 (2 ms)\n'],
     parse: ofStep('gtest.log', (step) => gtest.readResults([TEST], step), { 'gtest.exit': '1' }),
+  },
+  {
+    name: 'the lists of Go',
+    samples: ['broken m/b\npackage m/a\nfolder a/\nsource a_test.go:func TestA(t *testing.T) {\ntest TestA\n'],
+    parse: ofStep('list', (step) => go.readList(step)),
+  },
+  {
+    name: 'the output of Cargo',
+    samples: ['     Running unittests src/lib.rs (a-1)\nquorate-kept 0 a\n   Doc-tests a\nquorate-kept 1 a\n'],
+    parse: ofStep('list', (step) => cargo.readList(step)),
+  },
+  {
+    name: 'the output of libtest',
+    samples: [
+      "test a ... FAILED\nfailures:\n---- a stdout ----\nthread 'a' panicked at a.rs:1:1:\nb\nfailures:\n    a\ntest result: FAILED. finished in 0.1s\n",
+    ],
+    parse: inFiles('log', ({ file }) => readLibtestOutput('s', linesIn(file), 101)),
   },
   {
     name: 'the lists of nextest',

@@ -1,5 +1,6 @@
-import type { Test } from '../../../../src/testing/test.ts';
-import type { Step } from './framework.ts';
+import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+import type { Step, StepResult } from './framework.ts';
+import { linesOf, logged } from './step-files.ts';
 
 /** How tests are compiled. Its scripts find the copy of the repository in `$root`. */
 export interface Compilation extends Step {
@@ -13,8 +14,9 @@ export interface Compilation extends Step {
 }
 
 /** Without a cluster, tests are compiled in the user's folder. There is no work folder then, but `$_root`. */
-const START = `root=\${_work:+$_work/project} kept="$QUORATE_TEST_BUILD/kept"
+export const FIND_ROOT = `root=\${_work:+$_work/project}
 [ -d "$root" ] || root=\${_root:-$(pwd -P)}`;
+const START = `${FIND_ROOT}\nkept="$QUORATE_TEST_BUILD/kept"`;
 
 export function compileStep({ prelude, script, files = {} }: Compilation): Step {
   return { script: `${START}\n${prelude}\nmkdir -p "$kept" || exit\n${script}`, files };
@@ -42,6 +44,30 @@ export function claimedInTurn(scripts: readonly string[]): string {
     (script, at) => `mkdir "$QUORATE_TEST_IN/claim-${at}" 2>/dev/null || exit "$failed"\n${script} || failed=1`,
   );
   return ['failed=0', ...claimed, 'exit "$failed"'].join('\n');
+}
+
+/** Like `logged`, and also leaves the times of its start and end in `NAME.time`. */
+export function timed(command: string, name: string): string {
+  const now = `date +%s.%N >>"$QUORATE_TEST_OUT"/${name}.time`;
+  return logged(`${now}; (${command}); code=$?; ${now}; exit $code`, name);
+}
+
+/**
+ * Divides the time of a `timed` program among its tests. Their own times overlap if they run in parallel, and omit the
+ * setup of the program. They stay as they are where `date` has no fractions of a second.
+ */
+export async function withTimeOfProgram(read: BatchResults, result: StepResult, name: string): Promise<BatchResults> {
+  const [start = NaN, end = NaN] = await Array.fromAsync(linesOf(result, `${name}.time`), (line) =>
+    /\.\d/.test(line) ? Number(line) * 1000 : NaN,
+  );
+  if (!(end >= start)) return read;
+  const ownMs = read.results.values().reduce((sum, { ms }) => sum + ms, 0);
+  const restMs = end - start - ownMs;
+  const results = read.results.entries().map(([id, { ms, cases }]) => {
+    const share = restMs < 0 ? ms / ownMs : 1 / read.results.size;
+    return [id, { ms: Math.round(ms + share * restMs), cases }] as const;
+  });
+  return { ...read, results: new Map(results) };
 }
 
 /** The test for a program whose cases are not known before it runs. */

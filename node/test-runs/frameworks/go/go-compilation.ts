@@ -70,7 +70,9 @@ export function compilationOf(program: string, args: readonly string[], goFlags:
     ...([...goFlags, ...own].some((word) => COVERAGE.test(word)) ? [`-coverprofile=${UNTESTED}`] : []),
     shellWords(rest),
   ];
-  const script = `writable=
+  // Go's index of packages trusts the path, size and time of a file, and a cluster gives all files the same time.
+  const script = `export GODEBUG="\${GODEBUG:+$GODEBUG,}goindex=0"
+writable=
 if [ -n "$QUORATE_TEST_CACHE" ]; then
   export GOCACHE="\${GOCACHE:-$QUORATE_TEST_CACHE/build}" GOMODCACHE="\${GOMODCACHE:-$QUORATE_TEST_CACHE/modules}"
   writable=-modcacherw

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { quote } from '../../../../src/base/quote.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
-import { claimedInTurn, compileStep, withCompiled } from '../common/compiled-once.ts';
+import { claimedInTurn, compileStep, timed, withCompiled, withTimeOfProgram } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
 import { combined, withDetails } from '../common/transcript.ts';
@@ -109,11 +109,11 @@ function processesOf(batch: readonly Test[], { packages }: Listing): readonly Pr
 function commandOf({ suite, tests, isWhole }: Process, at: number, { selection, packages }: Listing): string {
   if (packages.get(suite)?.isBroken) return logged(`show_errors ${quote(suite)}`, String(at));
   const narrowed = isWhole ? '' : `-test.run=${quote(selection.narrowTo(tests.flatMap(({ name }) => name ?? [])))}`;
-  return logged(`run_package ${quote(suite)} coverage-${at}.out -test.v=test2json ${narrowed}`, String(at));
+  return timed(`run_package ${quote(suite)} coverage-${at}.out -test.v=test2json ${narrowed}`, String(at));
 }
 
 async function readProcess(
-  { suite, tests }: Process,
+  { suite, tests, isWhole }: Process,
   at: number,
   result: StepResult,
   { packages }: Listing,
@@ -123,7 +123,8 @@ async function readProcess(
   const results = new Map(read.results);
   // `TestMain` may decide not to run them.
   if (exitCode === 0) for (const { id } of tests) results.getOrInsert(id, { ms: 0, cases: [] });
-  return withDetails({ ...read, results }, (one) => detailsOf(one, packages.get(suite)));
+  const detailed = withDetails({ ...read, results }, (one) => detailsOf(one, packages.get(suite)));
+  return isWhole ? await withTimeOfProgram(detailed, result, String(at)) : detailed;
 }
 
 function detailsOf({ suite, name, status, output }: CaseResult, listed: GoPackage | undefined): Partial<CaseResult> {

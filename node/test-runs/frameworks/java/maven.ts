@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import { quote } from '../../../../src/base/quote.ts';
 import type { Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { FIND_ROOT } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { logged } from '../common/step-files.ts';
@@ -37,10 +38,11 @@ export async function detectMaven({ command, name }: FrameworkRequest): Promise<
 
 /** `maven STEP FLAGS…` runs the command with the extension. */
 function mavenFunction(command: readonly string[]): string {
-  return `maven() {
+  return `${FIND_ROOT}
+maven() {
   step=$1
   shift
-  MAVEN_OPTS="${QUICK_JVM} -Dquorate.step=$step $MAVEN_OPTS" ${shellWords(command)} \\
+  QUORATE_MAVEN_ROOT="$root" MAVEN_OPTS="${QUICK_JVM} -Dquorate.step=$step $MAVEN_OPTS" ${shellWords(command)} \\
     -B -Dstyle.color=never -Dmaven.ext.class.path="$QUORATE_TEST_BUILD/extension" "$@"
 }`;
 }
@@ -64,13 +66,13 @@ echo QuorateExtension >"$extension/META-INF/sisu/javax.inject.Named"
 : >"$QUORATE_TEST_BUILD/facts"
 ${maven.includes('maven.repo.local=') ? '' : '[ -z "$QUORATE_TEST_CACHE" ] || set -- -Dmaven.repo.local="$QUORATE_TEST_CACHE"'}
 maven compile "$@"
-maven resolve "$@"`;
+[ -z "$QUORATE_TEST_CACHE" ] || maven resolve "$@"`;
   return { script, files: { 'QuorateExtension.java': MAVEN_EXTENSION } };
 }
 
 function runStep(tests: readonly Test[], maven: string): Step {
   const script = `${maven}
-[ ! -d "$QUORATE_TEST_BUILD/repository" ] || set -- -Dmaven.repo.local="$QUORATE_TEST_BUILD/repository"
-${logged('maven batch --offline "$@"', 'maven')}`;
+[ ! -d "$QUORATE_TEST_BUILD/repository" ] || set -- --offline -Dmaven.repo.local="$QUORATE_TEST_BUILD/repository"
+${logged('maven batch "$@"', 'maven')}`;
   return { script, files: { tests: selectionOf(tests) } };
 }

@@ -18,7 +18,7 @@ import org.eclipse.aether.RepositoryEvent;
  *
  * - `compile`: all plugins run, but Surefire only lists its classes, as lines `MODULE@EXECUTION CLASS`. The file
  *   `facts` gets what batches cannot honour.
- * - `resolve`: like a batch without tests. On a cluster it copies the artifacts that it needs for the workers.
+ * - `resolve`: on a cluster, like a batch without tests. It copies the artifacts that it needs for the workers.
  * - `batch`: Surefire runs the listed lines in the file `tests`. Its reports become `MODULE@EXECUTION TEST-….xml`. The
  *   file `events` gets the lines `MODULE@EXECUTION started`, and then `passed` or `failed`.
  */
@@ -191,7 +191,7 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
     Properties saved = new Properties();
     project.getProperties().forEach((key, value) -> saved.put(key, value.toString()
         .replace(session.getLocalRepository().getBasedir(), "<quorate-repository>")
-        .replace(session.getRequest().getMultiModuleProjectDirectory().getPath(), "<quorate-project>")));
+        .replace(System.getenv("QUORATE_MAVEN_ROOT"), "<quorate-project>")));
     try (Writer file = Files.newBufferedWriter(propertiesOf(session, project))) { saved.store(file, null); }
   }
 
@@ -204,7 +204,7 @@ public class QuorateExtension extends AbstractEventSpy implements MojoExecutionL
       while (jars.find()) keep(repository, repository.resolve(jars.group(1)));
       project.getProperties().put(key, saved.getProperty(key)
           .replace("<quorate-repository>", repository.toString())
-          .replace("<quorate-project>", session.getRequest().getMultiModuleProjectDirectory().getPath()));
+          .replace("<quorate-project>", System.getenv("QUORATE_MAVEN_ROOT")));
     }
   }
 

@@ -3,10 +3,17 @@ import { basename } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { claimedInTurn, compileStep, wholeProgram, withCompiled } from '../common/compiled-once.ts';
+import {
+  claimedInTurn,
+  compileStep,
+  timed,
+  wholeProgram,
+  withCompiled,
+  withTimeOfProgram,
+} from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
+import { exitCodeOf, linesOf, listedLines } from '../common/step-files.ts';
 import { combined, withDetails } from '../common/transcript.ts';
 import { cargoCompilation } from './cargo-compilation.ts';
 import { readLibtestOutput } from './libtest-output.ts';
@@ -72,7 +79,7 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
       return Array.from(programs.keys(), wholeProgram);
     },
     run(tests) {
-      const scripts = tests.map(({ id }, at) => logged(`. "$kept/${programs.get(id)?.number}.sh"`, String(at)));
+      const scripts = tests.map(({ id }, at) => timed(`. "$kept/${programs.get(id)?.number}.sh"`, String(at)));
       return withCompiled(compilation, `${updates ? '' : LINK_TARGET}\n${claimedInTurn(scripts)}`);
     },
     async readResults(tests, result) {
@@ -114,7 +121,10 @@ function programsIn(lines: readonly string[]): ReadonlyMap<string, Program> {
 
 async function readProgram({ id, suite }: Test, name: string, result: StepResult): Promise<BatchResults> {
   const [exitCode, lines] = [await exitCodeOf(result, name), linesOf(result, `${name}.log`)];
-  if (exitCode !== null) return { results: new Map([[id, await readLibtestOutput(suite, lines, exitCode)]]) };
+  if (exitCode !== null) {
+    const results = new Map([[id, await readLibtestOutput(suite, lines, exitCode)]]);
+    return await withTimeOfProgram({ results }, result, name);
+  }
   const { done } = await lines.next();
   await lines.return();
   return { results: new Map(), ...(!done && { unfinished: { test: id } }) };

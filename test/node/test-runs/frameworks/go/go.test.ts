@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { detectGo } from '../../../../../node/test-runs/frameworks/go/go.ts';
@@ -69,6 +69,16 @@ describe.skipIf(!succeeds('command -v go'))('if Go is installed', { timeout: 300
     expect(casesOf(await run(/Exit/))).toEqual(['m/a/util#TestExit failed']);
   });
 
+  test('sees a change that keeps the size and the time of a file, as on a cluster', async () => {
+    const idsWith = async (constraint: string) => {
+      const source = `//go:build ${constraint}\npackage a\nimport "testing"\nfunc TestA(*testing.T) {}`;
+      const { path } = await projectFolder({ 'go.mod': 'module m', 'a.go': 'package a', 'a_test.go': source });
+      for (const name of readdirSync(path)) utimesSync(join(path, name), 1, 1);
+      return (await openSuite(detectGo, 'go test -vet=off', path)).ids;
+    };
+    expect([await idsWith('aaa'), await idsWith('!aa')]).toEqual([[], ['m.TestA']]);
+  });
+
   test('keeps the flags and the selection of the user', async () => {
     const { run } = await open(
       'go test -vet=off -short -run (Über|None)/a_|Folder -skip Folder$ ./... -coverprofile c',
@@ -101,6 +111,19 @@ test('adds the time of parallel subtests, and names the subtest that hangs', asy
   const { results, unfinished } = await go.readResults(['TestA', 'TestB', 'TestC'].map(testOf), result);
   expect([...results]).toMatchObject([['m.TestA', { ms: 2150 }]]);
   expect(unfinished).toEqual({ test: 'm.TestB', name: 'TestB/x' });
+});
+
+test.each([
+  ['10.0\n12.0\n', [500, 1500]],
+  ['10.0\n16.0\n', [2000, 4000]],
+  ['10.N\n12.N\n', [1000, 3000]],
+])('divides the time of a package among its tests: %j', async (time, expected) => {
+  const go = await frameworkFor(detectGo, 'go test');
+  const tests = await go.readList(await recorded(0, { list: 'package m\ntest TestA\ntest TestB\n' }));
+  const events = ['=== RUN   TestA', '--- PASS: TestA (1.00s)', '=== RUN   TestB', '--- PASS: TestB (3.00s)'];
+  const files = { '0.log': events.map((event) => `\u0016${event}\n`).join(''), '0.exit': '0', '0.time': time };
+  const { results } = await go.readResults(tests, await recorded(0, files));
+  expect(Array.from(results.values(), ({ ms }) => ms)).toEqual(expected);
 });
 
 test('fails the tests of a package whose TestMain fails before them', async () => {
