@@ -168,8 +168,7 @@ class A(unittest.TestCase):
     def test_expected(self): self.fail()
     @unittest.expectedFailure
     def test_unexpected(self): pass
-    @unittest.skip("later")
-    def test_skipped(self): pass`,
+    def test_skipped(self): self.skipTest("later")`,
     'test_b.py': `import shop, unittest
 shop.TAX = 2
 class B(unittest.TestCase):
