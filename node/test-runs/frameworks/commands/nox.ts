@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { Rejection } from '../../../../src/base/errors.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { listedLines } from '../common/step-files.ts';
@@ -50,6 +49,6 @@ function sessionsIn(json: string): readonly string[] {
   try {
     return Sessions.parse(JSON.parse(json)).map(({ session }) => session);
   } catch {
-    throw new Rejection('invalidRequest', 'nox did not list its sessions');
+    return [];
   }
 }

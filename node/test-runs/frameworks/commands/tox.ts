@@ -47,7 +47,7 @@ export function detectTox({ command, folder }: FrameworkRequest): Framework | nu
     name: 'tox',
     term: 'environment',
     list: {
-      script: `${tox('config', [...args.selecting, ...keys])} >"$QUORATE_TEST_OUT/list" || { cat "$QUORATE_TEST_OUT/list"; exit 1; }`,
+      script: `${tox('config', [...args.selecting, ...keys])} >"$QUORATE_TEST_OUT/list"`,
     },
     async readList(result) {
       const environments = environmentsIn(await listedLines(result));

@@ -4,7 +4,7 @@ import type { BatchResults, Test } from '../../../../src/testing/test.ts';
  * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:
  *
  * - `$QUORATE_TEST_IN`: its `files`.
- * - `$QUORATE_TEST_OUT`: empty. The files directly in it are returned, also after a crash or a timeout. Those whose
+ * - `$QUORATE_TEST_OUT`: empty. Its files are returned, also after a crash or a timeout. Those directly in it whose
  *   names begin with `coverage` are merged, if they are LCOV, Cobertura, JaCoCo XML or a Go coverage profile.
  * - `$QUORATE_TEST_BUILD`: what the step `build` has left there.
  * - `$QUORATE_TEST_CACHE`: only for `build` on a cluster, as it left the folder in an earlier run.

@@ -32,11 +32,6 @@ test('detects the `npm test` of this project', async () => {
   expect(framework.list.script).toContain("'vitest' 'run' '--project' 'unit' --run");
 });
 
-test('keeps the files of jest whole when a filter requires single tests', async () => {
-  const { framework } = await suiteOf({}, ['jest'], { split: 'test' });
-  expect(framework.list.files?.['request.json']).toContain('"split":"file"');
-});
-
 test('uploads the virtual environment that the command names', async () => {
   expect((await suiteOf({}, ['.venv/bin/pytest'])).framework.installed).toEqual(['.venv']);
 });

@@ -1,3 +1,5 @@
+import { chmodSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { detectCommand } from '../../../../../node/test-runs/frameworks/commands/detect-command.ts';
 import { CommandDivider } from '../../../../../node/test-runs/frameworks/commands/divide-command.ts';
@@ -134,5 +136,34 @@ describe('a whole command', () => {
     ['echo 1..1; echo not ok 1 a', ['skipped sh t#a']],
   ])('lets the exit code of `%s` decide', async (script, summary) => {
     expect((await (await suiteOf({ t: script }, ['sh', 't'])).run()).summary).toEqual(summary);
+  });
+});
+
+describe('tox and nox', () => {
+  const withTox = async (script: string) => {
+    const suite = await suiteOf({ tox: script }, ['./tox']);
+    chmodSync(join(suite.root, 'tox'), 0o755);
+    return suite;
+  };
+  const section = (name: string, depends: string, command: string): string =>
+    `[testenv:${name}]\ndepends = ${depends}\ncommands = ${command}\n`;
+
+  test.each([
+    ['py*', 'coverage combine', ['py1 report', 'lint lint', 'py2 report', 'report report']],
+    ['', 'coverage combine', ['py1 report', 'report report', 'lint report', 'py2 report']],
+    ['', 'sphinx-build', ['py1 py1', 'report report', 'lint lint', 'py2 py2']],
+  ])(
+    'orders and joins environments with the dependencies `%s` and the command `%s`',
+    async (depends, command, units) => {
+      const others = ['lint', 'py2'].map((name) => section(name, '', 'x'));
+      const config = [section('py1', '', 'x'), section('report', depends, command), ...others].join('');
+      const tests = await (await withTox(`echo '${config}'`)).list();
+      expect(tests.map(({ id, unit }) => `${id} ${unit}`)).toEqual(units);
+    },
+  );
+
+  test('runs a version that cannot list its environments whole', async () => {
+    const { run } = await withTox('[ $# = 0 ]');
+    expect((await run()).summary).toEqual(['passed ./tox#./tox']);
   });
 });

@@ -1,0 +1,125 @@
+import { describe } from 'vitest';
+import { succeeds } from '../node/test-runs/frameworks/suite-of.ts';
+import { compareWithFramework } from './compare-with-framework.ts';
+
+const lacks = (...programs: string[]): boolean => programs.some((program) => !succeeds(`command -v ${program}`));
+const matches = (pattern: RegExp) => (_: string, output: string) =>
+  Array.from(output.matchAll(pattern), ([, name, status = '']) => `${name} ${STATUS[status] ?? 'failed'}`);
+const STATUS: Readonly<Record<string, string>> = {
+  passed: 'passed',
+  OK: 'passed',
+  success: 'passed',
+  SKIP: 'skipped',
+  skipped: 'skipped',
+};
+
+/** Each case prints its verdict, so the reference needs no flags that a script would have to pass on. */
+const PRINTED = { read: matches(/CASE (\S+) (passed|failed)/g) };
+const nodeTests = (cases: Readonly<Record<string, string>>): string =>
+  Object.entries(cases)
+    .map(
+      ([name, check]) => `require('node:test')('${name}', () => {
+  const { env } = process, ok = ${check};
+  console.log('CASE ${name}', ok ? 'passed' : 'failed');
+  require('node:assert')(ok);
+});`,
+    )
+    .join('\n');
+const IS_BUILT = (path: string): string => `require('node:fs').existsSync('${path}')`;
+const onlyPrinted = ({ name }: { readonly name: string }): string | null => (/^\w+$/.test(name) ? name : null);
+
+const WORKSPACE = {
+  'package.json': JSON.stringify({ private: true, workspaces: ['p/*'] }),
+  'pnpm-workspace.yaml': 'packages: [p/*]\nverifyDepsBeforeRun: false',
+  'p/a/package.json': JSON.stringify({
+    name: 'a',
+    version: '1.2.3',
+    scripts: { pretest: 'mkdir built', test: 'MODE="x y" node --test' },
+  }),
+  'p/a/a.test.js': nodeTests({
+    built: IS_BUILT('built'),
+    variables: `[env.MODE, env.npm_package_version, env.npm_lifecycle_event].join() === 'x y,1.2.3,test'`,
+  }),
+  'p/b/package.json': JSON.stringify({
+    name: 'b',
+    version: '1.0.0',
+    scripts: { test: 'node --test-reporter=tap t.js' },
+  }),
+  'p/b/t.js': nodeTests({ whole: `env.npm_package_name === 'b'` }),
+  'p/c/package.json': JSON.stringify({ name: 'c', version: '1.0.0', scripts: { test: 'node --test *.test.js' } }),
+  'p/c/a.test.js': nodeTests({ planted: 'false', folder: `process.cwd().endsWith('/p/c')` }),
+};
+
+describe.for([
+  ['npm', 'test', '--workspaces'],
+  ['pnpm', '-r', '--no-bail', 'test'],
+  ['yarn', 'workspaces', 'run', 'test'],
+])('%s', (command) => {
+  describe.skipIf(lacks(command[0] ?? ''))('needs this package manager', () => {
+    compareWithFramework('a workspace', {
+      files: WORKSPACE,
+      command,
+      flags: ['--retries', '0'],
+      ends: 'failed',
+      reference: PRINTED,
+      nameOf: onlyPrinted,
+    });
+  });
+});
+
+describe.skipIf(lacks('make'))('make (needs make)', () => {
+  compareWithFramework('a check that fails after the tests', {
+    files: {
+      Makefile: 'export MODE := a\n.PHONY: test\ntest: built\n\tnode --test\n\t./eslint\nbuilt:\n\ttouch $@\n',
+      eslint: '#!/bin/sh\nexit 1',
+      'a.test.js': nodeTests({ built: IS_BUILT('built'), variable: `env.MODE === 'a'` }),
+    },
+    install: (folder) => void succeeds(`chmod +x '${folder}/eslint'`),
+    command: ['make', 'test'],
+    ends: 'failed',
+    reference: PRINTED,
+    nameOf: onlyPrinted,
+  });
+});
+
+describe.skipIf(lacks('tox'))('tox (needs tox 4)', () => {
+  const files = {
+    'tox.ini': `[tox]
+env_list = report, write, absent, planted
+no_package = true
+skip_missing_interpreters = true
+[testenv]
+set_env = VIRTUALENV_NO_SEED = 1
+commands = python -c "open('data', 'w')"
+[testenv:report]
+depends = write
+commands = python -c "open('data')"
+[testenv:absent]
+base_python = python2.3
+[testenv:planted]
+commands = python -c "exit(3)"
+`,
+  };
+  const reference = { read: matches(/^ {2}(\w+): (OK|SKIP|FAIL)/gm) };
+  const suite = { files, flags: ['--retries', '0'], ends: 'failed', reference } as const;
+  compareWithFramework('environments', { ...suite, command: ['tox'] });
+  compareWithFramework('only a skipped environment', { ...suite, command: ['tox', '-e', 'absent'] });
+});
+
+describe.skipIf(lacks('nox'))('nox (needs nox)', () => {
+  compareWithFramework('sessions', {
+    files: {
+      'noxfile.py': `import nox
+@nox.session(python=False)
+@nox.parametrize("code", [0, 1])
+def exits(session, code): session.run("sh", "-c", f"exit {code}")
+@nox.session(python=False)
+def absent(session): session.skip("not here")
+`,
+    },
+    command: ['nox'],
+    flags: ['--retries', '0'],
+    ends: 'failed',
+    reference: { read: matches(/^nox > \* (\S+): (\w+)/gm) },
+  });
+});
