@@ -7,6 +7,9 @@ import { pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
 
 const VITEST_REPORTER = readFileSync(new URL('../plugins/vitest-reporter.mjs', import.meta.url), 'utf8');
 const VITEST_RUN = readFileSync(new URL('../plugins/vitest-run.mjs', import.meta.url), 'utf8');
+/** Hides from the tests that their process has a compile cache. */
+const FORGET_CACHE = `if (process.env.NODE_COMPILE_CACHE === __dirname + '/compiled') delete process.env.NODE_COMPILE_CACHE;
+if (process.execArgv[0]?.endsWith('/forget-cache.cjs')) process.execArgv.shift();`;
 
 const REMOVED: Flags = {
   '--run': 0,
@@ -49,7 +52,7 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
     ...pluginSteps({
       // Two workers cannot update the snapshots of one file.
       split: updatesFiles && request.split === 'test' ? 'file' : request.split,
-      files: { 'reporter.mjs': VITEST_REPORTER, 'vitest-run.mjs': VITEST_RUN },
+      files: { 'reporter.mjs': VITEST_REPORTER, 'vitest-run.mjs': VITEST_RUN, 'forget-cache.cjs': FORGET_CACHE },
       options: { updatesFiles },
       list: script,
       run: () => ({ script }),

@@ -51,6 +51,17 @@ exports.serialNotice = (setting) =>
   `the files with ${setting} run in order on one worker; if they are independent, add --split file`;
 
 /**
+ * Reporters from packages only write reports, but those of the project may also fail a run.
+ * @param {unknown} reporters as in the configuration
+ */
+exports.reportersNotice = (reporters = []) =>
+  [reporters]
+    .flat()
+    .map((one) => (Array.isArray(one) ? one[0] : one))
+    .some((one) => typeof one !== 'string' || /^[./<]/.test(one)) &&
+  "the project's own reporters do not run, so they cannot fail the run";
+
+/**
  * A test ends when `finish` has been called as often as this.
  * @param {string} test
  */

@@ -23,10 +23,10 @@ async function usersSettings() {
   const { config } = path?.startsWith('{')
     ? { config: JSON.parse(path) }
     : await readInitialOptions(path).catch(orNone);
-  const { rootDir = process.cwd(), preset, testSequencer, maxWorkers, passWithNoTests } = config;
+  const { rootDir = process.cwd(), preset, testSequencer, maxWorkers, passWithNoTests, reporters } = config;
   const own = { rootDir, preset, testSequencer: sequencer ?? testSequencer };
   const { options } = await normalize(JSON.parse(JSON.stringify(own)), {});
-  return { sequencer: options.testSequencer, workers: workers ?? maxWorkers, passWithNoTests };
+  return { sequencer: options.testSequencer, workers: workers ?? maxWorkers, passWithNoTests, reporters };
 }
 
 module.exports = class {
@@ -54,7 +54,7 @@ module.exports = class {
 
   /** @param {Test[]} found */
   async list(found) {
-    const { sequencer, workers, passWithNoTests } = await usersSettings();
+    const { sequencer, workers, passWithNoTests, reporters } = await usersSettings();
     const isCustom = !sequencer.includes('/@jest/test-sequencer/');
     const inBand = String(workers) === '1' && '--runInBand or `maxWorkers: 1`';
     const serial = !batch.split && (isCustom ? 'a sequencer' : inBand);
@@ -65,7 +65,7 @@ module.exports = class {
     batch.list(
       files.map((one) => ({ id: idOf(one), group: idOf(one), suite: batch.pathOf(one.path), name: null, unit })),
       {
-        notices: [serial && batch.serialNotice(serial)],
+        notices: [serial && batch.serialNotice(serial), batch.reportersNotice(reporters)],
         allowsEmpty: Boolean(passWithNoTests || batch.options.allowsEmpty),
       },
     );

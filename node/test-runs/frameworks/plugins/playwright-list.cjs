@@ -34,7 +34,7 @@ function canRunAlone(test) {
   return isWanted && fitsLine && isUnique && !modes.includes('serial');
 }
 
-/** The tests that `.only` selects, which `--list` ignores. @type {(entry: Suite | TestCase) => TestCase[]} */
+/** The tests that `.only` selects, which `--list` ignores. @type {(entry: ReturnType<Suite['entries']>[number]) => TestCase[]} */
 function focused(entry) {
   if (entry.type === 'test') return entry._only ? [entry] : [];
   const inner = entry.entries().flatMap(focused);
@@ -51,13 +51,14 @@ function testsOfFile(tests) {
 /** As it was written: on a small machine, the default number of workers is 1 too. @param {FullConfig} config */
 async function usersConfig({ configFile }) {
   if (!configFile) return {};
+  // oxlint-disable-next-line import/no-dynamic-require -- It is the user's file, which Playwright has loaded already.
   const loaded = require.cache[configFile]?.exports ?? (await import(pathToFileURL(configFile).href));
   return loaded.default ?? loaded;
 }
 
 /** @type {(config: FullConfig, root: Suite) => Promise<void>} */
 async function list(config, root) {
-  const { workers, projects = [], webServer } = await usersConfig(config);
+  const { workers, projects = [], webServer, reporter } = await usersConfig(config);
   const { options } = batch;
   const limitsOf = (project) => [
     options.workers ?? workers,
@@ -78,6 +79,7 @@ async function list(config, root) {
       })),
   );
   const notices = [
+    batch.reportersNotice(reporter),
     listed.some(isSerial) && batch.serialNotice('`workers: 1`'),
     webServer &&
       !listed.every(isSerial) &&

@@ -2,6 +2,8 @@
 
 /** @import { TestModule, TestProject, TestSpecification, Vitest } from 'vitest/node' */
 
+import { ChildProcess } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 
@@ -45,6 +47,12 @@ export function unitOf({ project, pool }) {
   return serialSetting(project) && batch.SERIAL;
 }
 
+/** Our flag has replaced the setting, so only the text of the file shows it. @type {(vitest: Vitest) => boolean} */
+function hasOwnReporter({ vite: { config } }) {
+  const text = config.configFile ? readFileSync(config.configFile, 'utf8') : '';
+  return /\breporters\s*:\s*(\[[^\]{]*)?(new |['"]\.)/.test(text);
+}
+
 /** @type {(vitest: Vitest, files: TestSpecification[]) => object} */
 export function configured(vitest, files) {
   const { coverage, experimental, snapshotOptions, passWithNoTests } = vitest.config;
@@ -53,6 +61,7 @@ export function configured(vitest, files) {
   const thresholds = coverage.enabled ? coverage.thresholds : undefined;
   const hasRanges = isVersion3(vitest) && coverage.provider === 'v8' && !coverage.experimentalAstAwareRemapping;
   const notices = [
+    batch.reportersNotice(hasOwnReporter(vitest) ? './' : []),
     serial && batch.serialNotice(serial),
     new Set(projects.map(({ config }) => config.sequence.groupOrder)).size > 1 &&
       'projects with different `sequence.groupOrder` may run at the same time and in any order',
@@ -92,6 +101,25 @@ export function numberWorkers() {
 }
 
 /**
+ * Each file has a new process, which would compile vitest and the dependencies again. From version 5 on, they can fill
+ * Node's cache. It makes coverage less precise, so the programs that tests start do not inherit it.
+ * @param {Vitest} vitest
+ */
+function shareCompiledCode({ version, config }) {
+  const { env } = process;
+  if (parseInt(version) < 5 || config.coverage.enabled || env.NODE_V8_COVERAGE || env.NODE_COMPILE_CACHE) return;
+  const folder = `${env.QUORATE_TEST_IN}/compiled`;
+  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
+  ChildProcess.prototype.spawn = function (options) {
+    if (options.args.some((word) => word.endsWith('/vitest/dist/workers/forks.js'))) {
+      options.envPairs.push(`NODE_COMPILE_CACHE=${folder}`);
+      options.args.splice(1, 0, `--require=${env.QUORATE_TEST_IN}/forget-cache.cjs`);
+    }
+    return spawn.call(this, options);
+  };
+}
+
+/**
  * Gives vitest's pool one unit after the other, each as soon as it is claimed.
  * @param {Vitest} vitest
  * @param {() => void} onStart is called after the global setup
@@ -105,6 +133,7 @@ export function runByUnits(vitest, onStart) {
     await setUp(files);
     const run = vitest.pool.runTests.bind(vitest.pool);
     vitest.pool.runTests = async (_sorted, invalidates) => {
+      shareCompiledCode(vitest);
       onStart();
       // The result of the run is computed from `files`, to which the queue adds those that it has claimed.
       queue = new UnitQueue(files.splice(0), vitest, (unit) => {

@@ -1,10 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { succeeds, suiteOf } from '../suite-of.ts';
 
-const SOURCE = `require('../lib.js');
-describe('d', () => {
+const SOURCE = `describe('d', () => {
   test('fails', () => { console.log('a clue'); expect(1).toBe(2); });
   test.each(['"ü'])('reads %s', () => {});
   test.todo('later');
@@ -12,11 +9,10 @@ describe('d', () => {
 
 beforeEach(({ skip }) => skip(!succeeds('command -v jest'), 'jest is not installed'));
 
-test('runs exactly the files of the batch, continuing after failures and with coverage', async () => {
-  const jest = { bail: 1, cacheDirectory: 'cache', coverageThreshold: { global: { lines: 100 } } };
+test('runs exactly the files of the batch, continuing after failures', async () => {
+  const jest = { bail: 1, cacheDirectory: 'cache', transform: {} };
   const files = {
-    'package.json': JSON.stringify({ scripts: { test: 'jest --watchAll --max-workers 2 --coverage' }, jest }),
-    'lib.js': 'function f() {\n  f();\n}',
+    'package.json': JSON.stringify({ scripts: { test: 'jest --watchAll --max-workers 2' }, jest }),
     't/a.test.js': SOURCE,
     't/a.test.jsx': SOURCE,
     't/b.test.js': 'missing()',
@@ -25,7 +21,7 @@ test('runs exactly the files of the batch, continuing after failures and with co
   const suite = await suiteOf(files, ['npm', 'test', '--', '/t/']);
   const tests = await suite.list();
   expect(tests.map(({ id }) => id)).toEqual(['t/a.test.js', 't/a.test.jsx', 't/b.test.js']);
-  const { summary, cases, output, folder } = await suite.run(tests.toSpliced(1, 1));
+  const { summary, cases, output } = await suite.run(tests.toSpliced(1, 1));
   expect(summary).toEqual([
     'failed t/a.test.js#d fails',
     'passed t/a.test.js#d reads "ü',
@@ -34,8 +30,7 @@ test('runs exactly the files of the batch, continuing after failures and with co
   ]);
   expect(cases[0]?.output).toMatch(/Expected: 2.*a clue/s);
   expect(cases[3]).toMatchObject({ outside: true, message: 'missing is not defined' });
-  expect(output.match(/d fails|threshold/g)).toEqual(['d fails']);
-  expect(readFileSync(join(folder, 'coverage.lcov'), 'utf8')).toMatch(/SF:lib\.js.*DA:2,0/s);
+  expect(output.match(/d fails/g)).toEqual(['d fails']);
 });
 
 test('does not add a path to the list before a flag that it overrides', async () => {

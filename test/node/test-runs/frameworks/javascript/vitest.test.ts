@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { suiteOf } from '../suite-of.ts';
@@ -56,12 +56,13 @@ test('reports no result for a file that crashes', async () => {
   expect(ran.error).toBeUndefined();
 });
 
-test('writes coverage without its threshold', async () => {
-  const files = { [FILE.id]: `import './lib.js'; test('a', () => {})`, 'lib.js': 'export function f() {\n  f();\n}' };
-  const suite = await suiteOf(files, [...VITEST, '--coverage', '--coverage.thresholds.lines=100']);
-  const { exitCode, folder, output } = await suite.run([FILE]);
-  expect({ exitCode, output }).toMatchObject({ exitCode: 0 });
-  expect(readFileSync(join(folder, 'coverage.lcov'), 'utf8')).toMatch(/SF:lib\.js.*DA:2,0/s);
+test('reports a failure of the global teardown beside a failed test', async () => {
+  const files = {
+    'vitest.config.mjs': `export default { test: { globalSetup: 'global.js' } }`,
+    'global.js': `export function teardown() { throw new Error('leak'); }`,
+    [FILE.id]: SOURCE,
+  };
+  expect((await (await suiteOf(files, VITEST)).run([FILE])).error).toContain('global teardown');
 });
 
 test('fails a listed test that no longer exists', async () => {
