@@ -1,4 +1,4 @@
-export type Language = 'python' | 'node' | 'go' | 'java' | 'rust' | 'native';
+type Language = 'python' | 'node' | 'go' | 'java' | 'rust' | 'native';
 type Named = { readonly name: string };
 
 const FRAMEWORKS: Readonly<Record<Language, RegExp>> = {
