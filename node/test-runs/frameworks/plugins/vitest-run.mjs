@@ -69,7 +69,7 @@ export function configured(vitest, files) {
     thresholds?.autoUpdate && 'coverage thresholds are checked, but not updated',
     thresholds &&
       hasRanges &&
-      'with vitest 3 and V8, the merged coverage of branches and functions may differ slightly',
+      'with vitest 3 and V8, the merged coverage may differ from that of one process; set `coverage.experimentalAstAwareRemapping`',
     snapshotOptions.updateSnapshot === 'all' &&
       !batch.options.updatesFiles &&
       'updated snapshots are returned only with -u',
