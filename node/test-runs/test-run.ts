@@ -9,7 +9,7 @@ import { Dispatcher } from './dispatch/dispatcher.ts';
 import { Steps } from './dispatch/steps.ts';
 import { ReturnedFiles } from './files/returned-files.ts';
 import type { Framework } from './frameworks/common/framework.ts';
-import { detectFramework } from './frameworks/detect-framework.ts';
+import { detectFramework } from './detect-framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { hintsFor, noticesOf } from './project/differences.ts';

@@ -2,7 +2,7 @@ import { CoverageMerger } from '../../node/test-runs/coverage/coverage-merger.ts
 import type { Framework, StepResult } from '../../node/test-runs/frameworks/common/framework.ts';
 import * as plugin from '../../node/test-runs/frameworks/common/plugin-events.ts';
 import { linesIn } from '../../node/test-runs/frameworks/common/lines-in.ts';
-import { detectFramework } from '../../node/test-runs/frameworks/detect-framework.ts';
+import { detectFramework } from '../../node/test-runs/detect-framework.ts';
 import { fillTemplate, placeholdersOf } from '../../node/test-runs/frameworks/generic/command-template.ts';
 import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
 import { readGoOutput } from '../../node/test-runs/frameworks/go/go-output.ts';

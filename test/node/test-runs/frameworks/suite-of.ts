@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FrameworkRequest, Step, StepResult } from '../../../../node/test-runs/frameworks/common/framework.ts';
-import { detectFramework } from '../../../../node/test-runs/frameworks/detect-framework.ts';
+import { detectFramework } from '../../../../node/test-runs/detect-framework.ts';
 import { scriptOf } from '../../../../node/test-runs/workers/run-step.ts';
 import { quote } from '../../../../src/base/quote.ts';
 import { qualifiedName, type Test } from '../../../../src/testing/test.ts';

@@ -1,20 +1,20 @@
-import { UsageError } from '../../client/usage-error.ts';
-import { detectCommand, detectScriptOf } from './commands/detect-command.ts';
-import type { Detect, Framework, FrameworkRequest } from './common/framework.ts';
-import { placeholdersOf } from './generic/command-template.ts';
-import { genericFramework } from './generic/generic.ts';
-import { detectGo } from './go/go.ts';
-import { detectGoogleTest } from './googletest.ts';
-import { detectGradle } from './java/gradle.ts';
-import { detectMaven } from './java/maven.ts';
-import { detectJest } from './javascript/jest.ts';
-import { detectNodeTest } from './javascript/node-test.ts';
-import { detectPlaywright } from './javascript/playwright.ts';
-import { detectVitest } from './javascript/vitest.ts';
-import { detectPytest } from './pytest.ts';
-import { detectCargoTest } from './rust/cargo-test.ts';
-import { detectNextest } from './rust/nextest.ts';
-import { detectUnittest } from './unittest.ts';
+import { UsageError } from '../client/usage-error.ts';
+import { detectCommand, detectScriptOf } from './frameworks/commands/detect-command.ts';
+import type { Detect, Framework, FrameworkRequest } from './frameworks/common/framework.ts';
+import { placeholdersOf } from './frameworks/generic/command-template.ts';
+import { genericFramework } from './frameworks/generic/generic.ts';
+import { detectGo } from './frameworks/go/go.ts';
+import { detectGoogleTest } from './frameworks/googletest.ts';
+import { detectGradle } from './frameworks/java/gradle.ts';
+import { detectMaven } from './frameworks/java/maven.ts';
+import { detectJest } from './frameworks/javascript/jest.ts';
+import { detectNodeTest } from './frameworks/javascript/node-test.ts';
+import { detectPlaywright } from './frameworks/javascript/playwright.ts';
+import { detectVitest } from './frameworks/javascript/vitest.ts';
+import { detectPytest } from './frameworks/pytest.ts';
+import { detectCargoTest } from './frameworks/rust/cargo-test.ts';
+import { detectNextest } from './frameworks/rust/nextest.ts';
+import { detectUnittest } from './frameworks/unittest.ts';
 
 /** By their names for `--framework`, in the order in which they are tried. */
 const FRAMEWORKS: Readonly<Record<string, Detect>> = {

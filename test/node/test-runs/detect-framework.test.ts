@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { suiteOf } from './suite-of.ts';
+import { suiteOf } from './frameworks/suite-of.ts';
 
 const scripts = {
   test: 'npm run unit --',
@@ -27,7 +27,7 @@ test.each([
 });
 
 test('detects the `npm test` of this project', async () => {
-  const folder = join(import.meta.dirname, '../../../..');
+  const folder = join(import.meta.dirname, '../../..');
   const { framework } = await suiteOf({}, ['npm', 'test'], { folder });
   expect(framework.list.script).toContain("'vitest' 'run' '--project' 'unit' --run");
 });
