@@ -30,6 +30,8 @@ function comparePytest(
   compare(title, ['pytest', ...plugins], {
     ...suite,
     command: [PYTHON, '-m', 'pytest', ...plugins.flatMap((name) => ['-p', entries[name] ?? name]), ...args],
+    // Units that happen to share a batch would hide a wrong division.
+    flags: ['--batch-size', '1', '--retries', '0'],
     env: { PYTEST_DISABLE_PLUGIN_AUTOLOAD: '1', COLUMNS: '300' },
     reference: {
       args: ['-v'],
