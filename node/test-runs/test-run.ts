@@ -6,6 +6,7 @@ import type { Test } from '../../src/testing/test.ts';
 import { reserveResultsFolder } from '../client/results-folder.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
+import { planSharedProcess } from './dispatch/shared-process.ts';
 import { Steps } from './dispatch/steps.ts';
 import { ReturnedFiles } from './files/returned-files.ts';
 import type { Framework } from './frameworks/common/framework.ts';
@@ -181,17 +182,20 @@ function openSite(
 function schedule(run: TestRun, listed: readonly Test[], pools: readonly string[]): Scheduler {
   const { settings, history, quarantine } = run;
   const { client, onEvent } = run.dependencies;
-  const { name, startupMs, batchTests = Infinity, sharesProcess = false, claimsUnits = false } = run.framework;
+  const { name, startupMs, batchTests = Infinity, claimsUnits = false } = run.framework;
   const configured = run.framework.configured?.() ?? {};
-  for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
+  const sharesProcess = run.framework.sharesProcess === true || configured.sharesProcess === true;
+  const tests = settings.filter?.(listed) ?? listed;
+  const { strategies, notices } = sharesProcess ? planSharedProcess(settings, tests) : { ...settings, notices: [] };
+  for (const text of [...(configured.notices ?? []), ...notices]) onEvent({ kind: 'notice', text });
   const scheduler = new Scheduler({
-    ...settings.strategies,
+    ...strategies,
     ...quarantine,
-    tests: settings.filter?.(listed) ?? listed,
+    tests,
     pools,
     startupMs,
     batchTests,
-    sharesProcess: sharesProcess || configured.sharesProcess === true,
+    sharesProcess,
     claimsUnits,
     hasFinalCheck: run.framework.conclude !== undefined,
     history: (test) => history?.samplesOf(test) ?? [],
