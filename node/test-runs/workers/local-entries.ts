@@ -1,6 +1,7 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { Place } from '../project/places.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { isCacheOfDependencies } from './job-layout.ts';
 import { SHARED_NAMES } from './listing.ts';
@@ -45,6 +46,9 @@ export function* localEntries(request: SiteRequest, results: string): Generator<
   // `--setup` may install packages, which writes into their files.
   const shared: Sharing = workers.setup === undefined ? 'dependency' : 'none';
 
+  /** The links that were followed to the current entry. A link back into one of them would be copied without end. */
+  const followed: Place[] = [];
+
   function* visit(source: string, path: string, outer: Sharing, isWhole: boolean): Generator<LocalEntry | LeftOut> {
     let sharing = outer;
     const inRoot = relative(PROJECT, path) || '.';
@@ -52,10 +56,12 @@ export function* localEntries(request: SiteRequest, results: string): Generator<
     if (source === results || (name === '.git' && sharing !== 'dependency')) return;
     const isNamed = !isWhole && named.includes(inRoot);
     const isDependency = SHARED_NAMES.includes(name);
-    const follows = (isNamed || (isDependency && sharing !== 'dependency')) && leadsOut(source, root);
+    const copied = [{ source: root, path: PROJECT }, ...followed];
+    const follows = (isNamed || (isDependency && sharing !== 'dependency')) && leadsOut(source, copied);
     const stats = (follows ? statSync : lstatSync)(source, { throwIfNoEntry: false });
     if (stats === undefined) return;
-    if (stats.isSymbolicLink()) return yield { kind: 'symlink', path, target: targetInCopy(source, path, request) };
+    if (stats.isSymbolicLink())
+      return yield { kind: 'symlink', path, target: targetInCopy(source, path, [...copied, ...files.outside]) };
     if (!isWhole && !wanted.has(inRoot) && !isDependency) {
       if (RECREATED.includes(name) || (name === 'target' && /cargo|nextest/.test(framework.name))) return;
       if (isLarge(source)) {
@@ -74,7 +80,9 @@ export function* localEntries(request: SiteRequest, results: string): Generator<
     yield { kind: 'directory', path };
     const real = follows ? realpathSync(source) : source;
     const [inner, whole] = [isDependency ? shared : sharing, isWhole || isNamed || isDependency || !wanted.has(inRoot)];
+    if (follows) followed.push({ source: real, path });
     for (const one of names) yield* visit(`${real}/${one}`, `${path}/${one}`, inner, whole);
+    if (follows) followed.pop();
   }
 
   yield* visit(root, PROJECT, 'none', false);
@@ -105,19 +113,19 @@ function isLarge(top: string): boolean {
   return false;
 }
 
-function leadsOut(path: string, root: string): boolean {
-  return existsSync(path) && pathIn(root, realpathSync(path)) === null;
+function leadsOut(path: string, places: readonly Place[]): boolean {
+  return existsSync(path) && places.every(({ source }) => pathIn(source, realpathSync(path)) === null);
 }
 
 /** A link to something that is copied leads to the copy. Any other link keeps its destination. */
-function targetInCopy(source: string, path: string, { files }: SiteRequest): string {
+function targetInCopy(source: string, path: string, places: readonly Place[]): string {
   const target = readlinkSync(source);
   const destination = resolve(dirname(source), target);
   // The folder of the link may have been reached through another link.
   const depth = path.split('/').findIndex((name) => SHARED_NAMES.includes(name));
   const dependencies = `${path.split('/', depth + 1).join('/')}/`;
   if (depth >= 0 && !target.startsWith('/') && join(dirname(path), target).startsWith(dependencies)) return target;
-  for (const place of [{ source: files.root, path: PROJECT }, ...files.outside]) {
+  for (const place of places) {
     const inner = pathIn(place.source, destination);
     if (inner === null) continue;
     const direct = relative(dirname(path), join(place.path, inner)) || '.';

@@ -75,6 +75,18 @@ describe('a worker without a cluster', () => {
     expect((await run((await open())[0], 'cat node_modules/*/index')).output).toBe('nq');
   });
 
+  it('copies linked dependencies once, even if they contain a link to themselves', async () => {
+    const { path: installed } = await projectFolder({ 'node_modules/p/index': 'p', 'node_modules/.cache/a/b': '' });
+    const { at, open } = await projectOf({ a: '' });
+    for (const link of [at('node_modules'), join(installed, 'node_modules/.cache/a/node_modules')])
+      symlinkSync(join(installed, 'node_modules'), link);
+    const { output } = await run(
+      (await open())[0],
+      'cat node_modules/p/index; readlink node_modules/.cache/a/node_modules',
+    );
+    expect(output).toBe('p../..\n');
+  });
+
   it('gets ignored files and a repository of its own, and names what is too large', async () => {
     const { at, open, notices } = await projectOf({
       '.gitignore': '.env\ntarget\n',
