@@ -182,6 +182,8 @@ export const LIMITS = {
   testIgnoredFiles: 5000,
   /** How long the copy of a project's dependencies for such workers is kept without a run. */
   testDependenciesTtlMs: 7 * 24 * 60 * 60 * 1000,
+  /** Projects in each of the user's caches of dependencies and of digests. Those used in the last hour always stay. */
+  testCachedProjects: 16,
   /** A Marathonfile, or a file with names of tests. */
   testFileBytes: 8 * 1024 * 1024,
   /** The code of tests that is searched for the names of variables and files that workers lack. */

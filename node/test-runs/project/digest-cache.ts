@@ -1,10 +1,10 @@
 import { hash, randomUUID } from 'node:crypto';
 import { lstatSync } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
+import { mkdir, readFile, rename, rm, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
+import { projectCache, trimProjectCache } from './project-cache.ts';
 
 /** More than the coarsest clock of a file system, which counts in steps of two seconds. */
 const TICK_MS = 3_000;
@@ -28,8 +28,7 @@ export class DigestCache {
 
   /** A missing or damaged cache is empty. @param now the time before the first file is read */
   static async open(env: NodeJS.ProcessEnv, root: string, now: number): Promise<DigestCache> {
-    const cache = env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache');
-    const file = join(cache, 'quorate', 'test-digests', hash('sha256', root).slice(0, 24));
+    const file = join(projectCache(env, 'test-digests'), hash('sha256', root).slice(0, 24));
     const text = await readFile(file, 'latin1').catch(() => '');
     const lines = text.slice(text.indexOf('\n') + 1);
     const entries = text.startsWith(hash('sha256', lines)) ? [...lines.matchAll(LINE)] : [];
@@ -48,17 +47,15 @@ export class DigestCache {
 
   /** Keeps only the files of this run. A cache that cannot be written costs only time. */
   async save(): Promise<void> {
-    if (this.#current.keys().every((stamp) => this.#stored.has(stamp))) return;
+    if (this.#current.keys().every((stamp) => this.#stored.has(stamp)))
+      return await utimes(this.#file, new Date(), new Date()).catch(() => undefined);
     const lines = Array.from(this.#current, (entry) => entry.join(' ')).join('\n');
     const [folder, unfinished] = [dirname(this.#file), `${this.#file}.${randomUUID()}`];
     try {
       await mkdir(folder, { recursive: true, mode: 0o700 });
       await writeFile(unfinished, `${hash('sha256', lines)}\n${lines}`);
       await rename(unfinished, this.#file);
-      for (const name of await readdir(folder)) {
-        const { mtimeMs } = await stat(join(folder, name));
-        if (Date.now() - mtimeMs > LIMITS.testHistoryTtlMs) await rm(join(folder, name));
-      }
+      await trimProjectCache(folder, LIMITS.testHistoryTtlMs);
     } catch {
       await rm(unfinished, { force: true }).catch(() => undefined);
     }

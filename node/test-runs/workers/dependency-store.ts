@@ -1,12 +1,9 @@
 import { hash, randomUUID } from 'node:crypto';
 import { chmodSync, constants, copyFileSync, lstatSync, renameSync, type Stats, utimesSync } from 'node:fs';
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
-
-/** Linking to a copy changes its ctime. A run that is starting may still need one without links. */
-const UNUSED_MS = 60 * 60 * 1000;
+import { projectCache, trimProjectCache, UNUSED_MS } from '../project/project-cache.ts';
 
 /**
  * Read-only copies of the dependencies of one project, which the workers of this machine link to. A link to the user's
@@ -22,7 +19,7 @@ export class DependencyStore {
 
   /** It stays in the user's cache for later runs if the workers' folder, `temporary`, is on the same file system. */
   static async open(root: string, env: NodeJS.ProcessEnv, temporary: string): Promise<DependencyStore> {
-    const all = join(env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache'), 'quorate/test-dependencies');
+    const all = projectCache(env, 'test-dependencies');
     const own = join(all, hash('sha256', root).slice(0, 32));
     const cached = await useCache(all, own, temporary).catch(() => false);
     const folder = cached ? own : join(temporary, 'dependencies');
@@ -45,7 +42,7 @@ export class DependencyStore {
     return path;
   }
 
-  /** Removes the copies that no run uses. */
+  /** Removes the copies that no run uses. Linking changes the ctime, and a starting run may need one without links. */
   async trim(): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const stats = this.#used.has(name) ? null : await stat(join(this.#folder, name)).catch(() => null);
@@ -67,9 +64,6 @@ async function useCache(all: string, own: string, temporary: string): Promise<bo
   if ((await stat(all)).dev !== (await stat(temporary)).dev) return false;
   await mkdir(own, { recursive: true });
   await utimes(own, new Date(), new Date());
-  for (const name of await readdir(all)) {
-    const folder = join(all, name);
-    if (Date.now() - (await stat(folder)).mtimeMs > LIMITS.testDependenciesTtlMs) await rm(folder, { recursive: true });
-  }
+  await trimProjectCache(all, LIMITS.testDependenciesTtlMs);
   return true;
 }
