@@ -38,6 +38,9 @@ export const readMake: Reader = async (words, outer, divide) => {
     const rule = makefile.rules.get(target);
     if (rule === undefined || (!phony.includes(target) && existsSync(pathOf(scope, target))))
       throw new NotDivided(`only make knows whether ${target} is up to date`);
+    const pattern = [...makefile.rules.keys()].find((name) => name.includes('%') && matchesPattern(target, name));
+    if (pattern !== undefined && rule.recipe.length === 0 && !phony.includes(target))
+      throw new NotDivided(`the pattern rule ${pattern} may apply to ${target}`);
     const pieces = [...(await runAll(rule.prerequisites.map((name) => makefile.expand(name))))];
     for (const line of rule.recipe) {
       const script = makefile.expand(line, { '@': target, MAKE: make }).replace(/^[\s@+]+/, '');
@@ -62,3 +65,10 @@ export const readMake: Reader = async (words, outer, divide) => {
   };
   return await runAll(goals);
 };
+
+/** For a pattern without a slash, make ignores the folder of the target. */
+function matchesPattern(target: string, pattern: string): boolean {
+  const [start = '', end = ''] = pattern.split(/%(.*)/s);
+  const name = pattern.includes('/') ? target : basename(target);
+  return name.startsWith(start) && name.endsWith(end);
+}

@@ -10,6 +10,8 @@ const REFERENCE = /\$(?:\(([\w.-]+)\)|\{([\w.-]+)\}|([^]?))/g;
 const HARMLESS_TARGET = /^\.(PHONY|SUFFIXES|DELETE_ON_ERROR|SILENT|PRECIOUS|SECONDARY|NOTPARALLEL)$/;
 /** Their values differ on workers, or make defines them itself. */
 const UNKNOWN_VALUE = /^(PATH|HOME|PWD|CURDIR|SHELL|MAKE\w+|CC|CXX|CPP|AR|AS|LD|RM)$/;
+/** These functions can stop make or change its rules, even if their value is not used. */
+const HAS_EFFECT = /\$[({](error|eval|file)\s/;
 const SHELL_OUTPUT = '$(shell)';
 
 /** The rules and variables of a Makefile without directives. Functions are not evaluated. All methods throw NotDivided. */
@@ -97,12 +99,19 @@ export class Makefile {
     this.#variables.set(name, operator === '+=' ? `${earlier} ${text}`.trim() : text);
   }
 
+  /** Also through the variables that it names. */
+  #hasEffect(text: string): boolean {
+    const texts = new Set([text]);
+    for (const one of texts) for (const name of one.match(/[\w.-]+/g) ?? []) texts.add(this.#variables.get(name) ?? '');
+    return texts.values().some((one) => HAS_EFFECT.test(one));
+  }
+
   /** Expands now. What cannot be expanded is refused only if it is used. */
   #snapshot(text: string): string {
     try {
       return this.expand(text).split('$').join('$$');
     } catch (error) {
-      if (error instanceof NotDivided) return `$(unknown_${text.replace(/\s/g, '_')}:)`;
+      if (error instanceof NotDivided && !this.#hasEffect(text)) return `$(unknown_${text.replace(/\s/g, '_')}:)`;
       throw error;
     }
   }

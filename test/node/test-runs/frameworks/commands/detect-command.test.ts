@@ -31,6 +31,19 @@ async function planOf(command: string, files: Files): Promise<string> {
     .trim();
 }
 
+test('leaves a target to make if a pattern rule may give it a recipe', async () => {
+  const Makefile = '.PHONY: unit\nunit:\n\tjest\ntest-all: unit\ntest-%:\n\tfalse\n';
+  expect(await planOf('make test-all', { Makefile })).toMatch(/pattern rule test-% may apply to test-all/);
+  expect(await planOf('make unit', { Makefile })).toBe('| jest |');
+});
+
+test.each(['X := $(if $(A),,$(error set A))', 'need = $(if $($1),,$(error set $1))\nX := $(call need,A)'])(
+  'leaves a Makefile with `%s` to make',
+  async (start) => {
+    expect(await planOf('make test', { Makefile: `${start}\ntest:\n\tjest\n` })).toMatch(/only make understands/);
+  },
+);
+
 describe('scripts of a package', () => {
   test.each([
     ['pnpm test', 'pnpm lint && jest --coverage', 'pnpm lint | jest --coverage |'],
