@@ -23,7 +23,8 @@ const COPIED_PACKAGE = /"(?:file:|\.{1,2}\/[^"]*\.t(?:ar\.)?gz")|"injected"|inje
 const PIP_INSTALL = /^(?:pip[\d.]*|python[\d.]* -m pip|uv pip) install /;
 const PIP_FLAG =
   /^(?:-q+|-U|--(?:quiet|upgrade|user|pre|no-deps|no-cache-dir|require-hashes|disable-pip-version-check|hash=\S+))$/;
-const FROM_INDEX = /^(?![^<>=!~;]*\.(?:whl|zip|gz)$)\w[\w.-]*(?:\[[\w, -]*\])?\s*(?:[<>=!~;][^/@]*)?$/;
+const ARCHIVE = /^[\w.-]*\.(?:whl|zip|tar|t?(?:[gxl]z|bz2?)|lzma|zst)(?![\w.-])/i;
+const FROM_INDEX = /^\w[\w.-]*(?:\[[\w, -]*\])?\s*(?:[<>=!~;][^/@]*)?$/;
 const PROJECT_INSTALL =
   /^(?:uv sync|poetry install)(?: --(?:frozen|locked|all-extras|all-groups|dev|no-root|no-interaction|(?:extra|group|with)[= ][\w,-]+))*$/;
 const PLAIN_BACKEND =
@@ -95,7 +96,7 @@ function pipInputs(args: readonly string[], from: string, project: Project, seen
       inputs.push(requirementInputs(join(from, rest.shift() ?? ''), project, seen));
     else if (/^(?:-e|--editable)$/.test(word))
       inputs.push(editableInputs(join(project.cwd, (rest.shift() ?? '').replace(/\[.*/, '')), project));
-    else if (!PIP_FLAG.test(word) && !FROM_INDEX.test(word)) return null;
+    else if (ARCHIVE.test(word) || (!PIP_FLAG.test(word) && !FROM_INDEX.test(word))) return null;
   }
   return together(inputs);
 }
