@@ -99,11 +99,18 @@ export class CommandDivider {
     this.sources.push(script);
     const pieces: Piece[] = [];
     let scope = start;
-    for (const command of readChain(script)) {
+    const commands = readChain(script);
+    for (const command of commands) {
       const [first, second, ...rest] = command;
       const [words, inner] = withoutAssignments(first?.text === 'export' ? command.slice(1) : command, scope);
       if (first?.text === 'export' && words.length === 0) scope = inner;
-      else if (first?.text === 'cd' && second?.expands === 'nothing' && rest.length === 0)
+      // Only the commands after it show whether it fails.
+      else if (
+        first?.text === 'cd' &&
+        second?.expands === 'nothing' &&
+        rest.length === 0 &&
+        command !== commands.at(-1)
+      )
         scope = inFolder(scope, second.value);
       else if (first?.text === 'export' || words.length === 0 || SHELL_STATE.test(words[0]?.value ?? ''))
         throw new NotDivided(`\`${textOf(command)}\` affects the shell`);

@@ -69,6 +69,7 @@ describe('scripts of a package', () => {
     ['jest || true', /more than simple commands/],
     ['jest; eslint .', /more than simple commands/],
     ['jest $FLAGS', /depends on variables/],
+    ['jest && cd missing', /`cd missing` affects the shell/],
     ['. ./env && jest', /affects the shell/],
     ['npx c8 --100 jest', /c8 needs the coverage of all tests/],
     ['node t.js', /`node t.js` is no framework/],
