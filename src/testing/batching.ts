@@ -34,6 +34,8 @@ const BLIND_FACTOR = 2;
 const MIN_STARTUPS = 3;
 /** Failures are reported, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
 const LONGEST = { ms: 30_000, startups: 50 };
+/** The same for a batch that is a worker's whole share. Frameworks that allow this load much at each start. */
+const LONGEST_SHARE_MS = 120_000;
 
 /** Batches shrink towards the end, so that all workers finish together and the framework starts only a few times. */
 export function adaptive(): Batching {
@@ -46,7 +48,8 @@ export function adaptive(): Batching {
     const partMs = known * shareMs * FRACTION.known + (1 - known) * blindMs;
     if (shareMs <= MIN_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
     const longestMs = Math.max(LONGEST.ms, LONGEST.startups * startupMs);
-    return fill(queue, Math.min(outlook.canTakeOver ? shareMs + startupMs / 4 : partMs, longestMs));
+    if (!outlook.canTakeOver) return fill(queue, Math.min(partMs, longestMs));
+    return fill(queue, Math.min(shareMs + startupMs / 4, Math.max(longestMs, LONGEST_SHARE_MS)));
   };
 }
 

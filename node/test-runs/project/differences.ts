@@ -15,8 +15,9 @@ const TEST_CODE = /(?:test|spec)[^.]*(?:\.\w+)*\.(?:py|[cm]?[jt]sx?|go|rs|java|k
 const CONFIGURATION =
   /(?:^|\/)(?:[^/]*\.config\.[cm]?[jt]s|[^/]*settings[^/]*\.py|noxfile\.py|Makefile|tox\.ini|pom\.xml|[^/]*\.gradle(?:\.kts)?)$/;
 /** Frameworks and their plugins read these without being asked. */
-const READ_UNASKED =
-  /^(?:\.env(?:\.test)?(?:\.local)?|conftest\.py|pytest\.ini|go\.work|test_.*\.py|.*_test\.(?:py|go)|.*\.(?:test|spec)\.[cm]?[jt]sx?)$/;
+const READ_UNASKED = /^(?:\.env(?:\.test)?(?:\.local)?|conftest\.py|pytest\.ini|go\.work)$/;
+const TEST_FILE = /^(?:test_.*\.py|.*_test\.(?:py|go)|.*\.(?:test|spec)\.[cm]?[jt]sx?)$/;
+const REPORT_FLAG = /^--(?:junit-?xml|html|report-log|json-report|outputFile|cov-report=(?:xml|html|json|lcov))\b/;
 const VARIABLE =
   /(?:\benv\.|\benv:|\$[{(]?|(?:env|environ|Env|Variable|var|var_os|env!)(?:\.get)?\s*[([]\s*(?:named\s*=\s*)?["'`])(\w+)|["'](\w+)["'] (?:not )?in (?:os\.)?environ|\{([\w\s,]{1,200})\}\s*=\s*process\.env/g;
 const NOT_FOUND =
@@ -38,19 +39,26 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
   const everywhere = [
     ...above,
     ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
+    ...(request.framework.name === 'command' ? [] : commandNotices(command)),
   ];
   if (site === 'local') return everywhere;
   const { tests, settings } = readCode(files);
   const isNamed = (path: string): boolean => new RegExp(`["'\`/]${RegExp.escape(basename(path))}["'\`/]`).test(tests);
   const isRebuilt = (path: string): boolean => /^(?:node_modules|target|build|\.?venv)$/.test(basename(path));
-  const needed = [...files.omitted, ...gitFolder(files)].filter(
-    (path) => READ_UNASKED.test(basename(path)) || (!isRebuilt(path) && isNamed(path)),
-  );
+  const kindOf = (path: string): 'tests' | 'needed' | 'other' | 'none' => {
+    if (TEST_FILE.test(basename(path))) return 'tests';
+    if (isRebuilt(path)) return 'none';
+    if (READ_UNASKED.test(basename(path)) || isNamed(path)) return 'needed';
+    // A test may find files by a pattern, and pass if there are none.
+    return path === '.git' ? 'none' : 'other';
+  };
+  const omitted = Object.groupBy([...files.omitted, ...gitFolder(files)], kindOf);
+  const aboutFiles = (paths: readonly string[] | undefined, describe: (list: string) => string): readonly string[] =>
+    about(fromCommand(files, paths ?? []), (list) => `${describe(list)}; add --include PATH`);
   return [
-    ...about(
-      fromCommand(files, needed),
-      (list) => `the tests may read ${list}, which workers do not get; add --include PATH`,
-    ),
+    ...aboutFiles(omitted.tests, (list) => `the tests in ${list} do not run, because git ignores them`),
+    ...aboutFiles(omitted.needed, (list) => `the tests may read ${list}, which workers do not get`),
+    ...aboutFiles(omitted.other, (list) => `tests that search for files do not find ${list}, which git ignores`),
     ...everywhere,
     ...environmentNotices(request, files, `${tests}\n${settings}`),
   ];
@@ -90,6 +98,17 @@ export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: s
     ...(lacksModule
       ? ['workers use the Python of their machines; activate a virtual environment, or create one with --prepare']
       : []),
+  ];
+}
+
+/** What means something else for each batch than for the whole command. */
+function commandNotices(command: readonly string[]): readonly string[] {
+  return [
+    ...(command[0] === 'timeout' ? ['timeout limits each batch; put it before quorate to limit the whole run'] : []),
+    ...about(
+      command.filter((word) => REPORT_FLAG.test(word)),
+      (list) => `${list} writes no file; use --junit FILE, or the reports and coverage in the folder of the results`,
+    ),
   ];
 }
 

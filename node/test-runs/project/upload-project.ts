@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -25,6 +26,7 @@ interface UploadRequest {
 const FILES_PER_EVENT = 256;
 /** The files of a virtual environment in which users keep passwords. */
 const PRIVATE = /^(?:pip\.conf|bin\/(?:pre|post)(?:de)?activate)$/;
+const SETS_SECRET = /(?:KEY|TOKEN|SECRET|PASSW)\w*[= ]|:\/\/[^/\s]*:[^/\s]*@/;
 
 /** Uploads what the cluster lacks of a work folder. @returns the digest of its root */
 export async function uploadProject(client: QuorateClient, request: UploadRequest): Promise<string> {
@@ -78,7 +80,7 @@ export async function workFolderOf({
       return { ...entry, path, target };
     };
   const shared = await Array.fromAsync(folders, async (folder) =>
-    (await entriesAt(folder.source, '', signal)).filter(({ path }) => !PRIVATE.test(path)).map(inCopy(folder)),
+    (await entriesAt(folder.source, '', signal)).filter((entry) => !isPrivate(entry)).map(inCopy(folder)),
   );
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...shared.flat()];
   if (leadingOut.length > 0)
@@ -89,4 +91,10 @@ export async function workFolderOf({
   const listed = new Set(entries.map(({ path }) => path));
   const tops = [join(PROJECT, cwd), ...folders.map(({ path }) => path)].filter((path) => !listed.has(path));
   return [...tops.map((path) => ({ kind: 'directory', path }) as const), ...entries];
+}
+
+/** Users also add their passwords to the script that activates an environment. */
+function isPrivate(entry: ScannedEntry): boolean {
+  const isActivation = entry.kind === 'file' && /^bin\/activate(?:\.\w+)?$/.test(entry.path);
+  return PRIVATE.test(entry.path) || (isActivation && SETS_SECRET.test(readFileSync(entry.source, 'latin1')));
 }

@@ -87,15 +87,24 @@ function templateOf({ project, workers, files }: SiteRequest): JobTemplate {
 /** While no job of the group is running, reports why one of them waits. */
 function explainWaits({ groups, jobs }: QuorateClient, group: string, { onEvent, signal }: SiteRequest): Disposable {
   const explained = new Set<string>();
+  let isOver = false;
   const poll = async (): Promise<void> => {
     if ((await groups.get(group, { signal })).counts.running > 0) return;
     const job = (await jobs.list({ group }, { signal })).items.findLast((one) => !isFinalView(one));
     if (job === undefined || explained.has(job.id)) return;
     explained.add(job.id);
-    onEvent({ kind: 'waiting', explanation: await jobs.explain(job.id, { signal }) });
+    const explanation = await jobs.explain(job.id, { signal });
+    // It may have started meanwhile.
+    if (explanation.state !== 'running' && !isOver) onEvent({ kind: 'waiting', explanation });
   };
   // This is only a hint. The run itself reports the errors.
-  return setInterval(() => void poll().catch(() => undefined), EXPLAIN_EVERY_MS);
+  const timer = setInterval(() => void poll().catch(() => undefined), EXPLAIN_EVERY_MS);
+  return {
+    [Symbol.dispose]() {
+      isOver = true;
+      clearInterval(timer);
+    },
+  };
 }
 
 /** Reports how the tools of each machine differ from those of the user. */

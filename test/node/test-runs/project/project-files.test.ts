@@ -126,6 +126,7 @@ describe('a worker on a cluster', () => {
       'r/.gitignore': '.venv\n',
       [`${venv}/pyvenv.cfg`]: '',
       [`${venv}/pip.conf`]: 'password',
+      [`${venv}/bin/activate.fish`]: 'set -gx API_KEY password',
       [`${venv}/bin/pytest`]: `#!TOP/${venv}/bin/python\n`,
       [pth]: 'TOP/r/src\nTOP/r\n',
     });
@@ -133,7 +134,7 @@ describe('a worker on a cluster', () => {
       command: [`${top}/${venv}/bin/pytest`, `--rootdir=${top}/r`],
       env: { VIRTUAL_ENV: join(top, venv), PYTHONPATH: `${top}/r/lib:x` },
     });
-    expect(paths.join()).not.toContain('pip.conf');
+    expect(paths.join()).not.toMatch(/pip.conf|activate.fish/);
     expect(request.command).toEqual([venv === 'r-env' ? 'pytest' : './.venv/bin/pytest', '--rootdir=./']);
     expect(await inWorker('cat "$VIRTUAL_ENV"/bin/pytest "$VIRTUAL_ENV"/lib/*/*/*.pth; echo "$PYTHONPATH"')).toBe(
       `#!WORK/${copy}/bin/python\nWORK/project/src\nWORK/project\nWORK/project/lib:x\n`,
@@ -168,6 +169,20 @@ describe('a worker on a cluster', () => {
     expect(notices).toEqual([
       expect.stringMatching(/may read samples, .* --include/),
       expect.stringMatching(/get DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW from your shell.* --env/),
+    ]);
+  });
+
+  it('names ignored tests and data, and flags that mean something else for a batch', async () => {
+    const { open } = await machineWith({
+      'r/.gitignore': 'data\ntest_own.py\n',
+      'r/data/a.json': '',
+      'r/test_own.py': '',
+    });
+    expect((await open('r', { command: ['timeout', '9', 'pytest', '--junitxml=a.xml'] })).notices).toEqual([
+      expect.stringContaining('the tests in test_own.py do not run'),
+      expect.stringContaining('do not find data'),
+      expect.stringContaining('timeout limits each batch'),
+      expect.stringContaining('--junitxml=a.xml writes no file'),
     ]);
   });
 
