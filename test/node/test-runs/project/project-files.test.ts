@@ -168,6 +168,7 @@ describe('a worker on a cluster', () => {
     expect(files.env).toEqual({ ...settings, GIVEN: 'f' });
     expect(notices).toEqual([
       expect.stringMatching(/may read samples, .* --include/),
+      expect.stringContaining('do not find run.log'),
       expect.stringMatching(/get DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW from your shell.* --env/),
     ]);
   });
