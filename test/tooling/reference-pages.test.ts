@@ -24,7 +24,8 @@ it.each([
 it('the metrics page has every metric that the sources name', async () => {
   const files = await readdir(join(ROOT, 'node'), { recursive: true });
   const sources = files
-    .filter((file) => file.endsWith('.ts'))
+    // The plugins of test frameworks have such names too.
+    .filter((file) => file.endsWith('.ts') && !file.startsWith('test-runs/frameworks/'))
     .map((file) => readFile(join(ROOT, 'node', file), 'utf8'));
   const named = (await Promise.all(sources)).flatMap((text) => text.match(/(?<=')quorate_\w+(?=')/g) ?? []);
   expect(registeredMetrics().map(({ name }) => name)).toEqual([...new Set(named)].toSorted());
