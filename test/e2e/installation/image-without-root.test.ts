@@ -53,7 +53,7 @@ describe.skipIf(missing !== null)(`a node without root${missing === null ? '' : 
     const spec = { command, image: { name: image, user: 'app' }, outputs: ['file'] };
     const { id } = await node.api.submit(spec);
     expect(await node.api.waitFinal(id)).toMatchObject({ state: 'succeeded' });
-    expect(await node.api.logs(id)).toBe('12\nhosts\npasswd\nresolv.conf\n');
+    expect(await node.api.logs(id)).toBe('12\nhostname\nhosts\npasswd\nresolv.conf\n');
     expect((await node.api.http.get(`/v1/jobs/${id}/outputs/file`)).text).toBe('kept\n');
   });
 
