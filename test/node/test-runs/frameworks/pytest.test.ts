@@ -109,7 +109,7 @@ test.each([
   ['a wrapper that only passes on the failure', '', '|| exit 2', false],
   ['a later command of a wrapper', '', '&& false', true],
   ['a plugin', 'def pytest_sessionfinish(session): session.exitstatus = 1', '', true],
-])('tells a failed test from the exit code of %s', async (_, conftest, rest, isError) => {
+])('distinguishes a failed test from the exit code of %s', async (_, conftest, rest, isError) => {
   const files = { 'conftest.py': conftest, 'test_a.py': 'def test_a(): assert False' };
   const suite = await suiteOf(files, ['sh', '-c', `${PYTEST.toSpliced(2, 1).join(' ')} ${rest}`], { name: 'pytest' });
   const ran = await suite.run([{ id: 'test_a.py::test_a', suite: 'test_a', name: 'test_a', group: 'test_a.py' }]);

@@ -87,7 +87,7 @@ test('each GPU is given to one container at a time, also when its description ch
   expect(pool.take(1)).toMatchObject([{ name: 'example.com/gpu=1' }]);
 });
 
-test('a job that gets an older description, or no GPU, is told which file is not used and why', async () => {
+test('the reason of a job with an older description, or no GPU, names the unused file and the cause', async () => {
   const { permanent, generated, pool } = await setUp();
   permanent(described('old', { 0: ['/dev/a'] }));
   generated(JSON.stringify({ ...HEAD, devices: [{ name: '0', containerEdits: { intelRdt: {} } }] }));
