@@ -22,6 +22,8 @@ export type ScannedEntry = { readonly path: string } & (
 export interface ScanOptions {
   /** `git` skips `.git` and everything that the `.gitignore` files in the folder exclude. */
   readonly ignore?: 'nothing' | 'git';
+  /** Entries that are omitted with their contents, by their path in the folder. */
+  readonly skips?: (path: string) => boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -62,7 +64,7 @@ function* scan(
   const rules = options.ignore === 'git' ? withIgnoreFile(folder, path, above) : above;
   for (const entry of listByName(folder)) {
     const inner = path === '' ? entry.name : `${path}/${entry.name}`;
-    if (options.ignore === 'git' && isIgnored(inner, entry, rules)) continue;
+    if (options.skips?.(inner) || (options.ignore === 'git' && isIgnored(inner, entry, rules))) continue;
     const found = describeAt(join(folder, entry.name), inner);
     yield found;
     if (found.kind === 'directory') yield* scan(root, inner, options, rules);

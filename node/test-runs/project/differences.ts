@@ -73,7 +73,11 @@ export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: s
     .join('\n');
   const isMentioned = (path: string): boolean =>
     new RegExp(`(?<![\\w-])${RegExp.escape(basename(path).replace(/(?<=.)\.\w+$/, ''))}(?![\\w-])`).test(lines);
-  const paths = [...files.omitted.filter(isMentioned), ...(NEEDS_GIT.test(output) ? gitFolder(files) : [])];
+  const paths = [
+    ...files.omitted.filter(isMentioned),
+    ...files.caches.filter((path) => lines.includes(path)),
+    ...(NEEDS_GIT.test(output) ? gitFolder(files) : []),
+  ];
   const lacksModule = /no module named/i.test(lines) && files.corrections.environments.length === 0;
   const programs = [...lines.matchAll(/([\w.+-]{1,64}): (?:command )?not found/g)];
   const present = [...Object.keys(files.env), ...(request.workers.secrets ?? [])];

@@ -1,6 +1,7 @@
 import { type Dirent, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { describeAt, type ScannedEntry, scanFolder, type ScanOptions } from '../../blobs/trees/scan-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { foldersFrom, isWithin, realPathOf } from './places.ts';
 
@@ -11,6 +12,7 @@ const CACHES =
   /^(?:\.git|\.hg|\.svn|\.idea|\.vscode|\.DS_Store|\.quorate.*|__pycache__|\.\w+_cache|\.cache|\.tox|\.nox|\.gradle|\.turbo|\.nyc_output|\.coverage(?:\..*)?|coverage|htmlcov|test-results|playwright-report|.*\.(?:pyc|swp|tsbuildinfo))$/;
 /** What installing a Python project in editable mode leaves in its folder. */
 const BUILT_IN_PLACE = /^_version\.py$|\.(?:egg-info|so|pyd|node)$/;
+const VITE_CACHE = /\/\.(?:vite|vite-temp|vitest-cache)$/;
 const ENTRY_FIELDS = ['main', 'module', 'exports', 'imports', 'bin', 'types'];
 
 /** The topmost files and folders that `sources` lack, without caches. */
@@ -38,14 +40,43 @@ export function isImported(root: string, path: string): boolean {
   }
 }
 
+/**
+ * The caches of tools in a `node_modules` that are not worth sending: those of Vite, whose keys contain the folder of the
+ * project, and those with very many files. Others may hold programs that were downloaded.
+ */
+export function cachesIn(root: string, modules: string): readonly string[] {
+  const foldersIn = (path: string): readonly string[] =>
+    listFolder(join(root, path)).flatMap((entry) => (entry.isDirectory() ? join(path, entry.name) : []));
+  return [
+    ...foldersIn(modules).filter((path) => VITE_CACHE.test(path)),
+    ...foldersIn(join(modules, '.cache')).filter((path) => hasManyFiles(join(root, path))),
+  ];
+}
+
+function hasManyFiles(top: string): boolean {
+  let count = 0;
+  const folders = [top];
+  for (const folder of folders) {
+    const entries = listFolder(folder);
+    if ((count += entries.length) > LIMITS.testIgnoredFiles) return true;
+    for (const entry of entries) if (entry.isDirectory()) folders.push(join(folder, entry.name));
+  }
+  return false;
+}
+
 /** A file, or a folder with its contents. The path itself may be a link, as to packages that several projects share. */
-export async function entriesAt(source: string, path: string, signal: AbortSignal): Promise<readonly ScannedEntry[]> {
+export async function entriesAt(
+  source: string,
+  path: string,
+  { signal, skips }: Pick<ScanOptions, 'signal' | 'skips'>,
+): Promise<readonly ScannedEntry[]> {
   const real = realPathOf(source) ?? source;
   const entry = describeAt(real, path);
   if (entry.kind !== 'directory') return [entry];
   // Python trusts bytecode by the time of its source, which a cluster does not keep.
-  const inner = (await Array.fromAsync(scanFolder(real, { signal }))).filter(
-    (one) => one.kind !== 'other' && !/(?:^|\/)__pycache__(?:\/|$)/.test(one.path),
+  const isSkipped = (inner: string): boolean => basename(inner) === '__pycache__' || skips?.(inner) === true;
+  const inner = (await Array.fromAsync(scanFolder(real, { signal, skips: isSkipped }))).filter(
+    ({ kind }) => kind !== 'other',
   );
   return [...(path === '' ? [] : [entry]), ...inner.map((one) => ({ ...one, path: join(path, one.path) }))];
 }

@@ -5,7 +5,7 @@ import { folderRepository } from '../../client/folder-repository.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { type Corrections, editableReferences, findCorrections, namedIn } from './corrections.ts';
-import { entriesAt, findIgnored, includedPath, isImported } from './ignored-files.ts';
+import { cachesIn, entriesAt, findIgnored, includedPath, isImported } from './ignored-files.ts';
 import { mayUse, uses } from './languages.ts';
 import type { ProjectLocation } from './locate-project.ts';
 import { copyOf, foldersFrom, isWithin, type Place, realPathOf } from './places.ts';
@@ -36,6 +36,8 @@ export interface ProjectFiles {
   readonly corrections: Corrections;
   /** The topmost ignored files and folders that workers of a cluster do not get, relative to `root`. */
   readonly omitted: readonly string[];
+  /** The caches in `dependencies` that they do not get either. */
+  readonly caches: readonly string[];
   /** The names of the settings in the user's shell that `env` lacks. */
   readonly withheld: readonly string[];
 }
@@ -74,17 +76,21 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
   const imported =
     site === 'cluster' && workers.prepare === undefined ? others.filter((path) => isImported(root, path)) : [];
   const added = site === 'local' ? [] : [...imported, ...files.filter((path) => !isShared(path))];
-  const entries = await Array.fromAsync(added, (path) => entriesAt(join(root, path), path, request.signal));
+  const entries = await Array.fromAsync(added, (path) => entriesAt(join(root, path), path, request));
   const all = new Map([...tracked, ...entries.flat()].map((entry) => [entry.path, entry]));
   const sources = [...all.values()].filter(({ path }) => !isShared(path));
   const omitted = site === 'local' ? [] : others.filter((path) => !imported.includes(path));
+  const isIncluded = (path: string): boolean => files.some((one) => isWithin(one, path) || isWithin(path, one));
+  const caches = (site === 'local' ? [] : dependencies)
+    .flatMap((path) => cachesIn(root, path))
+    .filter((path) => !isIncluded(path));
   const cwd = relative(root, folder);
   const findCopy: FindCopy = (path) => copyOf(places, path);
   const { passed, withheld } = chooseVariables(request.env, findCopy);
   const env = { ...passed, ...workers.env };
   const corrections = { ...findCorrections(places, shared), ...(site === 'local' && { environments: [] }) };
   const exports = await exportsFor(request, env, findCopy);
-  return { root, cwd, sources, dependencies, outside, env, exports, corrections, omitted, withheld };
+  return { root, cwd, sources, dependencies, outside, env, exports, corrections, omitted, caches, withheld };
 }
 
 /** By the paths under which the shell knows them. */

@@ -79,9 +79,13 @@ export async function workFolderOf({
       if (!isInterpreter && isMissing(corrections.places, target)) leadingOut.push(relative(join(root, cwd), written));
       return { ...entry, path, target };
     };
-  const shared = await Array.fromAsync(folders, async (folder) =>
-    (await entriesAt(folder.source, '', signal)).filter((entry) => !isPrivate(entry)).map(inCopy(folder)),
-  );
+  const caches = new Set(files.caches.map((path) => join(root, path)));
+  const shared = await Array.fromAsync(folders, async (folder) => {
+    const skips = (path: string): boolean => caches.has(`${folder.source}/${path}`);
+    return (await entriesAt(folder.source, '', { signal, skips }))
+      .filter((entry) => !isPrivate(entry))
+      .map(inCopy(folder));
+  });
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...shared.flat()];
   if (leadingOut.length > 0)
     onEvent({

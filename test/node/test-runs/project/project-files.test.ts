@@ -7,6 +7,7 @@ import { locateProject } from '../../../../node/test-runs/project/locate-project
 import { findProjectFiles } from '../../../../node/test-runs/project/project-files.ts';
 import { relocationOf } from '../../../../node/test-runs/project/relocate.ts';
 import { ToolVersions } from '../../../../node/test-runs/project/tool-versions.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { workFolderOf } from '../../../../node/test-runs/project/upload-project.ts';
 import type { WorkerSettings } from '../../../../node/test-runs/settings/settings.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
@@ -80,6 +81,26 @@ describe('the root of a project', () => {
 });
 
 describe('a worker on a cluster', () => {
+  it('gets downloaded programs from the caches in node_modules, and compiled code only on request', async () => {
+    const many = Array.from({ length: LIMITS.testIgnoredFiles + 1 }, (_, at) => [
+      `r/node_modules/.cache/babel/${at}`,
+      '',
+    ]);
+    const { open } = await machineWith({
+      'r/package.json': '',
+      'r/.gitignore': 'node_modules',
+      'r/node_modules/.vite/deps/x': '',
+      'r/node_modules/.cache/database/server': '',
+      ...Object.fromEntries(many),
+    });
+    const cachesOf = async (include: string[]) =>
+      (await open('r', { name: 'vitest', workers: { include } })).paths.flatMap(
+        (path) => /node_modules\/(\.vite|\.cache\/\w+)$/.exec(path)?.[1] ?? [],
+      );
+    expect(await cachesOf([])).toEqual(['.cache/database']);
+    expect(await cachesOf(['node_modules/.cache'])).toEqual(['.cache/babel', '.cache/database']);
+  });
+
   it('has the packages of a workspace, and links and variables that lead to its own copy', async () => {
     const { top, open } = await machineWith(
       {
