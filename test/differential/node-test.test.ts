@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
 import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
@@ -57,4 +58,17 @@ test('keeps files together that share a process', async () => {
     { file: 'a.test.js', status: 'passed' },
     { file: 'b.test.js', message: 'polluted', selector: ['--test-name-pattern=^b$', 'b.test.js'] },
   ]);
+});
+
+test('selects a failed test without its neighbours, and a subtest by its test', async () => {
+  const source = `${IMPORT} const fail = (t) => { console.log('RAN', t.fullName); throw 1; };
+    describe('a', () => {
+      describe('b (1)', () => { test('c', fail); test('d', fail); });
+      test('c', (t) => t.test('sub', fail));
+    });`;
+  const { run, root } = await suiteOf({ 'a.test.js': source }, ['node', '--test']);
+  const selected = (await run()).cases.map(({ selector = [] }) =>
+    spawnSync('node', ['--test', ...selector], { cwd: root, encoding: 'utf8' }).stdout.match(/RAN .*/g),
+  );
+  expect(selected).toEqual([['RAN a > b (1) > c'], ['RAN a > b (1) > d'], ['RAN a > c > sub'], ['RAN a > c > sub']]);
 });

@@ -67,6 +67,8 @@ class FileReport {
   cases = [];
   /** The names of the test that is being reported, and of its parents. @type {string[]} */
   names = [];
+  /** For each of them, how many cases precede it. @type {number[]} */
+  starts = [];
   printed = '';
   ms = 0;
 
@@ -83,11 +85,13 @@ class FileReport {
     const reason = [skip, todo].find((one) => one !== undefined && one !== false);
     const isFailed = type === 'test:fail' && reason === undefined;
     if (nesting === 0) this.ms += ms;
+    const path = [...this.names.slice(0, nesting), name];
+    if (kind !== 'suite' && !isFile) this.selectSubtestsBy(path);
     if (kind === 'suite' && (!isFailed || error.failureType === 'subtestsFailed')) return;
     const common = {
       suite: this.id,
       file: this.id,
-      name: isFile ? this.id : [...this.names.slice(0, nesting), name].join(' > '),
+      name: isFile ? this.id : path.join(' > '),
       ms,
     };
     if (reason !== undefined)
@@ -97,7 +101,7 @@ class FileReport {
       const message = isFile
         ? this.reasonOfFile(error)
         : String(cause.message ?? cause).replace(/:\n+(.*!==.*)/, ': $1');
-      const selector = isFile ? [this.id] : [`--test-name-pattern=^${batch.escaped(this.names[0] ?? name)}$`, this.id];
+      const selector = isFile ? [this.id] : this.selectorOf(path);
       const output = typeof cause === 'string' ? cause : inspect(cause);
       this.cases.push({
         ...common,
@@ -108,6 +112,24 @@ class FileReport {
         ...((isFile || kind === 'suite') && { outside: true }),
       });
     } else this.cases.push({ ...common, status: 'passed' });
+  }
+
+  /** Node 20 is given only the outermost name. @param {string[]} path */
+  selectorOf(path) {
+    const names = parseInt(process.versions.node) > 20 ? path : path.slice(0, 1);
+    return [`--test-name-pattern=^${batch.escaped(names.length > 1 ? names.join(' ').trim() : names[0])}$`, this.id];
+  }
+
+  /** Node finds a subtest only by running its test, and then runs all subtests. @param {string[]} path */
+  selectSubtestsBy(path) {
+    for (const one of this.cases.slice(this.starts[path.length - 1]))
+      if (one.selector) one.selector = this.selectorOf(path);
+  }
+
+  /** @param {{ nesting: number, name: string }} test */
+  start({ nesting, name }) {
+    this.names.splice(nesting, Infinity, name);
+    this.starts[nesting] = this.cases.length;
   }
 
   /** Node says only that the file failed. */
@@ -144,7 +166,7 @@ async function* report(events) {
       files.set(id, current);
     }
     if (current === undefined) continue;
-    if (type === 'test:start') current.names.splice(data.nesting, Infinity, data.name);
+    if (type === 'test:start') current.start(data);
     else if (type === 'test:pass' || type === 'test:fail') {
       current.add(type, data);
       yield `${type.slice('test:'.length)} ${data.name}\n`;
