@@ -30,7 +30,7 @@ exports.groupOf = (name, file) => (name ? `[${name}] ` : '') + exports.pathOf(fi
 /** A regular expression that matches only this text. @type {(text: string) => string} */
 exports.escaped = (text) => text.replace(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
 
-/** @type {(event: 'list' | 'start' | 'end' | 'error' | 'problem', fields: object) => void} */
+/** @type {(event: 'list' | 'start' | 'end' | 'error' | 'problem' | 'finished', fields: object) => void} */
 exports.emit = (event, fields) => {
   writeFileSync(events, JSON.stringify({ event, ...fields }) + '\n');
 };
@@ -97,6 +97,26 @@ exports.claim = (unit) => {
     }
   }
   return unit < claimed;
+};
+
+/**
+ * Leaves the failures that the events report out of the exit code. A wrapper such as make then goes on, and its own
+ * failure is not mistaken for theirs.
+ */
+function settleExitCode() {
+  const isReported = ({ id }) => open.get(id)?.parts === 0 || exports.unitOf.get(id) >= claimable;
+  if (!tests?.length || !tests.every(isReported)) return;
+  const hasFailed = [...open.values()].some(({ cases }) => cases.some(({ status }) => status === 'failed'));
+  if (hasFailed && Number(process.exitCode) === 1) process.exitCode = 0;
+  exports.emit('finished', {});
+}
+
+// The frameworks set the exit code in listeners of their own, so this must follow all listeners.
+const emitOfProcess = process.emit.bind(process);
+process.emit = (name, ...rest) => {
+  const result = emitOfProcess(name, ...rest);
+  if (name === 'exit') settleExitCode();
+  return result;
 };
 
 /** From 1. */
