@@ -1,6 +1,7 @@
 import { UsageError } from '../client/usage-error.ts';
 import { detectCommand, detectScriptOf } from './frameworks/commands/detect-command.ts';
 import type { Detect, Framework, FrameworkRequest } from './frameworks/common/framework.ts';
+import { findProgram } from './frameworks/common/invocation.ts';
 import { placeholdersOf } from './frameworks/generic/command-template.ts';
 import { genericFramework } from './frameworks/generic/generic.ts';
 import { detectGo } from './frameworks/go/go.ts';
@@ -8,6 +9,7 @@ import { detectGoogleTest } from './frameworks/googletest.ts';
 import { detectGradle } from './frameworks/java/gradle.ts';
 import { detectMaven } from './frameworks/java/maven.ts';
 import { detectJest } from './frameworks/javascript/jest.ts';
+import { JAVASCRIPT_FRAMEWORK } from './frameworks/javascript/node-plugin.ts';
 import { detectNodeTest } from './frameworks/javascript/node-test.ts';
 import { detectPlaywright } from './frameworks/javascript/playwright.ts';
 import { detectVitest } from './frameworks/javascript/vitest.ts';
@@ -50,6 +52,9 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
     return null;
   };
   if (name === null && placeholdersOf(command).size === 0) return await detectCommand(request, detect, next);
+  // make does not pass on the flags that load these plugins, and c8 and nyc would check each batch by itself.
+  if (JAVASCRIPT_FRAMEWORK.test(name ?? '') && findProgram(command, /^(g?make|c8|nyc)$/) !== null)
+    return await detectCommand({ ...request, name: null }, detect, next);
   const framework = (await detectScriptOf(request, detect)) ?? (await detect(request));
   if (framework !== null) return framework;
   throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);

@@ -1,6 +1,7 @@
-import { describe } from 'vitest';
-import { succeeds } from '../node/test-runs/frameworks/suite-of.ts';
+import { describe, expect, test } from 'vitest';
+import { succeeds, suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
+import { coveredLibrary } from './javascript-suites.ts';
 
 const lacks = (...programs: string[]): boolean => programs.some((program) => !succeeds(`command -v ${program}`));
 const matches = (pattern: RegExp) => (_: string, output: string) =>
@@ -79,6 +80,59 @@ describe.skipIf(lacks('make'))('make (needs make)', () => {
     ends: 'failed',
     reference: PRINTED,
     nameOf: onlyPrinted,
+  });
+});
+
+describe.skipIf(lacks('make'))('JavaScript behind make (needs make)', () => {
+  compareWithFramework('a target that passes, with the name of its framework', {
+    files: {
+      Makefile: 'test:\n\tvitest run --globals\n',
+      'a.test.js': `test('good', () => console.log('CASE good passed'))`,
+    },
+    command: ['make', 'test'],
+    flags: ['--framework', 'vitest'],
+    ends: 'passed',
+    reference: PRINTED,
+  });
+
+  describe.for([
+    ['vitest', 'vitest run --globals', ''],
+    ['jest', 'jest', ''],
+    ['playwright', 'playwright test', `const { test } = require('@playwright/test');`],
+  ] as const)('a script that passes the flags of %s to make', ([name, command, start]) => {
+    test.skipIf(lacks(name)).for(['true', 'false'])('tells a failed test from `%s` after it', async (after) => {
+      const files = {
+        'package.json': '{}',
+        Makefile: `test:\n\t${command} $(FLAGS)\n\t@[ ! -e ran ] || { echo after; ${after}; }\n`,
+        run: `export NODE_PATH="$(dirname "$(command -v ${name})")/.."; make test FLAGS="$*"`,
+        'a.test.js': `${start} test('planted', () => { process.getBuiltinModule('fs').writeFileSync('ran', ''); throw new Error('no'); })`,
+      };
+      const { summary, error, output } = await (await suiteOf(files, ['sh', 'run'], { name })).run();
+      expect(summary, output).toEqual(['failed a.test.js#planted']);
+      expect([/^after$/m.test(output), error !== undefined], output).toEqual([true, after === 'false']);
+    });
+  });
+});
+
+describe.for(['c8', 'nyc'])('%s', (tool) => {
+  describe.skipIf(lacks(tool))('needs this tool', () => {
+    const covers = (name: string, value: number) => nodeTests({ [name]: `require('./src/sign.js')(${value}) < 2` });
+    const files = {
+      ...coveredLibrary('module.exports ='),
+      'package.json': JSON.stringify({ scripts: { test: `${tool} -r text --lines 100 node --test` } }),
+      '.nycrc': '{ "check-coverage": true }',
+      'a.test.js': covers('positive', 1),
+      'b.test.js': covers('negative', -1),
+    };
+    const complete = { ...files, 'c.test.js': covers('zero', 0) };
+    const suite = { command: ['npm', 'test'], flags: ['--retries', '0'], reference: PRINTED };
+    compareWithFramework('a threshold that only all files reach', { ...suite, files: complete, ends: 'passed' });
+    compareWithFramework('a threshold that is missed', { ...suite, files, ends: 'failed' });
+    compareWithFramework('a failed test', {
+      ...suite,
+      files: { ...complete, 'd.test.js': nodeTests({ planted: 'false' }) },
+      ends: 'failed',
+    });
   });
 });
 

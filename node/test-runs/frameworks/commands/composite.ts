@@ -37,7 +37,9 @@ export function compositeFramework({ before, parts, after }: Plan): Framework {
 }
 
 function stepOf({ scope, text }: Piece): Step {
-  return { script: `printf '> %s\\n' ${quote(text)}\n${scriptIn(scope, text)}` };
+  const name = quote(scope.folder === '.' ? `\`${text}\`` : `\`${text}\` in ${scope.folder}`);
+  const failure = `code=$?; printf '%s failed with exit code %s\\n' ${name} $code; exit $code`;
+  return { script: `printf '> %s\\n' ${quote(text)}\n(eval ${quote(scriptIn(scope, text))}) || { ${failure}; }` };
 }
 
 /** At most one of the steps has files. */

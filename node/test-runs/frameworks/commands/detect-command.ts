@@ -1,5 +1,6 @@
 import type { Detect, Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
+import { detectCoverageTool } from '../javascript/coverage-tool.ts';
 import { compositeFramework, type Plan } from './composite.ts';
 import { CommandDivider, noticesOf } from './divide-command.ts';
 import { MAKEFILES } from './make.ts';
@@ -21,14 +22,8 @@ const SOURCES = [
  */
 export async function detectCommand(request: FrameworkRequest, detect: Detect, advice: string): Promise<Framework> {
   const { command, folder } = request;
-  const detectAny: Detect = async (inner) => {
-    const measuring = findProgram(inner.command, /^(c8|nyc)$/)?.program.at(-1);
-    if (measuring !== undefined)
-      throw new NotDivided(
-        `${measuring} needs the coverage of all tests; use the framework's own coverage to divide them`,
-      );
-    return detectTox(inner) ?? detectNox(inner) ?? (await detect(inner));
-  };
+  const detectAny: Detect = async (inner) =>
+    (await detectCoverageTool(inner, detect)) ?? detectTox(inner) ?? detectNox(inner) ?? (await detect(inner));
   const divider = new CommandDivider(detectAny, request);
   const whole = (reason: string): Framework => {
     const id = textOf(literalWords(command));

@@ -9,6 +9,8 @@ import { readList, readResults, requestFile } from '../common/plugin-events.ts';
 
 const BATCH = readFileSync(new URL('../plugins/batch.cjs', import.meta.url), 'utf8');
 
+export const JAVASCRIPT_FRAMEWORK = /^(vitest|jest|playwright|node)$/;
+
 /** Follows a command that may write coverage to the folder `$QUORATE_TEST_IN/coverage`, and keeps its exit code. */
 export const RETURN_COVERAGE = `code=$? lcov=$QUORATE_TEST_IN/coverage/lcov.info
 if [ -s "$lcov" ]; then mv "$lcov" "$QUORATE_TEST_OUT/coverage.lcov"; fi
@@ -41,11 +43,10 @@ type PluginSteps = Pick<Framework, 'list' | 'readList' | 'configured' | 'run' | 
 /** The steps of a framework whose plugin uses batch.cjs. */
 export function pluginSteps(plugin: NodePlugin): PluginSteps {
   let listing: Listing = { notices: [] };
-  const step = ({ script, files }: Step, tests: readonly Test[] | null, parts = 0): Step => {
-    const options = JSON.stringify({ ...plugin.options, parts });
-    const request = requestFile(tests, plugin.split);
-    return { script, files: { ...plugin.files, ...files, ...request, 'batch.cjs': BATCH, 'options.json': options } };
-  };
+  const step = ({ script, files }: Step, tests: readonly Test[] | null): Step => ({
+    script,
+    files: { ...plugin.files, ...files, ...batchFiles(tests, plugin, 0) },
+  });
   return {
     list: step({ script: plugin.list }, null),
     async readList(result) {
@@ -63,10 +64,25 @@ export function pluginSteps(plugin: NodePlugin): PluginSteps {
     conclude(parts) {
       const saved = parts.flatMap((part) => part['final.json'] ?? []);
       if (saved.length === 0 || plugin.conclude === undefined) return null;
-      const files = Object.fromEntries(saved.map((text, at) => [`part-${at}`, text]));
-      return step({ script: plugin.conclude(listing), files }, [], saved.length);
+      return finalStep({ script: plugin.conclude(listing), files: plugin.files }, saved, plugin);
     },
   };
+}
+
+type Settings = Pick<NodePlugin, 'split' | 'options'>;
+
+/** A step that finds what the batches have saved in `batch.savedCoverage`. */
+export function finalStep(
+  { script, files }: Step,
+  saved: readonly string[],
+  settings: Settings = { split: null },
+): Step {
+  const parts = Object.fromEntries(saved.map((text, at) => [`part-${at}`, text]));
+  return { script, files: { ...files, ...parts, ...batchFiles([], settings, saved.length) } };
+}
+
+function batchFiles(tests: readonly Test[] | null, { split, options }: Settings, parts: number): Step['files'] {
+  return { ...requestFile(tests, split), 'batch.cjs': BATCH, 'options.json': JSON.stringify({ ...options, parts }) };
 }
 
 async function readListing(folder: string): Promise<Listing> {

@@ -71,7 +71,9 @@ describe('scripts of a package', () => {
     ['jest $FLAGS', /depends on variables/],
     ['jest && cd missing', /`cd missing` affects the shell/],
     ['. ./env && jest', /affects the shell/],
-    ['npx c8 --100 jest', /c8 needs the coverage of all tests/],
+    ['c8 --exclude jest mocha', /c8 is not directly before a framework/],
+    ['nyc --exclude-node-modules=false jest', /nyc may count dependencies/],
+    ['c8 jest && c8 check-coverage', /`c8 check-coverage` must keep its place/],
     ['node t.js', /`node t.js` is no framework/],
     ['docker compose up -d && jest', /--setup/],
     ['tsc && jest *.test.js', /after a build/],
@@ -80,6 +82,12 @@ describe('scripts of a package', () => {
     ['npm test', /calls itself/],
   ])('runs `%s` whole', async (script, reason) => {
     expect(await planOf('npm test', withTest(script, { serve: 'node server.js' }))).toMatch(reason);
+  });
+
+  test('names the command that fails before the tests', async () => {
+    const { framework, execute } = await suiteOf(withTest('true && sh -c "exit 3" && tsc && jest'), ['npm', 'test']);
+    const { exitCode, output } = await execute(framework.build ?? { script: '' });
+    expect([exitCode, output.split('\n').at(-2)]).toEqual([3, '`sh -c "exit 3"` failed with exit code 3']);
   });
 
   test('says that an unknown command before the tests runs only once', async () => {

@@ -1,0 +1,86 @@
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { joinSteps } from '../commands/sub-steps.ts';
+import { NotDivided } from '../commands/shell-chain.ts';
+import { textOfFiles } from '../commands/whole-command.ts';
+import type { Detect, Framework, FrameworkRequest, Step } from '../common/framework.ts';
+import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import { SET_PATH } from './node-invocation.ts';
+import { finalStep, JAVASCRIPT_FRAMEWORK, valueOf } from './node-plugin.ts';
+
+const PLUGIN = { 'coverage-tool.cjs': readFileSync(new URL('../plugins/coverage-tool.cjs', import.meta.url), 'utf8') };
+
+/** All other flags have a value. */
+const SWITCH =
+  /^-([as]|-(no-.*|100|all|cache|check-coverage|clean|instrument|merge-async|per-file|silent|skip-full|source-map))$/;
+const SETTINGS = 'package.json .c8rc .c8rc.json .nycrc .nycrc.json .nycrc.yml .nycrc.yaml nyc.config.js nyc.config.cjs';
+/** Batches do not save the coverage of dependencies, and that of our plugins must not count. */
+const COUNTS_OTHER_FILES = /allow-?external|exclude-?node-?modules|!\S*node_modules/i;
+
+const REPLACED: Flags = {
+  '--100': 0,
+  '--checkCoverage': 0,
+  '--cache': 0,
+  '--reporter': 1,
+  '-r': 1,
+  '--reportDir': 1,
+  '--reportsDir': 1,
+  '-o': 1,
+  '--tempDir': 1,
+  '--tempDirectory': 1,
+  '-t': 1,
+};
+const IN_BATCH = [
+  '--100=false --check-coverage=false --cache=false --reporter=lcovonly',
+  '--report-dir="$QUORATE_TEST_IN/tool-report" --temp-directory="$QUORATE_TEST_IN/tool-data"',
+].join(' ');
+const SAVE = `code=$? lcov=$QUORATE_TEST_IN/tool-report/lcov.info
+if [ -s "$lcov" ]; then mv "$lcov" "$QUORATE_TEST_OUT/coverage-tool.lcov"; fi
+node "$QUORATE_TEST_IN/coverage-tool" save || exit
+exit $code`;
+
+/**
+ * A framework behind c8 or nyc. The tool measures each batch without thresholds. At the end it runs with the user's
+ * flags on the data of all batches. Null: the command uses neither. @throws NotDivided
+ */
+export async function detectCoverageTool(request: FrameworkRequest, detect: Detect): Promise<Framework | null> {
+  const found = findProgram(request.command, /^(c8|nyc)$/);
+  if (found === null) return null;
+  const name = basename(found.program.at(-1) ?? '');
+  const at = startOfCommand(found.args);
+  const flags = found.args.slice(0, at).filter((word) => word !== '--');
+  const framework = await detect({ ...request, command: found.args.slice(at) });
+  if (framework === null || !JAVASCRIPT_FRAMEWORK.test(framework.name) || found.program.includes('npm'))
+    throw new NotDivided(`${name} is not directly before a framework that can be divided`);
+  const files = [...SETTINGS.split(' '), valueOf(flags, /^(-c|--config|--nycrc-path)$/) ?? ''];
+  if (COUNTS_OTHER_FILES.test(`${flags.join(' ')}\n${textOfFiles(request.folder, files)}`))
+    throw new NotDivided(`${name} may count dependencies or files outside of the project`);
+  const tool = (words: readonly string[]): string => `${SET_PATH}\n${shellWords([...found.program, ...words])}`;
+  const measured = (step: Step, after = ''): Step => ({
+    script: `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} sh "$QUORATE_TEST_IN/measured"\n${after}`,
+    // The plugin of node moves the files that end with .cjs.
+    files: { ...step.files, measured: step.script, 'coverage-tool': PLUGIN['coverage-tool.cjs'] },
+  });
+  return {
+    ...framework,
+    startupMs: framework.startupMs + 500,
+    list: measured(framework.list),
+    run: (tests) => measured(framework.run(tests), SAVE),
+    conclude(parts) {
+      const script = `${tool(flags)} node "$QUORATE_TEST_IN/coverage-tool.cjs" ${name}`;
+      const saved = parts.flatMap((part) => part['final-tool.json'] ?? []);
+      const steps = [framework.conclude?.(parts) ?? [], finalStep({ script, files: PLUGIN }, saved)].flat();
+      return joinSteps(steps.map((step, key) => ({ key, step, folder: '.' })));
+    },
+  };
+}
+
+function startOfCommand(args: readonly string[]): number {
+  let at = 0;
+  for (let word = args[at]; word?.startsWith('-'); word = args[at]) {
+    if (word === '--') return at + 1;
+    const hasValue = SWITCH.test(word) ? /^(true|false)$/.test(args[at + 1] ?? '') : !word.includes('=');
+    at += hasValue ? 2 : 1;
+  }
+  return at;
+}
