@@ -4,7 +4,7 @@ import { quote } from '../../../../src/base/quote.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { type Piece, scriptIn } from './piece.ts';
-import { finalFilesOf, joinResults, joinSteps, resultOfSubStep } from './sub-steps.ts';
+import { finalFilesOf, joinResults, joinSteps, resultOfSubStep, withReasonFirst } from './sub-steps.ts';
 import { readWhole, runWhole, testOfCommand } from './whole-command.ts';
 
 type Part = Extract<Piece, { role: 'tests' }>;
@@ -23,10 +23,10 @@ export function compositeFramework({ before, parts, after }: Plan): Framework {
   const [first] = frameworks;
   const isSingle = first !== undefined && parts.length === 1 && parts[0]?.scope.folder === '.';
   const { build, buildsOutsideProject, conclude, ...tests } = isSingle ? first : combined(parts, frameworks);
-  const builds = inSequence([...before.map(stepOf), ...(build ? [build] : [])]);
+  const builds = inSequence([...before.map(stepBefore), ...(build ? [build] : [])]);
   const concludeAll = (finals: Finals): Step | null => {
     const own = conclude?.(finals) ?? null;
-    return inSequence([...(own ? [own] : []), ...after.map(stepOf)]);
+    return inSequence([...(own ? [withReasonFirst(own, ':')] : []), ...after.map(stepAfter)]);
   };
   return {
     ...tests,
@@ -36,10 +36,19 @@ export function compositeFramework({ before, parts, after }: Plan): Framework {
   };
 }
 
-function stepOf({ scope, text }: Piece): Step {
-  const name = quote(scope.folder === '.' ? `\`${text}\`` : `\`${text}\` in ${scope.folder}`);
-  const failure = `code=$?; printf '%s failed with exit code %s\\n' ${name} $code; exit $code`;
+function stepBefore(piece: Piece): Step {
+  const { scope, text } = piece;
+  const failure = `code=$?; ${printFailure(piece)}; exit $code`;
   return { script: `printf '> %s\\n' ${quote(text)}\n(eval ${quote(scriptIn(scope, text))}) || { ${failure}; }` };
+}
+
+function stepAfter(piece: Piece): Step {
+  return withReasonFirst({ script: scriptIn(piece.scope, piece.text) }, printFailure(piece));
+}
+
+function printFailure({ scope, text }: Piece): string {
+  const name = scope.folder === '.' ? `\`${text}\`` : `\`${text}\` in ${scope.folder}`;
+  return `printf '%s failed with exit code %s\\n' ${quote(name)} $code`;
 }
 
 /** At most one of the steps has files. */

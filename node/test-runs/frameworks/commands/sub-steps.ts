@@ -5,6 +5,9 @@ import type { BatchResults } from '../../../../src/testing/test.ts';
 import type { Step, StepResult } from '../common/framework.ts';
 import { exitCodeOf } from '../common/step-files.ts';
 
+/** Of the output of a final check that has failed. */
+const SHOWN_LINES = 200;
+
 /** A step inside of another one. It has the subfolders `part-KEY` of the folders of that step. */
 export interface SubStep {
   readonly key: number;
@@ -20,6 +23,17 @@ export function joinSteps(steps: readonly SubStep[]): Step {
   );
   const script = ['quorate_first=0', ...steps.map(scriptOf), 'exit $quorate_first'].join('\n');
   return { script, files: Object.fromEntries(files) };
+}
+
+/**
+ * The first line of a final check is its reason in the reports. So this prints nothing unless the step fails.
+ * @param reason a command that prints the first lines; it finds the output in the file `$log`, and the exit code in `$code`
+ */
+export function withReasonFirst(step: Step, reason: string): Step {
+  const script = `log=$QUORATE_TEST_OUT/check.log
+(eval ${quote(step.script)}) >"$log" 2>&1 && exit
+code=$?; ${reason}; tail -n ${SHOWN_LINES} "$log"; exit $code`;
+  return { ...step, script };
 }
 
 /** Null: it has not started. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { joinSteps } from '../commands/sub-steps.ts';
+import { joinSteps, withReasonFirst } from '../commands/sub-steps.ts';
 import { NotDivided } from '../commands/shell-chain.ts';
 import { textOfFiles } from '../commands/whole-command.ts';
 import type { Detect, Framework, FrameworkRequest, Step } from '../common/framework.ts';
@@ -8,7 +8,8 @@ import { findProgram, type Flags, shellWords, withoutFlags } from '../common/inv
 import { SET_PATH } from './node-invocation.ts';
 import { finalStep, JAVASCRIPT_FRAMEWORK, valueOf } from './node-plugin.ts';
 
-const PLUGIN = { 'coverage-tool.cjs': readFileSync(new URL('../plugins/coverage-tool.cjs', import.meta.url), 'utf8') };
+const PLUGIN = readFileSync(new URL('../plugins/coverage-tool.cjs', import.meta.url), 'utf8');
+const STARTUP_MS = 500;
 
 /** All other flags have a value. */
 const SWITCH =
@@ -59,17 +60,21 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const measured = (step: Step, after = ''): Step => ({
     script: `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} sh "$QUORATE_TEST_IN/measured"\n${after}`,
     // The plugin of node moves the files that end with .cjs.
-    files: { ...step.files, measured: step.script, 'coverage-tool': PLUGIN['coverage-tool.cjs'] },
+    files: { ...step.files, measured: step.script, 'coverage-tool': PLUGIN },
   });
   return {
     ...framework,
-    startupMs: framework.startupMs + 500,
+    startupMs: framework.startupMs + STARTUP_MS,
     list: measured(framework.list),
     run: (tests) => measured(framework.run(tests), SAVE),
     conclude(parts) {
       const script = `${tool(flags)} node "$QUORATE_TEST_IN/coverage-tool.cjs" ${name}`;
       const saved = parts.flatMap((part) => part['final-tool.json'] ?? []);
-      const steps = [framework.conclude?.(parts) ?? [], finalStep({ script, files: PLUGIN }, saved)].flat();
+      const check = withReasonFirst(
+        finalStep({ script, files: { 'coverage-tool.cjs': PLUGIN } }, saved),
+        'grep ^ERROR "$log"',
+      );
+      const steps = [check, framework.conclude?.(parts) ?? []].flat();
       return joinSteps(steps.map((step, key) => ({ key, step, folder: '.' })));
     },
   };

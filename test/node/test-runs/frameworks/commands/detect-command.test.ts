@@ -90,6 +90,12 @@ describe('scripts of a package', () => {
     expect([exitCode, output.split('\n').at(-2)]).toEqual([3, '`sh -c "exit 3"` failed with exit code 3']);
   });
 
+  test('gives the check that fails after the tests as the reason', async () => {
+    const { framework, execute } = await suiteOf(withTest('jest && echo fine && ./eslint'), ['npm', 'test']);
+    const { output } = await execute(framework.conclude?.([]) ?? { script: '' });
+    expect(output).toMatch(/^`.\/eslint` failed with exit code 127\n.*not found/);
+  });
+
   test('says that an unknown command before the tests runs only once', async () => {
     const { framework } = await suiteOf(withTest('node seed.js && jest'), ['npm', 'test']);
     expect(framework.notices).toContainEqual(expect.stringMatching(/^`node seed.js` runs once/));
