@@ -47,7 +47,7 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
   const isRebuilt = (path: string): boolean => /^(?:node_modules|target|build|\.?venv)$/.test(basename(path));
   const kindOf = (path: string): 'tests' | 'needed' | 'other' | 'none' => {
     if (TEST_FILE.test(basename(path))) return 'tests';
-    if (isRebuilt(path)) return 'none';
+    if (isRebuilt(path) || request.framework.generated?.includes(fromCommand(files, [path])[0] ?? '')) return 'none';
     if (READ_UNASKED.test(basename(path)) || isNamed(path)) return 'needed';
     // A test may find files by a pattern, and pass if there are none.
     return path === '.git' ? 'none' : 'other';

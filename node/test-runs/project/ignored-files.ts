@@ -68,14 +68,14 @@ function hasManyFiles(top: string): boolean {
 export async function entriesAt(
   source: string,
   path: string,
-  { signal, skips }: Pick<ScanOptions, 'signal' | 'skips'>,
+  options: Pick<ScanOptions, 'signal' | 'skips'>,
 ): Promise<readonly ScannedEntry[]> {
   const real = realPathOf(source) ?? source;
   const entry = describeAt(real, path);
   if (entry.kind !== 'directory') return [entry];
   // Python trusts bytecode by the time of its source, which a cluster does not keep.
-  const isSkipped = (inner: string): boolean => basename(inner) === '__pycache__' || skips?.(inner) === true;
-  const inner = (await Array.fromAsync(scanFolder(real, { signal, skips: isSkipped }))).filter(
+  const isSkipped = (inner: string): boolean => basename(inner) === '__pycache__' || options.skips?.(inner) === true;
+  const inner = (await Array.fromAsync(scanFolder(real, { ...options, skips: isSkipped }))).filter(
     ({ kind }) => kind !== 'other',
   );
   return [...(path === '' ? [] : [entry]), ...inner.map((one) => ({ ...one, path: join(path, one.path) }))];

@@ -46,7 +46,7 @@ export interface ProjectRequest extends ProjectLocation {
   /** The real path of the command's folder. */
   readonly folder: string;
   readonly site: 'local' | 'cluster';
-  readonly framework: Pick<Framework, 'name' | 'installed'>;
+  readonly framework: Pick<Framework, 'name' | 'installed' | 'generated'>;
   readonly workers: WorkerSettings;
   readonly signal: AbortSignal;
 }

@@ -52,7 +52,7 @@ export type CoverageEvent =
   | { readonly kind: 'coverageIncomplete'; readonly problems: readonly string[] };
 
 /** The steps that run once before the workers start. */
-export type BuildStep = 'preparing' | 'compiling';
+export type BuildStep = 'preparing' | 'compiling' | 'running the commands before the tests';
 
 /** It must not throw. */
 export type TestRunListener = (event: TestRunEvent) => void;

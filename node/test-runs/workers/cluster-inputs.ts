@@ -44,7 +44,7 @@ export class ClusterInputs {
     const prepared = workers.prepare === undefined ? this.#sources : await this.#prepared(workers.prepare, template);
     if (framework.build === undefined) return prepared;
     const place = hash('sha256', JSON.stringify([suite, template.constraints, template.image])).slice(0, 32);
-    const built = await this.#run('compiling', framework.build, prepared, {
+    const built = await this.#run(framework.buildName ?? 'compiling', framework.build, prepared, {
       ...template,
       outputs: framework.buildsOutsideProject ? OUTSIDE_PROJECT : KEPT,
       caches: [{ key: `test-${framework.name}-${place}`, path: CACHE }],

@@ -29,7 +29,8 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   const build = inTemporary('build');
   const runOnce = async (what: BuildStep, step: Step): Promise<void> => {
     onEvent({ kind: 'stepStarted', step: what, job: null });
-    const folders = { project: quote(folder), build, in: inTemporary(`${what}/in`), out: inTemporary(`${what}/out`) };
+    const own = what.replaceAll(' ', '-');
+    const folders = { project: quote(folder), build, in: inTemporary(`${own}/in`), out: inTemporary(`${own}/out`) };
     const script = `_root=${quote(request.files.root)}\n${scriptOf(step, folders)}`;
     const { exitCode, output } = await supervise(startShell(folder, envOf(0), script), { signal });
     signal.throwIfAborted();
@@ -43,7 +44,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     await rm(stamp, { force: true });
     await runOnce('preparing', { script: prepare.script });
   }
-  if (framework.build !== undefined) await runOnce('compiling', framework.build);
+  if (framework.build !== undefined) await runOnce(framework.buildName ?? 'compiling', framework.build);
   const isUnchanged = isPrepared && (framework.build === undefined || framework.buildsOutsideProject);
   const files = isUnchanged ? request.files : await request.findFiles();
   if (!isPrepared)

@@ -31,6 +31,7 @@ export function compositeFramework({ before, parts, after }: Plan): Framework {
   return {
     ...tests,
     ...(builds && { build: builds }),
+    ...(before.length > 0 && { buildName: 'running the commands before the tests' }),
     ...(buildsOutsideProject && before.length === 0 && { buildsOutsideProject }),
     ...((conclude !== undefined || after.length > 0) && { conclude: concludeAll }),
   };

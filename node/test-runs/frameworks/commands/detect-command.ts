@@ -29,7 +29,8 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect, a
     const id = textOf(literalWords(command));
     const files = SOURCES.flatMap(([program, names]) => (findProgram(command, program) === null ? [] : names));
     const source = [id, ...divider.sources, textOfFiles(folder, files)].join('\n');
-    return withPackages(wholeCommand({ id, script: shellWords(command), source, folder }, reason), request);
+    const framework = wholeCommand({ id, script: shellWords(command), source, folder }, reason);
+    return withPackages({ ...framework, generated: [...divider.generated] }, request);
   };
   try {
     const plan = await divider.plan();
@@ -38,7 +39,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect, a
     // One test gains nothing from running apart from its build.
     if (first?.framework.name === 'command' && second === undefined)
       return whole(`\`${first.text}\` is no framework that can be divided`);
-    return frameworkOf(plan, request);
+    return { ...frameworkOf(plan, request), generated: [...divider.generated] };
   } catch (error) {
     if (!(error instanceof NotDivided)) throw error;
     return whole(error.message);

@@ -51,6 +51,8 @@ export class CommandDivider {
   readonly #searched: string[] = [];
   /** The scripts that were read. */
   readonly sources: string[] = [];
+  /** The files that make builds, also if the command cannot be divided. */
+  readonly generated = new Set<string>();
 
   constructor(detect: Detect, request: FrameworkRequest) {
     this.#detect = detect;
@@ -60,7 +62,7 @@ export class CommandDivider {
   /** Null: the command is none of those that run others. @throws NotDivided */
   async plan(): Promise<Plan | null> {
     const { command, folder: root, env = {} } = this.#request;
-    const start = { root, folder: '.', env, prelude: [], callers: [] };
+    const start = { root, folder: '.', env, prelude: [], callers: [], generated: this.generated };
     const [words, scope] = withoutAssignments(literalWords(command), start);
     const call = WRAPPER.test(words[0]?.value ?? '') ? words.findIndex((word) => managerOf([word])) : 0;
     this.#wrapper = words.slice(0, Math.max(call, 0));

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { Makefile } from './makefile.ts';
 import { calledBy, dividedOrKept, inFolder, pathOf, type Piece, type Reader, withVariables } from './piece.ts';
 import { literalWords, NotDivided, textOf } from './shell-chain.ts';
@@ -32,6 +32,8 @@ export const readMake: Reader = async (words, outer, divide) => {
   const scope = withVariables(start, makefile.environment());
   const make = textOf(literalWords([program, ...assignments]));
   const phony = makefile.rules.get('.PHONY')?.prerequisites ?? [];
+  for (const file of builtFor(goals, makefile))
+    if (!phony.includes(file)) scope.generated.add(join(scope.folder, file));
   const done = new Set<string>();
 
   const run = async (target: string): Promise<readonly Piece[]> => {
@@ -65,6 +67,17 @@ export const readMake: Reader = async (words, outer, divide) => {
   };
   return await runAll(goals);
 };
+
+/** The goals and their prerequisites that have a recipe. Names that only make can expand are left out. */
+function builtFor(goals: readonly string[], makefile: Makefile): readonly string[] {
+  const needed = new Set(goals);
+  for (const target of needed)
+    for (const name of makefile.rules.get(target)?.prerequisites ?? []) if (!name.includes('$')) needed.add(name);
+  const recipes = [...makefile.rules].filter(([, { recipe }]) => recipe.length > 0).map(([name]) => name);
+  return [...needed].filter((target) =>
+    recipes.some((name) => (name.includes('%') ? matchesPattern(target, name) : name === target)),
+  );
+}
 
 /** For a pattern without a slash, make ignores the folder of the target. */
 function matchesPattern(target: string, pattern: string): boolean {

@@ -15,6 +15,8 @@ export interface Scope {
   readonly prelude: readonly string[];
   /** The scripts and targets that have led here. */
   readonly callers: readonly string[];
+  /** Collects the files that make builds, relative to the root. All scopes of a command share it. */
+  readonly generated: Set<string>;
 }
 
 /** One of the commands that the user's command runs. */

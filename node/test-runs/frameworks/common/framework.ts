@@ -1,4 +1,5 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+import type { BuildStep } from '../../results/test-run-event.ts';
 
 /**
  * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:
@@ -57,6 +58,10 @@ export interface Framework {
   readonly installed?: readonly string[];
   /** Compiles the tests, once for all workers of a pool. */
   readonly build?: Step;
+  /** What messages call `build`. Absent: compiling. */
+  readonly buildName?: BuildStep;
+  /** Paths that the command creates where they are missing, relative to its folder. */
+  readonly generated?: readonly string[];
   /** `build` changes nothing in the project, so the sources need not be stored again after it. */
   readonly buildsOutsideProject?: true;
   readonly list: Step;

@@ -18,6 +18,7 @@ const PATH = '/usr/bin:/bin';
 interface Run {
   readonly env?: NodeJS.ProcessEnv;
   readonly name?: string;
+  readonly generated?: readonly string[];
   readonly command?: readonly string[];
   readonly workers?: WorkerSettings;
 }
@@ -28,10 +29,13 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
   const top = realpathSync(project.path);
   project.write(Object.fromEntries(Object.entries(files).map(([name, text]) => [name, text.replaceAll('TOP', top)])));
   for (const [name, target] of Object.entries(links)) symlinkSync(target.replace('TOP', top), join(top, name));
-  const open = async (cwd: string, { env, name = 'generic', command = ['sh'], workers = {} }: Run = {}) => {
+  const open = async (
+    cwd: string,
+    { env, name = 'generic', generated = [], command = ['sh'], workers = {} }: Run = {},
+  ) => {
     const folder = join(top, cwd);
     const location = await locateProject(folder, { PATH, HOME: top, ...env }, { command });
-    const request = { ...location, folder, site: 'cluster', framework: { name }, workers, signal } as const;
+    const request = { ...location, folder, site: 'cluster', framework: { name, generated }, workers, signal } as const;
     const found = await findProjectFiles(request);
     const notices = [...noticesOf(request, found)];
     const entries = await workFolderOf({
@@ -192,6 +196,16 @@ describe('a worker on a cluster', () => {
       expect.stringContaining('do not find run.log'),
       expect.stringMatching(/get DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW from your shell.* --env/),
     ]);
+  });
+
+  it('does not miss a file that the command generates', async () => {
+    const { open } = await machineWith({
+      'r/.gitignore': 'gen.txt',
+      'r/gen.txt': '',
+      'r/test_a.py': 'open("gen.txt")',
+    });
+    expect((await open('r')).notices).toEqual([expect.stringContaining('may read gen.txt')]);
+    expect((await open('r', { generated: ['gen.txt'] })).notices).toEqual([]);
   });
 
   it('names ignored tests and data, and flags that mean something else for a batch', async () => {

@@ -86,6 +86,7 @@ describe('scripts of a package', () => {
 
   test('names the command that fails before the tests', async () => {
     const { framework, execute } = await suiteOf(withTest('true && sh -c "exit 3" && tsc && jest'), ['npm', 'test']);
+    expect(framework.buildName).toBe('running the commands before the tests');
     const { exitCode, output } = await execute(framework.build ?? { script: '' });
     expect([exitCode, output.split('\n').at(-2)]).toEqual([3, '`sh -c "exit 3"` failed with exit code 3']);
   });
@@ -143,6 +144,12 @@ describe('make', () => {
     ['.PHONY: test unit\ntest:\n  $(MAKE) unit\n  eslint .\nunit:\n  cd test && jest', '| test: jest | eslint .'],
   ])('divides %j', async (text, plan) => {
     expect(await planOf('make test ARGS=b', Makefile(text))).toBe(plan);
+  });
+
+  test.each(['jest', 'sh t'])('knows the files that it builds for `%s`', async (recipe) => {
+    const rules = 'gen.txt: a.o data\n  touch $@\n%.o:\n  touch $@\nunused:\n  touch $@';
+    const text = `G = gen.txt\n.PHONY: test\ntest: $(G)\n  ${recipe}\n${rules}`;
+    expect((await suiteOf(Makefile(text), ['make', 'test'])).framework.generated).toEqual(['gen.txt', 'a.o']);
   });
 
   test.each([
