@@ -42,7 +42,8 @@ async function createRun(
   { plan, played, settings }: RunRequest,
   options: PipelineOptions,
 ): Promise<StoredRun> {
-  const { submodules, variants, content } = await uploadSources(client, source, { plan, at: FOLDERS.project }, options);
+  const uploaded = await uploadSources(client, source, { plan, at: FOLDERS.project }, options);
+  const { submodules, variants, content, recorded } = uploaded;
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
   assert(sources !== undefined, 'a plan has a job');
   const packed = packPrivate(source.variables.files);
@@ -53,6 +54,7 @@ async function createRun(
     variables: { ...source.request.variables, project: [...packed.variables, ...source.variables.secrets] },
     secrets: [...packed.secrets.keys()],
     changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,
+    recorded,
     sources,
     checkouts: { submodules, variants },
     revision: shortHash([source.checkout.commit, content]),

@@ -6,6 +6,7 @@ import { type Lookup, lookupIn } from './plan/job-checkout.ts';
 import type { PlanRequest } from './plan/plan.ts';
 import { buildJobTrees, type JobTrees } from './project/job-trees.ts';
 import type { Project } from './project/open-project.ts';
+import { type RecordedSources, recordSources } from './recorded-sources.ts';
 import { isGenerated, planChild } from './run/child-pipeline.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import type { PipelineRecord } from './run/record.ts';
@@ -13,6 +14,7 @@ import { Variables } from '../../src/gitlab/job/variables.ts';
 
 /**
  * Uploads the project's folder in each form that a job of the pipeline or of its children requests.
+ * It also returns what these children read from elsewhere.
  * @param at the path of the project in the inputs of a job
  */
 export async function uploadSources(
@@ -20,16 +22,17 @@ export async function uploadSources(
   source: Project,
   { plan, at }: Pick<PipelineRecord, 'plan'> & { readonly at: string },
   { signal, onEvent }: PipelineOptions,
-): Promise<Pick<JobTrees, 'submodules' | 'variants' | 'content'>> {
+): Promise<Pick<JobTrees, 'submodules' | 'variants' | 'content'> & { readonly recorded: RecordedSources }> {
   await using cleanup = new AsyncDisposableStack();
-  const { request } = source;
+  const { recorded, ...sources } = recordSources(source.request);
+  const request = { ...source.request, ...sources };
   const ofChildren: Problem[] = [];
   const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, [], ofChildren));
   const trees = await buildJobTrees(cleanup, source, { jobs, at });
   for (const message of new Set([...ofChildren.map(formatProblem), ...trees.warnings]))
     onEvent({ kind: 'warning', message });
   await sendMissing(client, trees, { signal });
-  return trees;
+  return { ...trees, recorded };
 }
 
 /**

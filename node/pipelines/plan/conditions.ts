@@ -1,5 +1,5 @@
 import type { Repository } from '../config/repository.ts';
-import { type Expression, parseExpression } from '../variables/expression.ts';
+import { type Expression, parseExpression, UnknownValue } from '../variables/expression.ts';
 import type { Variables } from '../../../src/gitlab/job/variables.ts';
 import { type FileCondition, fileConditionOf, type Rule } from './keywords.ts';
 import { matchesGlobs, matchesRegexp } from './path-patterns.ts';
@@ -8,7 +8,7 @@ import type { PlanRequest } from './plan.ts';
 export const CLAUSES = ['if', 'changes', 'exists'] as const;
 export type Clause = (typeof CLAUSES)[number];
 
-type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes'>;
+type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'>;
 
 /** Evaluates the conditions of rules for one event. Many jobs share their rules, so the results are cached. */
 export class Conditions {
@@ -30,7 +30,12 @@ export class Conditions {
   }
 
   holds(expression: string, variables: Variables): boolean {
-    return this.#expressions.getOrInsertComputed(expression, parseExpression)(variables);
+    try {
+      return this.#expressions.getOrInsertComputed(expression, parseExpression)(variables);
+    } catch (error) {
+      if (error instanceof UnknownValue) this.#sources.onUnknownValue?.(error.variable);
+      throw error;
+    }
   }
 
   changed(condition: FileCondition): Promise<boolean> {

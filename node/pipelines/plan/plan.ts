@@ -2,7 +2,7 @@ import type { Cache, Image, KeptFiles, Service } from '../../../src/gitlab/job/c
 import type { ConfigRoot, Json, JsonMap } from '../config/config.ts';
 import type { Position, Problem } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
-import type { GivenVariables, JobVariables } from '../../../src/gitlab/job/variables.ts';
+import type { GivenVariables, JobVariables, Variable } from '../../../src/gitlab/job/variables.ts';
 
 export interface PlanRequest {
   readonly root: ConfigRoot;
@@ -18,6 +18,8 @@ export interface PlanRequest {
    * @throws Rejection for a ref that does not exist
    */
   readonly changes: (compareTo: string | null) => Promise<readonly string[] | null>;
+  /** Called if a rule needs the value of a variable that is in a secret. Unless it throws, the rule is invalid. */
+  readonly onUnknownValue?: ((variable: Variable) => void) | undefined;
 }
 
 export interface Planned {

@@ -8,7 +8,7 @@ import { Variables, type GivenVariables, type Variable } from '../../../src/gitl
 import { numberOf, type Start } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */
-export interface ChildSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes'> {
+export interface ChildSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'> {
   readonly readArtifact: Extract<ConfigRoot, { readonly kind: 'trigger' }>['readArtifact'];
   /** The variables of the project whose values this process knows. */
   readonly known: readonly Variable[];

@@ -6,7 +6,7 @@ import { StoredFolder } from '../../client/stored-folder.ts';
 import { InvalidConfig } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
-import type { ScriptJob, TriggerJob } from '../plan/plan.ts';
+import type { PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { planChild } from './child-pipeline.ts';
 import { outputFolder, readDotenv } from './job-outputs.ts';
@@ -23,6 +23,7 @@ export interface LocalSources {
   readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
   /** The project variables, for rules: the record does not contain private values. */
   readonly variables: readonly Variable[];
+  readonly onUnknownValue?: PlanRequest['onUnknownValue'];
 }
 
 /** A pipeline whose jobs this process can start. */
@@ -84,6 +85,7 @@ export class JobStarter {
       repository: await this.#repository(),
       others: this.#local.others,
       known: this.#local.variables,
+      onUnknownValue: this.#local.onUnknownValue,
       changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
       async readArtifact(job, path) {
         const artifacts = await outputFolder(client, jobs.get(job)?.view ?? null, FOLDERS.artifacts);

@@ -8,6 +8,7 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
+import type { RecordedSources } from '../recorded-sources.ts';
 import type { GivenVariables } from '../../../src/gitlab/job/variables.ts';
 
 /** What the cluster stores of a pipeline besides its group and its jobs: docs/adr/0056-pipelines.md. */
@@ -44,6 +45,8 @@ export interface RunRecord extends PipelineRecord {
   readonly revision: string;
   /** Null: every `changes` matches. */
   readonly changes: readonly string[] | null;
+  /** What its children read from elsewhere: see `recordedSourcesOf`. Absent in records of earlier versions. */
+  readonly recorded?: RecordedSources;
   /** The secrets that only this run has. */
   readonly secrets: readonly string[];
   /** Manual jobs that start automatically. */

@@ -26,6 +26,17 @@ const OPERATORS: readonly Readonly<Record<string, (left: Value, right: () => Val
   },
 ];
 
+/** An expression needs the value of a variable that is in a secret. */
+export class UnknownValue extends Rejection {
+  readonly variable: Variable;
+
+  constructor(variable: Variable) {
+    const advice = 'pass it with --variables-file instead of --secret, also for play and resume';
+    super('invalidRequest', `needs the value of ${variable.key}, which is in a secret: ${advice}`);
+    this.variable = variable;
+  }
+}
+
 /** @throws Rejection `invalidRequest` */
 export function parseExpression(text: string): Expression {
   const tokens = tokenize(text);
@@ -103,11 +114,10 @@ function valueOf(variable: Variable | undefined): Value {
   return variable?.stored ? variable : (variable?.value ?? null);
 }
 
-/** @throws Rejection `invalidRequest`, because a guess could start a job that the rule is meant to prevent */
+/** @throws UnknownValue, because a guess could start a job that the rule is meant to prevent */
 function known(value: Value): Value {
   if (value === null || typeof value !== 'object' || value instanceof RE2JS) return value;
-  const advice = 'pass it with --variables-file instead of --secret, also for play and resume';
-  throw new Rejection('invalidRequest', `needs the value of ${value.key}, which is in a secret: ${advice}`);
+  throw new UnknownValue(value);
 }
 
 function equals(left: Value, right: Value): boolean {
