@@ -73,7 +73,7 @@ export async function openWorker(
   const offer = new MachineOffer({ engine: engineCheck, warnings, logger }, options);
   const host = new RunnerHost(
     { ...control, supervisor, files, images, commandLine, offer, logger },
-    { ...options, total: await machineResources(options, dataDir), labels: machineLabels(options) },
+    { ...options, total: await machineResources(options, dataDir), labels: machineLabels(options, control.self) },
   );
   return shutdown.adopt(host, () => host.stop('keep'));
 }

@@ -173,6 +173,13 @@ export const jobSpecSchema = z.strictObject({
     .max(LIMITS.constraints)
     .optional()
     .describe('Conditions on the labels of a runner, for example `os == linux`. All must be true.'),
+  avoidRunners: z
+    .array(identifier)
+    .max(LIMITS.constraints)
+    .optional()
+    .describe(
+      'Ids of runners, as in `attempts`. The job does not run on them, unless no other runner could take it when it is submitted.',
+    ),
   priority: z
     .int()
     .min(0)

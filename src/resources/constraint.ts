@@ -7,6 +7,9 @@ export interface Constraint {
   readonly values: readonly string[];
 }
 
+/** The label in which the runner of a member has its id. */
+export const RUNNER_LABEL = 'runner.id';
+
 const MAX_LENGTH = 1024;
 const LABEL = /[A-Za-z0-9][A-Za-z0-9._/-]*/y;
 const VALUE = /"[^"]*"|[A-Za-z0-9._/:+@-]+/y;

@@ -1,3 +1,4 @@
+import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import { JOB_STATES, type JobState } from '../../../src/jobs/job.ts';
 import { formatDuration } from '../../client/format.ts';
 
@@ -21,4 +22,9 @@ export function formatShare(share: number): string {
 /** The age may be slightly negative, because the clocks of two machines differ. */
 export function formatAge(ms: number): string {
   return ms < 1000 ? 'now' : `${formatDuration(ms)} ago`;
+}
+
+/** Leaves out the id, which has a column of its own. */
+export function formatRunnerLabels({ [RUNNER_LABEL]: _id, ...labels }: Readonly<Record<string, string>>): string {
+  return formatLabels(labels);
 }

@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { arch, cpus, hostname, platform, totalmem } from 'node:os';
+import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import { type Device, deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
 import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
@@ -51,12 +52,13 @@ export function hasRootJobs(
   return runner.jobUser === null && runner.isolations.includes('process');
 }
 
-export function machineLabels(config: RunnerConfig): Readonly<Record<string, string>> {
+export function machineLabels(config: RunnerConfig, runner: string): Readonly<Record<string, string>> {
   return {
     os: platform(),
     arch: ARCHITECTURES[arch()] ?? arch(),
     host: hostname(),
     ...config.labels,
     ...deviceLabels(config.devices),
+    [RUNNER_LABEL]: runner,
   };
 }

@@ -29,6 +29,7 @@ import {
 import { isJob } from '../jobs/job-steps.ts';
 import { type Caller, isLimited, mayIn, type JobCaller } from '../access/permissions.ts';
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
+import { avoidRunners } from '../admission/avoid-runners.ts';
 import { demandOverLimit } from '../admission/demand-over-limit.ts';
 import { isolateForQueue, isolateChild } from '../admission/isolation.ts';
 import { checkSecrets, secretsOf } from '../tables/secrets.ts';
@@ -122,7 +123,9 @@ export function submitAs(
   if (joined !== null) return joined;
   const tooMany = refuseMoreJobs(state, command.spec);
   if (tooMany !== null) return tooMany;
-  const isolated = isolateForQueue(state, command.spec);
+  const enclosed = isolateForQueue(state, command.spec);
+  if ('code' in enclosed) return enclosed;
+  const isolated = avoidRunners(state, enclosed);
   if ('code' in isolated) return isolated;
   const plan = planOrRefuse(isolated);
   if ('code' in plan) return plan;

@@ -10,7 +10,7 @@ import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { durationOf } from '../../flags/duration-flag.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
-import { formatLabels } from '../../terminal/format-values.ts';
+import { formatRunnerLabels } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { listResult } from '../../terminal/list-result.ts';
 import { printReport } from '../../terminal/report-error.ts';
@@ -92,6 +92,6 @@ function rowOf(runner: RunnerView): readonly string[] {
     isCounted ? `${free.cpu} of ${total.cpu}` : '',
     isCounted ? `${formatSize(free.memory)} of ${formatSize(total.memory)}` : '',
     load === null ? '' : load.load1.toFixed(2),
-    formatLabels(labels),
+    formatRunnerLabels(labels),
   ];
 }

@@ -2,7 +2,7 @@ import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../s
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { formatDuration, formatSize } from '../../../client/format.ts';
 import { plain } from '../../terminal/plain-text.ts';
-import { formatAge, formatLabels, formatShare } from '../../terminal/format-values.ts';
+import { formatAge, formatRunnerLabels, formatShare } from '../../terminal/format-values.ts';
 import type { Style } from '../../terminal/output.ts';
 import { table } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
@@ -143,7 +143,7 @@ function runnerCells(runner: RunnerView): readonly string[] {
     isCounted ? `${bar(cpu, total.cpu)} ${trim(cpu)}/${trim(total.cpu)}` : '',
     isCounted ? `${bar(memory, total.memory)} ${formatSize(Math.max(0, memory))}/${formatSize(total.memory)}` : '',
     load === null ? '?' : load.load1.toFixed(2),
-    formatLabels(labels),
+    formatRunnerLabels(labels),
   ];
 }
 
