@@ -33,6 +33,8 @@ export interface JobPlan {
   readonly dependsOn: readonly Dependency[];
   readonly group: GroupId | null;
   readonly parent: JobId | null;
+  /** A job that waits for this one, and need not be its parent. Absent: none. */
+  readonly awaitedBy?: JobId;
   /** Whether cancelling the parent cancels it. */
   readonly withParent: 'cancelled' | 'detached';
   readonly resourceGroup: string | null;
@@ -86,6 +88,7 @@ export function planOf(spec: JobSpec): JobPlan {
     dependsOn: dependenciesOf(spec.dependsOn),
     group: spec.group ?? null,
     parent: spec.parent ?? null,
+    ...(spec.awaitedBy !== undefined && { awaitedBy: spec.awaitedBy }),
     withParent: spec.detach === true ? 'detached' : 'cancelled',
     resourceGroup: spec.resourceGroup ?? null,
   };

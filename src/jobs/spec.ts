@@ -212,6 +212,11 @@ export const jobSpecSchema = z.strictObject({
     .describe(
       'The id of a job. Cancelling it cancels this one. Defaults to the current job for submissions from inside a job.',
     ),
+  awaitedBy: jobReference
+    .optional()
+    .describe(
+      'The id of a job that waits for this one, and lends its processors meanwhile, as a parent does. Requires `jobs:write` in its project. A job that has ended is ignored.',
+    ),
   detach: z.boolean().optional().describe('Keeps the job running when its parent is cancelled.'),
   resourceGroup: identifier
     .optional()

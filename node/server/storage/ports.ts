@@ -32,7 +32,7 @@ export interface LogStore {
 export type JobsAmong =
   | { readonly by: 'finalState'; readonly value: FinalState }
   | { readonly by: 'group'; readonly value: GroupId }
-  | { readonly by: 'parent'; readonly value: JobId }
+  | { readonly by: 'parent' | 'awaitedBy'; readonly value: JobId }
   | { readonly by: 'schedule'; readonly value: string }
   /** By the label `invocation`, which the actions of a build have. */
   | { readonly by: 'invocation'; readonly value: string }

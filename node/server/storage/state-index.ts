@@ -18,6 +18,7 @@ import { FINAL_JOB_PREFIX, INDEX_ROWS, INDEX_VERSION_KEY, TABLE_PREFIXES, tableO
  *     #s · state · NUL · job id                                                                   final jobs
  *     #g · group's id · NUL · job id                                                              jobs of a group
  *     #p · parent's id · NUL · job id                                                             children
+ *     #n · id of the job that waits · NUL · job id                                                with `awaitedBy`
  *     #j · project · NUL · job id                                                                 of named projects
  *     #d · schedule · NUL · job id                                                                of schedules
  *     #q · queue · NUL · job id                                                                   of named queues
@@ -33,6 +34,7 @@ const INDEX_PREFIXES: Readonly<Record<JobsAmong['by'], string>> = {
   finalState: '#s',
   group: '#g',
   parent: '#p',
+  awaitedBy: '#n',
   project: '#j',
   queue: '#q',
   schedule: '#d',
@@ -63,6 +65,7 @@ export function indexRowsOf(job: Job): IndexRow[] {
   if (plan.queue !== DEFAULT_NAME) keys.push(prefixOf('queue', plan.queue) + id);
   if (plan.group !== null) keys.push(prefixOf('group', plan.group) + id);
   if (plan.parent !== null) keys.push(prefixOf('parent', plan.parent) + id);
+  if (plan.awaitedBy !== undefined) keys.push(prefixOf('awaitedBy', plan.awaitedBy) + id);
   if (job.schedule !== undefined) keys.push(prefixOf('schedule', job.schedule.name) + id);
   const invocation = job.spec.labels?.['invocation'];
   if (invocation !== undefined) keys.push(prefixOf('invocation', invocation) + id);

@@ -60,6 +60,7 @@ const jobQuery = z.strictObject({
   label: labelsWanted,
   group: z.string().transform(groupId).optional(),
   parent: z.string().transform(jobId).optional(),
+  awaitedBy: z.string().transform(jobId).optional(),
   schedule: identifier.optional(),
   ...pageQuery,
   consistency,

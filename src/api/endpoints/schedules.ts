@@ -25,7 +25,7 @@ const settings = {
     .min(1)
     .describe('A cron expression of five fields, six with seconds, or seven with a year; or a name such as "@daily".'),
   timeZone: shortText.optional().describe(`An IANA name, such as "Europe/Stockholm". Default: ${DEFAULT_TIME_ZONE}.`),
-  spec: jobSpecSchema.omit({ parent: true, detach: true, dependsOn: true, notBefore: true }),
+  spec: jobSpecSchema.omit({ parent: true, awaitedBy: true, detach: true, dependsOn: true, notBefore: true }),
   overlap: z
     .enum(OVERLAPS)
     .optional()
@@ -149,7 +149,7 @@ export const DEFAULT_SETTINGS = {
 } as const satisfies Partial<ScheduleSettings>;
 
 /** Fields that make sense only for a single job. */
-const SINGLE_JOB_FIELDS = ['parent', 'detach', 'dependsOn', 'notBefore'] as const;
+const SINGLE_JOB_FIELDS = ['parent', 'awaitedBy', 'detach', 'dependsOn', 'notBefore'] as const;
 
 /** The spec is checked as that of any job, and its fields are named below `spec`. */
 function checkWithSpec<Schema extends z.ZodType>(schema: Schema, value: unknown): z.output<Schema> {

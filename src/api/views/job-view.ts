@@ -62,6 +62,7 @@ export const jobView = z
     reason: z.string().nullable(),
     attempts: z.array(attemptView),
     parent: z.string().nullable(),
+    awaitedBy: z.exactOptional(z.string()).describe('A job that waits for this one. It may also be its parent.'),
     group: z.string().nullable(),
     schedule: z
       .object({
@@ -94,6 +95,7 @@ export function toJobView(job: Job): JobView {
     reason: 'finalAt' in job ? job.reason : null,
     attempts,
     parent: job.plan.parent,
+    ...(job.plan.awaitedBy !== undefined && { awaitedBy: job.plan.awaitedBy }),
     group: job.plan.group,
     schedule: scheduleView(job),
     waitsFor: job.state === 'waiting' ? toWaitView(job) : null,

@@ -45,6 +45,7 @@ function isValidPlan(plan: JobPlan): boolean {
     isTime(plan.retentionMs) &&
     isDependencies(plan.dependsOn) &&
     isJobIdOrNull(plan.parent) &&
+    (plan.awaitedBy === undefined || isNewJobId(plan.awaitedBy)) &&
     isJobIdOrNull(plan.group) &&
     isNameOrNull(plan.resourceGroup) &&
     isCount(retry.max) &&

@@ -83,12 +83,13 @@ interface JobPage {
 
 /** A superset of the jobs that match the filter, the smallest one that an index of the database gives. */
 function candidates(store: StateStore, live: ClusterState, { filter, cursor }: ListQuery): AsyncIterable<Job> {
-  const { state, queue, project, group, parent, schedule, label } = filter;
+  const { state, queue, project, group, parent, awaitedBy, schedule, label } = filter;
   if (group !== undefined) return store.jobsAmong({ by: 'group', value: group }, cursor);
   if (label?.['invocation'] !== undefined) {
     return store.jobsAmong({ by: 'invocation', value: label['invocation'] }, cursor);
   }
   if (parent !== undefined) return store.jobsAmong({ by: 'parent', value: parent }, cursor);
+  if (awaitedBy !== undefined) return store.jobsAmong({ by: 'awaitedBy', value: awaitedBy }, cursor);
   if (schedule !== undefined) return store.jobsAmong({ by: 'schedule', value: schedule }, cursor);
   if (state !== undefined) {
     return isFinalState(state)
@@ -155,6 +156,7 @@ function matches(job: Job, filter: JobFilter): boolean {
     (filter.project === undefined || job.plan.project === filter.project) &&
     (filter.group === undefined || job.plan.group === filter.group) &&
     (filter.parent === undefined || job.plan.parent === filter.parent) &&
+    (filter.awaitedBy === undefined || job.plan.awaitedBy === filter.awaitedBy) &&
     (filter.schedule === undefined || job.schedule?.name === filter.schedule) &&
     (filter.name === undefined || job.spec.name === filter.name) &&
     Object.entries(filter.label ?? {}).every(([name, value]) => job.spec.labels?.[name] === value)
