@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { lstat, mkdir, open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from './usage-error.ts';
@@ -55,9 +56,9 @@ export async function makeWhole(path: string, fill: (folder: string) => Promise<
   }
 }
 
-/** A hidden path on the same file system. */
+/** A hidden path on the same file system, which no other download uses. */
 function partOf(path: string): string {
-  return join(dirname(resolve(path)), `.quorate-${process.pid}.part`);
+  return join(dirname(resolve(path)), `.quorate-${randomUUID()}.part`);
 }
 
 /** Throws the error with the path that the user gave instead of that of the temporary file. */

@@ -1,7 +1,7 @@
 import { copyFile, mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { bundleClient } from './libraries.ts';
+import { bundleClient, CLIENT_FILES } from './libraries.ts';
 import { npmPack } from './npm-pack.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -9,16 +9,17 @@ const PAGE = 'docs/reference/client.md';
 /** What it needs of the platform: `AbortSignal.any` came with 20.3. */
 const ENGINES = { node: '>=20.3' };
 const CLIENT = { types: './client.d.ts', default: './client.js' };
+const FILES = { types: './files.d.ts', default: './files.js' };
 
 /**
  * Builds the package of the client alone.
  *
- * @param bundled the folder with `client.js` and `client.d.ts`
+ * @param bundled the folder with `CLIENT_FILES`
  * @param work an empty folder
  * @returns the path of the package
  */
 export async function buildClient(name: string, bundled: string, work: string, destination: string): Promise<string> {
-  for (const file of ['client.js', 'client.d.ts']) await copyFile(join(bundled, file), join(work, file));
+  for (const file of CLIENT_FILES) await copyFile(join(bundled, file), join(work, file));
   await writeManifest(name, work);
   await copyFile(join(ROOT, 'LICENSE'), join(work, 'LICENSE'));
   await writeFile(join(work, 'README.md'), withoutLinks(await readFile(join(ROOT, PAGE), 'utf8')));
@@ -41,7 +42,7 @@ async function writeManifest(name: string, folder: string): Promise<void> {
     description: 'The client of Quorate, a job API on a peer-to-peer cluster, for Node and browsers.',
     license,
     type: 'module',
-    exports: { '.': CLIENT, './client': CLIENT, './package.json': './package.json' },
+    exports: { '.': CLIENT, './client': CLIENT, './files': FILES, './package.json': './package.json' },
     sideEffects: false,
     engines: ENGINES,
   };

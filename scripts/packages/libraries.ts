@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdtempDisposable } from 'node:fs/promises';
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { rolldown } from 'rolldown';
+import { type Plugin, rolldown } from 'rolldown';
+import { isolatedDeclarationSync } from 'rolldown/experimental';
 import { dts } from 'rolldown-plugin-dts';
 import { expandTypes } from './client-types.ts';
 
@@ -20,9 +21,35 @@ interface Library {
   readonly editTypes?: (folder: string) => Promise<void>;
 }
 
-/** Writes `client.js` and `client.d.ts`. */
-export function bundleClient(folder: string): Promise<void> {
-  return bundleLibrary({ name: 'client', source: 'client', editTypes: expandTypes }, folder);
+export const CLIENT_FILES = ['client.js', 'client.d.ts', 'files.js', 'files.d.ts'];
+
+/** Writes `CLIENT_FILES`. */
+export async function bundleClient(folder: string): Promise<void> {
+  await bundleLibrary({ name: 'client', source: 'client', editTypes: expandTypes }, folder);
+  await bundleFiles(folder);
+}
+
+/** The part of the client that only Node can load. Its declarations refer to those of the client beside it. */
+async function bundleFiles(folder: string): Promise<void> {
+  const input = join(ROOT, 'node/client/files.ts');
+  const transform = { target: 'node20' };
+  await using bundle = await rolldown({ input, platform: 'node', transform, plugins: [withoutBlake3()] });
+  const license = await readFile(join(ROOT, 'node_modules/ignore/LICENSE-MIT'), 'utf8');
+  const banner = `/*! This file contains parts of @bufbuild/protobuf (Apache-2.0 and BSD-3-Clause), and ignore:\n\n${license}*/`;
+  await bundle.write({ file: join(folder, 'files.js'), format: 'es', codeSplitting: false, banner });
+  const { code, errors } = isolatedDeclarationSync(input, await readFile(input, 'utf8'));
+  if (errors.length > 0) throw new Error(`cannot declare the types of ${input}: ${errors[0]?.message}`);
+  await writeFile(join(folder, 'files.d.ts'), code.replace('../../src/client/index.ts', './client.js'));
+}
+
+/** Uploads use SHA-256, so the package for BLAKE3 is never loaded. */
+function withoutBlake3(): Plugin {
+  const id = '\0hash-wasm';
+  return {
+    name: 'without-blake3',
+    resolveId: (source) => (source === 'hash-wasm' ? id : null),
+    load: (source) => (source === id ? 'export const createBLAKE3 = undefined;' : null),
+  };
 }
 
 /** Writes `test.js` and `test.d.ts`. */

@@ -38,12 +38,22 @@ describe('the package of the client', () => {
     const installed = await readdir(join(folder, 'node_modules'));
     expect(installed.filter((name) => !name.startsWith('.'))).toEqual(['quorate']);
     const files = await readdir(join(folder, 'node_modules/quorate'));
-    expect(files.toSorted()).toEqual(['LICENSE', 'README.md', 'client.d.ts', 'client.js', 'package.json']);
+    expect(files.toSorted()).toEqual([
+      'LICENSE',
+      'README.md',
+      'client.d.ts',
+      'client.js',
+      'files.d.ts',
+      'files.js',
+      'package.json',
+    ]);
     expect(await readFile(join(folder, 'node_modules/quorate/README.md'), 'utf8')).not.toMatch(/\]\((?!http|#)/);
     for (const name of ['client.js', 'client.d.ts']) {
       const text = await readFile(join(folder, 'node_modules/quorate', name), 'utf8');
       expect(text, name).not.toMatch(/^\s*(?:import|export)\b.*from\b|\bimport\s*\(|\brequire\s*\(|^import\b/m);
     }
+    const forNode = await readFile(join(folder, 'node_modules/quorate/files.js'), 'utf8');
+    expect(forNode).not.toMatch(/^import\b.*from "(?!node:)|\bimport\s*\(["']/m);
   });
 
   it('type-checks the examples of its page without further packages', async () => {

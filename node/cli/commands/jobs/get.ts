@@ -9,7 +9,7 @@ import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatSize } from '../../../client/format.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { permissionsOf, writeTree } from '../../../client/write-tree.ts';
+import { modeOf, type Outputs, writeOutputs } from '../../../client/write-outputs.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
@@ -46,13 +46,6 @@ export const get: Action<typeof GET> = async (context, { id: text, path }, optio
   await (output === undefined ? printFile(context, job, path) : downloadFile(context, job, path, output));
   return EXIT.done;
 };
-
-/** The outputs of one attempt of a job. */
-interface Outputs {
-  readonly client: QuorateClient;
-  readonly id: string;
-  readonly query: { readonly attempt?: number };
-}
 
 async function listOutputs({ print }: ActionContext, { client, id, query }: Outputs): Promise<Result> {
   const rows: string[][] = [];
@@ -143,32 +136,4 @@ function expectTextFormat({ format }: ActionContext): void {
 
 function rowOf({ kind, size = 0, path, target = '' }: OutputItem): string[] {
   return [kind === 'file' ? formatSize(size) : '', plain(kind === 'symlink' ? `${path} → ${target}` : path)];
-}
-
-interface Destination {
-  readonly folder: string;
-  readonly signal: AbortSignal;
-  readonly onWritten: () => void;
-  /** The path of the only file to write. */
-  readonly only?: string | undefined;
-}
-
-async function writeOutputs(
-  { client, id, query }: Outputs,
-  { folder, signal, onWritten, only }: Destination,
-): Promise<void> {
-  async function* items(): AsyncGenerator<OutputItem, void> {
-    for await (const item of client.jobs.allOutputs(id, query, { signal })) {
-      if (only === undefined || item.path === only || only.startsWith(`${item.path}/`)) yield item;
-    }
-  }
-  const read = async (item: OutputItem) => ({
-    bytes: await client.jobs.output(id, item.path, query, { signal }),
-    mode: modeOf(item),
-  });
-  await writeTree(folder, items(), read, onWritten);
-}
-
-function modeOf({ executable = false, mode }: Partial<OutputItem> = {}): number {
-  return permissionsOf(executable, mode === undefined ? null : Number.parseInt(mode, 8));
 }

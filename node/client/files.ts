@@ -1,0 +1,51 @@
+/** What `quorate/files` exports: the part of the client that needs a file system. */
+import { mkdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { CallOptions, QuorateClient } from '../../src/client/index.ts';
+import { formatName } from '../../src/content/cas/digest.ts';
+import { scanFolder } from '../blobs/trees/scan-folder.ts';
+import { treeOf } from '../blobs/trees/tree-of-folder.ts';
+import { sendMissing } from './upload-folder.ts';
+import { writeOutputs } from './write-outputs.ts';
+import { makeWhole } from './write-whole.ts';
+
+export interface UploadOptions extends CallOptions {
+  /** `git` omits `.git` and what the `.gitignore` files in the folder exclude. `nothing` when left out. */
+  readonly ignore?: 'nothing' | 'git';
+}
+
+export interface DownloadOptions extends CallOptions {
+  /** The last attempt when left out. */
+  readonly attempt?: number;
+}
+
+/**
+ * Uploads the files of a folder that the cluster lacks, with their permissions. Symbolic links are not followed.
+ * @returns the `rootDigest` for the `inputs` of a job
+ * @throws an error with the `code` `invalidTree` or `tooLarge`, an error of the file system or one of the client
+ */
+export async function uploadFolder(
+  client: QuorateClient,
+  folder: string,
+  { ignore = 'nothing', signal }: UploadOptions = {},
+): Promise<string> {
+  const call = signal === undefined ? {} : { signal };
+  const tree = await treeOf(scanFolder(folder, { ignore, ...call }));
+  await sendMissing(client, tree, call);
+  return formatName(tree.root);
+}
+
+/**
+ * Creates a folder with the output files of a job, completely or not at all. Missing folders above it are created too.
+ * @throws an error if the folder exists, an error of the file system or one of the client
+ */
+export async function downloadOutputs(
+  client: QuorateClient,
+  job: string,
+  folder: string,
+  { attempt, ...call }: DownloadOptions = {},
+): Promise<void> {
+  const query = attempt === undefined ? {} : { attempt };
+  await mkdir(dirname(folder), { recursive: true });
+  await makeWhole(folder, (part) => writeOutputs({ client, id: job, query }, { folder: part, ...call }));
+}
