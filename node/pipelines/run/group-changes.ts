@@ -1,6 +1,7 @@
 import type { GroupView } from '../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { isTemporary, retryRequest } from '../../client/retry-request.ts';
+import { LABELS } from './record.ts';
 
 /** Collects which jobs of a group have changed after the given view of it, without the children of these jobs. */
 export class GroupChanges implements Disposable {
@@ -9,11 +10,12 @@ export class GroupChanges implements Disposable {
   #failure: Error | null = null;
   #wake = Promise.withResolvers<void>();
   #after: string;
-  #state: GroupView['state'] | undefined;
+  #phase: string;
 
-  constructor(client: QuorateClient, { id, index, state }: GroupView) {
+  constructor(client: QuorateClient, group: GroupView) {
+    const { id, index } = group;
     this.#after = String(index);
-    this.#state = state;
+    this.#phase = phaseOf(group);
     this.#follow(client, id).catch((error: Error) => {
       this.#failure = error;
       this.#wake.resolve();
@@ -55,8 +57,8 @@ export class GroupChanges implements Disposable {
       const { event } = item;
       this.#after = event.id;
       if (event.kind === 'job' && event.job?.parent === null) this.#note(event.job);
-      if (event.kind !== 'group' || event.group?.state === this.#state) continue;
-      this.#state = event.group?.state;
+      if (event.kind !== 'group' || phaseOf(event.group) === this.#phase) continue;
+      this.#phase = phaseOf(event.group);
       this.#note('all');
     }
   }
@@ -66,4 +68,9 @@ export class GroupChanges implements Disposable {
     else if (this.#changed !== 'all') this.#changed.add(change.id);
     this.#wake.resolve();
   }
+}
+
+/** Differs if a change of the group matters to the pipeline. Most changes only count its jobs. */
+export function phaseOf(group: GroupView | null): string {
+  return `${group?.state} ${group?.labels[LABELS.decisions]}`;
 }

@@ -117,7 +117,19 @@ export function failureSpec(start: Pick<Start, 'run' | 'job' | 'path'>, reason: 
 function commonFields({ run, job, path }: Pick<Start, 'run' | 'job' | 'path'>): Omit<JobSpec, 'command'> {
   const { template, infeasible } = run.settings;
   const labels = { stage: shorten(job.stage), ...(job.environment && { environment: shorten(job.environment.name) }) };
-  return { ...template, resources: { cpu: 0 }, name: shorten(fullName({ path })), labels, infeasible };
+  // The record is written by a client, and the cluster submits with rights that the client may lack.
+  const { project, queue, priority, isolation, constraints } = template;
+  return {
+    project,
+    queue,
+    priority,
+    isolation,
+    constraints,
+    resources: { cpu: 0 },
+    name: shorten(fullName({ path })),
+    labels,
+    infeasible,
+  };
 }
 
 function waitingFields({ job, given, now }: Start): Pick<JobSpec, 'notBefore' | 'resourceGroup'> {

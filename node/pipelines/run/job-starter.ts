@@ -1,3 +1,4 @@
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { isFinalView } from '../../../src/api/views/views.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
@@ -6,7 +7,7 @@ import { StoredFolder } from '../../client/stored-folder.ts';
 import { InvalidConfig } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
-import type { PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
+import type { PlannedJob, PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { planChild } from './child-pipeline.ts';
 import { outputFolder, readDotenv } from './job-outputs.ts';
@@ -32,14 +33,19 @@ export interface ActivePipeline {
   readonly starter: JobStarter;
 }
 
+type Due<Job extends PlannedJob> = Start<Job> & Pick<JobState, 'generation'>;
+
 /** Submits the jobs of a run. Submitting is idempotent. */
 export class JobStarter {
   readonly #run: StoredRun;
   readonly #local: LocalSources;
-  /** By the id of the job that has reported them. */
+  readonly #extra: Pick<JobSpec, 'awaitedBy'>;
+  /** By the id and the attempt of the job that has reported them. */
   readonly #dotenv = new Map<string, readonly Variable[]>();
 
-  constructor(run: StoredRun, local: LocalSources) {
+  /** @param extra fields for the jobs that run a script */
+  constructor(run: StoredRun, local: LocalSources, extra: Pick<JobSpec, 'awaitedBy'> = {}) {
+    this.#extra = extra;
     this.#run = run;
     this.#local = local;
   }
@@ -47,11 +53,11 @@ export class JobStarter {
   /** @param manual the variables of the user who plays it */
   async start(
     pipeline: PipelineState,
-    { planned: job, path }: JobState,
-    manual: readonly Variable[] = [],
+    { planned: job, path, generation, playedWith }: JobState,
+    manual: readonly Variable[] = playedWith ?? [],
   ): Promise<void> {
     const given = { ...pipeline.variables, pipeline: [...pipeline.variables.pipeline, ...manual] };
-    const common = { run: this.#run.record, job, path, given };
+    const common = { run: this.#run.record, job, path, generation, given };
     try {
       const named = new Map(pipeline.jobs.map((one) => [one.planned.name, one]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
@@ -64,14 +70,14 @@ export class JobStarter {
         run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)),
       });
     } catch (error) {
-      await this.#run.submit(path, failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error)}`));
+      await this.#run.submit(common, failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error)}`));
     }
   }
 
   /** A token may not be allowed to read the level of the cluster or its runners, so refusals show what is possible. */
-  async #startScript(start: Start<ScriptJob>, placement: Placement = { tags: 'require', level: 3 }): Promise<void> {
+  async #startScript(start: Due<ScriptJob>, placement: Placement = { tags: 'require', level: 3 }): Promise<void> {
     try {
-      await this.#run.submit(start.path, scriptSpec(start, placement));
+      await this.#run.submit(start, { ...scriptSpec(start, placement), ...this.#extra });
     } catch (error) {
       if (needsUpgrade(error) && placement.level > 2) return await this.#startScript(start, { ...placement, level: 2 });
       if (!isInfeasible(error) || start.job.tags.length === 0 || placement.tags === 'ignore') throw error;
@@ -79,7 +85,7 @@ export class JobStarter {
     }
   }
 
-  async #startChild(start: Start<TriggerJob>, jobs: ReadonlyMap<string, JobState>): Promise<void> {
+  async #startChild(start: Due<TriggerJob>, jobs: ReadonlyMap<string, JobState>): Promise<void> {
     const { client, record, group } = this.#run;
     const { plan, variables } = await planChild(start, {
       repository: await this.#repository(),
@@ -92,10 +98,7 @@ export class JobStarter {
         return artifacts?.read(path, 'pipelineFileBytes') ?? null;
       },
     });
-    await this.#run.submit(
-      start.path,
-      triggerSpec(start, await storeRecord(client, group.project, { plan, variables })),
-    );
+    await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, { plan, variables })));
   }
 
   /** The files as they were uploaded: the working copy may have changed since. */
@@ -128,8 +131,9 @@ export class JobStarter {
       if (planned.kind !== 'script' || view === null || !isFinalView(view)) continue;
       if (planned.artifacts !== null) artifactsFrom.add(view.id);
       if (planned.reports['dotenv'] === undefined) continue;
-      const reported = this.#dotenv.get(view.id) ?? (await readDotenv(this.#run.client, view));
-      this.#dotenv.set(view.id, reported);
+      const key = `${view.id} ${view.attempts.length}`;
+      const reported = this.#dotenv.get(key) ?? (await readDotenv(this.#run.client, view));
+      this.#dotenv.set(key, reported);
       dotenv.push(...reported);
     }
     return { artifactsFrom: [...artifactsFrom], dotenv };

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { isFinalView, type JobView } from '../../../src/api/views/views.ts';
 import { assert } from '../../../src/base/errors.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { exitCodeOfJob } from '../../client/job-exit.ts';
 import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
 import type { PipelineRecord } from './record.ts';
@@ -17,6 +18,10 @@ export interface JobState extends Outcome {
   readonly planned: PlannedJob;
   /** The names of the trigger jobs above it, then its own. */
   readonly path: readonly string[];
+  /** How often it and the trigger jobs above it were retried. */
+  readonly generation: number;
+  /** The variables with which it was played through the cluster. Null: it was not. */
+  readonly playedWith: readonly Variable[] | null;
   /** Null: it was not submitted. */
   readonly view: JobView | null;
   readonly child: PipelineState | null;
@@ -31,51 +36,82 @@ export interface LocatedJob {
 export interface Submitted {
   readonly view: JobView;
   readonly child: PipelineRecord | null;
+  readonly generation: number;
 }
+
+/** What users have asked for since the pipeline was started, by `keyOf` the path of the job. It is stored as JSON. */
+export interface Decisions {
+  /** How often. A submitted job of an earlier generation no longer counts. */
+  readonly retried: Readonly<Record<string, number>>;
+  readonly played: Readonly<Record<string, { readonly generation: number; readonly variables: readonly Variable[] }>>;
+}
+
+export const NO_DECISIONS: Decisions = { retried: {}, played: {} };
+
+type Place = Pick<JobState, 'path' | 'generation'>;
+type Instance = Place & Pick<JobState, 'planned' | 'playedWith'>;
 
 export interface Facts {
   /** By `keyOf` their path. */
   readonly submitted: ReadonlyMap<string, Submitted>;
+  readonly decisions: Decisions;
   /** No further job may start. */
   readonly isStopped: boolean;
 }
 
-export function stateOf(record: PipelineRecord, facts: Facts, above: readonly string[] = []): PipelineState {
+/** @param above the trigger job of a child pipeline */
+export function stateOf(
+  record: PipelineRecord,
+  facts: Facts,
+  above: Place = { path: [], generation: 0 },
+): PipelineState {
   const { plan, variables } = record;
-  const { isStopped } = facts;
+  const { isStopped, decisions } = facts;
   const known = new Map<PlannedJob, JobState>();
-  for (const planned of plan.jobs) {
-    const path = [...above, planned.name];
-    const submitted = facts.submitted.get(keyOf(path));
-    if (submitted !== undefined) known.set(planned, submittedState(planned, path, submitted, facts));
-  }
+  const played = new Set<PlannedJob>();
+  const instances = plan.jobs.map((planned): Instance => {
+    const path = [...above.path, planned.name];
+    const key = keyOf(path);
+    const generation = above.generation + (decisions.retried[key] ?? 0);
+    const play = decisions.played[key];
+    const instance = { planned, path, generation, playedWith: play?.generation === generation ? play.variables : null };
+    if (instance.playedWith !== null) played.add(planned);
+    const submitted = facts.submitted.get(key);
+    if (submitted !== undefined && submitted.generation >= generation)
+      known.set(planned, submittedState(instance, submitted, facts));
+    return instance;
+  });
   const hasFailed = known.values().some(({ status, optional }) => status === 'failed' && !optional);
   if (hasFailed && plan.onJobFailure === 'all' && !isStopped)
     return stateOf(record, { ...facts, isStopped: true }, above);
-  const outcomes = outcomesOf(plan, (job) => known.get(job) ?? null);
-  const jobs = plan.jobs.map((planned): JobState => {
+  const outcomes = outcomesOf(
+    plan,
+    (job) => known.get(job) ?? null,
+    (job) => played.has(job),
+  );
+  const jobs = instances.map((instance): JobState => {
+    const { planned } = instance;
     const outcome = outcomes.get(planned.name);
     assert(outcome !== undefined, 'each job has an outcome');
     const status =
       isStopped && (outcome.status !== 'skipped' || planned.when === 'always') ? 'canceled' : outcome.status;
-    return (
-      known.get(planned) ?? { ...outcome, status, planned, path: [...above, planned.name], view: null, child: null }
-    );
+    return known.get(planned) ?? { ...outcome, status, ...instance, view: null, child: null };
   });
   return { plan, variables, status: combine(jobs), isStopped, jobs };
 }
 
-function submittedState(planned: PlannedJob, path: readonly string[], submitted: Submitted, facts: Facts): JobState {
+function submittedState(instance: Instance, submitted: Submitted, facts: Facts): JobState {
+  const { planned } = instance;
   const { view } = submitted;
   const { allowFailure } = planned;
   const optional =
     typeof allowFailure === 'boolean'
       ? allowFailure
       : view.state === 'failed' && allowFailure.includes(exitCodeOfJob(view));
-  const own = { planned, path, view, optional, status: statusOf(view), child: null };
+  const own = { ...instance, view, optional, status: statusOf(view), child: null };
   // A child begins when the delay of its trigger job is over, and that job has its resource group.
   if (planned.kind !== 'trigger' || submitted.child === null || !hasStarted(view)) return own;
-  const child = stateOf(submitted.child, facts, path);
+  const child = stateOf(submitted.child, facts, instance);
   return { ...own, child, ...outcomeOfTrigger(planned, child.status) };
 }
 

@@ -22,8 +22,12 @@ export const LABELS = {
   record: 'pipeline',
   /** Of a group: equal for the pipelines of one ref from one working copy. */
   origin: 'pipeline.origin',
+  /** Of a group: the digest of its `Decisions`. Absent: there are none. */
+  decisions: 'pipeline.decisions',
   /** Of a job: which job of which plan it is. */
   job: 'pipeline.job',
+  /** Of a job: its generation. Absent: 0. */
+  generation: 'pipeline.generation',
   /** Of a trigger job: the digest of the `PipelineRecord` of its child. */
   child: 'pipeline.child',
 } as const;
@@ -64,11 +68,7 @@ export interface JobSettings {
 }
 
 /** @returns its digest */
-export async function storeRecord(
-  client: QuorateClient,
-  project: string | undefined,
-  record: PipelineRecord | RunRecord,
-): Promise<string> {
+export async function storeRecord(client: QuorateClient, project: string | undefined, record: object): Promise<string> {
   const digest = await putBlob(client, Buffer.from(JSON.stringify({ version: VERSION, ...record })));
   await keep(client, project, digest, 'blob');
   return digest;
@@ -85,10 +85,7 @@ export async function keep(
 }
 
 /** @throws Rejection `wrongVersion` */
-export async function readRecord<Stored extends PipelineRecord>(
-  client: QuorateClient,
-  digest: string,
-): Promise<Stored> {
+export async function readRecord<Stored extends object>(client: QuorateClient, digest: string): Promise<Stored> {
   const text = new TextDecoder().decode(await readBlob(client, parseName(digest)));
   const record = JSON.parse(text) as Stored & { readonly version: number };
   if (record.version === VERSION) return record;

@@ -18,8 +18,13 @@ export interface Outcome {
 /**
  * The outcome of each job by its name.
  * @param submitted that of a job which is in the cluster, or null
+ * @param isPlayed whether a manual job is due like any other
  */
-export function outcomesOf(plan: Plan, submitted: (job: PlannedJob) => Outcome | null): ReadonlyMap<string, Outcome> {
+export function outcomesOf(
+  plan: Plan,
+  submitted: (job: PlannedJob) => Outcome | null,
+  isPlayed: (job: PlannedJob) => boolean = () => false,
+): ReadonlyMap<string, Outcome> {
   const outcomes = new Map<string, Outcome>();
   const named = new Map(plan.jobs.map((job) => [job.name, job]));
   const outcomeOf = (name: string, earlier: Status): Outcome =>
@@ -28,7 +33,10 @@ export function outcomesOf(plan: Plan, submitted: (job: PlannedJob) => Outcome |
       assert(job !== undefined, 'a plan has all jobs that are needed');
       const before = (): Status =>
         job.needs === null ? earlier : ofNeeds(job.needs.map((one) => outcomeOf(one, earlier)));
-      return submitted(job) ?? { status: statusAfter(job, before()), optional: job.allowFailure === true };
+      const known = submitted(job);
+      if (known !== null) return known;
+      const status = statusAfter(job, before());
+      return { status: status === 'manual' && isPlayed(job) ? 'ready' : status, optional: job.allowFailure === true };
     });
   for (const stage of Map.groupBy(plan.jobs, (job) => job.stage).values()) {
     const earlier = combine(outcomes.values());

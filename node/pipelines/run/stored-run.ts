@@ -5,14 +5,23 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { deleteSecrets } from '../variables/private-variables.ts';
-import { keyOf, type PipelineState, stateOf, type Submitted } from './pipeline-state.ts';
-import { LABELS, readRecord, RETENTION, type RunRecord } from './record.ts';
+import {
+  type Decisions,
+  type JobState,
+  keyOf,
+  NO_DECISIONS,
+  type PipelineState,
+  stateOf,
+  type Submitted,
+} from './pipeline-state.ts';
+import { LABELS, type PipelineRecord, readRecord, RETENTION, type RunRecord } from './record.ts';
 
 /** A pipeline with its children as stored in the cluster: one group of jobs. Any number of processes may use it. */
 export class StoredRun {
   readonly client: QuorateClient;
   readonly record: RunRecord;
   #group: GroupView;
+  #decisions = NO_DECISIONS;
   readonly #submitted = new Map<string, Submitted>();
 
   constructor(client: QuorateClient, group: GroupView, record: RunRecord) {
@@ -35,12 +44,20 @@ export class StoredRun {
     return this.#group;
   }
 
-  state(): PipelineState {
-    return stateOf(this.record, { submitted: this.#submitted, isStopped: this.#group.state !== 'open' });
+  get decisions(): Decisions {
+    return this.#decisions;
+  }
+
+  /** @param proposed yields the state that it would have with these decisions, which also reopen its group */
+  state(proposed?: Decisions): PipelineState {
+    const isStopped = proposed === undefined && this.#group.state !== 'open';
+    return stateOf(this.record, { submitted: this.#submitted, decisions: proposed ?? this.#decisions, isStopped });
   }
 
   async reload(): Promise<void> {
     const group = await this.client.groups.get(this.#group.id);
+    const digest = group.labels[LABELS.decisions];
+    const decisions = digest === undefined ? NO_DECISIONS : await readRecord<Decisions>(this.client, digest);
     let found = 0;
     for await (const view of this.client.jobs.all({ group: group.id, limit: LIMITS.listMax })) {
       found += 1;
@@ -50,7 +67,7 @@ export class StoredRun {
     if (found < Object.values(group.counts).reduce((sum, count) => sum + count, 0)) {
       throw new Rejection('gone', `the cluster no longer has all jobs of the pipeline ${group.id}`);
     }
-    this.#group = group;
+    if (group.index >= this.#group.index) [this.#group, this.#decisions] = [group, decisions];
   }
 
   async reloadJob(id: string): Promise<void> {
@@ -58,16 +75,22 @@ export class StoredRun {
   }
 
   /** Submits a job, unless another process has submitted it or has cancelled the pipeline. */
-  async submit(path: readonly string[], spec: JobSpec): Promise<void> {
+  async submit({ path, generation }: Pick<JobState, 'path' | 'generation'>, spec: JobSpec): Promise<void> {
     const key = keyOf(path);
     const { id: group, project } = this.#group;
-    const whole = { ...spec, group, project, labels: { ...spec.labels, [LABELS.job]: key }, retention: RETENTION };
+    const labels = {
+      ...spec.labels,
+      [LABELS.job]: key,
+      ...(generation > 0 && { [LABELS.generation]: `${generation}` }),
+    };
+    const whole = { ...spec, group, project, labels, retention: RETENTION };
+    const idempotencyKey = generation === 0 ? key : `${key}.${generation}`;
     try {
-      await this.#update(await this.client.jobs.submit(whole, { idempotencyKey: key, keyScope: 'group' }));
+      await this.#update(await this.client.jobs.submit(whole, { idempotencyKey, keyScope: 'group' }));
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== CONFLICT) throw error;
       await this.reload();
-      if (this.#group.state === 'open' && !this.#submitted.has(key)) throw error;
+      if (this.#group.state === 'open' && (this.#submitted.get(key)?.generation ?? -1) < generation) throw error;
     }
   }
 
@@ -88,9 +111,13 @@ export class StoredRun {
     const { [LABELS.job]: key, [LABELS.child]: digest } = view.spec.labels ?? {};
     // Jobs can add their own children to their group, with any labels.
     if (key === undefined || view.parent !== null) return;
-    const child =
-      digest === undefined ? null : (this.#submitted.get(key)?.child ?? (await readRecord(this.client, digest)));
-    if (view.index >= (this.#submitted.get(key)?.view.index ?? 0)) this.#submitted.set(key, { view, child });
+    const generation = Number(view.spec.labels?.[LABELS.generation] ?? 0);
+    const before = this.#submitted.get(key);
+    const known = before?.view.id === view.id ? before.child : null;
+    const child = digest === undefined ? null : (known ?? (await readRecord<PipelineRecord>(this.client, digest)));
+    const other = this.#submitted.get(key);
+    const isNewer = other === undefined || (generation - other.generation || view.index - other.view.index) >= 0;
+    if (isNewer) this.#submitted.set(key, { view, child, generation });
   }
 }
 

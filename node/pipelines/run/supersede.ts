@@ -34,7 +34,8 @@ function isEarlier({ labels, project, createdAt }: GroupView, than: GroupView): 
 }
 
 function isRunning({ state, counts }: GroupView): boolean {
-  return state === 'open' && counts.waiting + counts.queued + counts.assigned + counts.running > 0;
+  const isAboutToStart = Object.values(counts).every((count) => count === 0);
+  return state === 'open' && (isAboutToStart || counts.waiting + counts.queued + counts.assigned + counts.running > 0);
 }
 
 /** @throws the error if it is a bug */
