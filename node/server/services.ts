@@ -132,6 +132,7 @@ export async function createServices(
   const metrics = new JobMetrics(registry, () => replica.state);
   registerScheduleMetrics(registry, () => replica.state);
   const jobTokens = new JobTokens(founding);
+  const jobTokenAccess = new JobTokenAccess({ replica, jobs });
   const sealer = new SecretSealer(founding);
   const tokens = new TokenService({ replica, jobTokens }, (token, expiresAt) =>
     formatJoinToken(founding, network, token, expiresAt),
@@ -165,7 +166,7 @@ export async function createServices(
   const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
   const administration = { members, backups, upgrade, access, warnings };
   const core: Core = {
-    jobTokenAccess: new JobTokenAccess({ replica, jobs }),
+    jobTokenAccess,
     projectAccess: new ProjectAccess({ replica, jobs }),
     rates: new RequestRates(() => replica.state),
     storage,
@@ -174,7 +175,7 @@ export async function createServices(
     groups: new GroupService({ replica, watch }),
     schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
-    exec: new ExecService({ self, replica, jobs, network, here: execHere, access }),
+    exec: new ExecService({ self, replica, jobs, network, here: execHere, access, jobTokenAccess }),
     events: feed,
     cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),
     audit,

@@ -32,8 +32,8 @@ export interface Principal {
   readonly token: TokenId | null;
   readonly kind: 'token' | 'system' | 'local' | 'job';
   /**
-   * Only for the kind `job`: the attempt that made the request. It is authorized while it runs, and only for its own
-   * children and groups.
+   * Only for the kind `job`: the attempt that made the request. It is authorized while it runs, for its own children and
+   * groups and for what its `access` adds.
    */
   readonly job?: JobAttempt;
   /** The address that the request came from, for the audit log. Absent: unknown, or there is none. */
@@ -54,8 +54,15 @@ export function jobPrincipalId(job: JobId): string {
   return `job:${job}`;
 }
 
+/** Reverses `jobPrincipalId`. Null: it is the id of another kind of principal. */
+export function jobOfPrincipal(id: string): JobId | null {
+  return id.startsWith('job:') ? (id.slice('job:'.length) as JobId) : null;
+}
+
 /** The cluster itself: decisions of the leader and reports of runners. */
 export const SYSTEM: Principal = { id: 'system', token: null, kind: 'system' };
+
+export const LOCAL: Principal = { id: 'local', token: null, kind: 'local' };
 
 /** The cluster itself, for a client that has no token yet and has proved in another way who it is. */
 export function systemFor({ address }: Principal): Principal {
@@ -64,6 +71,9 @@ export function systemFor({ address }: Principal): Principal {
 
 /** The scopes of the token in a job's environment. They apply only to its own children and groups. */
 export const JOB_SCOPES = ['jobs:read', 'jobs:write'] as const satisfies readonly Scope[];
+
+/** Of a job with `"access": "project"`. `ended`: the token of its submitter was revoked or has expired. */
+export type JobAccess = { readonly state: 'granted'; readonly submitter: Principal } | { readonly state: 'ended' };
 
 /** A principal with its rights, as found in the token table when the request arrived. */
 export interface Identity {
@@ -74,6 +84,8 @@ export interface Identity {
   readonly grants?: readonly Grant[];
   /** Only for the token of a job: the project of that job. */
   readonly project?: string;
+  /** Only for the token of a job that has asked for access to its project. */
+  readonly access?: JobAccess;
 }
 
 export function allows(scopes: readonly Scope[], needed: Scope): boolean {

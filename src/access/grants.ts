@@ -37,6 +37,8 @@ export interface JobLimits {
   readonly secrets?: readonly string[];
   /** Values of the label `pool` of the runners that may run them. Absent: all runners. */
   readonly pools?: readonly string[];
+  /** They cannot ask for access to their project. Absent: they can. */
+  readonly access?: 'own';
 }
 
 /** How jobs may be isolated whose limits do not say it. */
@@ -138,6 +140,7 @@ const COVERS: { readonly [Name in keyof Required<JobLimits>]: Covers<JobLimits[N
   images: isNarrower,
   secrets: isNarrower,
   pools: isNarrower,
+  access: (held, given) => held === undefined || given === held,
 };
 
 /** Whether jobs with the limits `given` may do nothing that those with the limits `held` may not. */

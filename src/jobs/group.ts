@@ -3,6 +3,19 @@ import type { Timestamp, Moment } from '../base/time.ts';
 import type { GroupId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { type Job, JOB_STATES, type JobState } from './job.ts';
+import type { isolationOf } from './isolation.ts';
+import type { JobSpec } from './spec.ts';
+
+/** What the spec of a job allows its children. */
+export interface Enclosure extends Pick<JobSpec, 'network' | 'secrets'> {
+  readonly isolation: ReturnType<typeof isolationOf>;
+}
+
+/** The rights with which the jobs of a group were written. */
+export interface Author extends Rights {
+  /** Absent: it is not a job with access to its project. */
+  readonly job?: Enclosure;
+}
 
 /** The number of jobs of a group in each state. */
 export type GroupCounts = Readonly<Record<JobState, number>>;
@@ -28,7 +41,7 @@ interface GroupBase extends GroupSpec {
   readonly id: GroupId;
   readonly createdBy: string;
   /** Those of its creator, if they limit its jobs. Absent below level 3. */
-  readonly rights?: Rights;
+  readonly rights?: Author;
   readonly createdAt: Timestamp;
   readonly counts: GroupCounts;
   /** The request that cancelled all its jobs; null: there was none. */

@@ -1,5 +1,5 @@
 import type { JobLimits } from '../access/grants.ts';
-import type { Incarnation, JobId, NodeId } from '../base/ids.ts';
+import type { Incarnation, JobId, NodeId, TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { JobPlan } from './plan.ts';
 import type { JobSpec } from './spec.ts';
@@ -178,6 +178,8 @@ interface JobBase {
   readonly fromOtherProject?: true;
   /** Its token is limited to projects: its children belong to the same project and have the same limits. Absent: no. */
   readonly limits?: JobLimits;
+  /** With access to its project: the token whose rights it uses, by the id that it had before any rotation. */
+  readonly submitterToken?: TokenId | 'local';
   /** Against other projects it has the default priority, not the higher one of its spec. Absent: that counts everywhere. */
   readonly priorityScope?: 'project';
   /** The log index of the entry that last changed it. */

@@ -46,6 +46,7 @@ export interface Submission {
   readonly shared?: Shared;
   readonly fromOtherProject?: true;
   readonly limits?: JobLimits;
+  readonly submitterToken?: NonNullable<Job['submitterToken']>;
   readonly priorityScope?: 'project';
 }
 
@@ -360,7 +361,7 @@ function finish(job: Job, state: FinalState, reason: string | null, now: Moment)
 
 function baseOf(job: Job, now: Moment) {
   const { id, spec, plan, submittedBy, submittedAt, sequence, depth = 0, past, revivals = 0 } = job;
-  const { schedule, shared, fromOtherProject, limits, priorityScope } = job;
+  const { schedule, shared, fromOtherProject, limits, submitterToken, priorityScope } = job;
   const base = { id, spec, plan, submittedBy, submittedAt, sequence, depth, past, revivals, index: now.index };
   return {
     ...base,
@@ -368,6 +369,7 @@ function baseOf(job: Job, now: Moment) {
     ...(shared && { shared }),
     ...(fromOtherProject && { fromOtherProject }),
     ...(limits && { limits }),
+    ...(submitterToken && { submitterToken }),
     ...(priorityScope && { priorityScope }),
   };
 }

@@ -13,6 +13,7 @@ const FIELD_LEVELS: Readonly<Partial<Record<keyof JobSpec, number>>> = {
   caches: 2,
   commandLine: 2,
   cancelGracePeriod: 3,
+  access: 3,
   awaitedBy: 3,
   avoidRunners: 3,
 };

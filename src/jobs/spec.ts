@@ -150,6 +150,12 @@ export const jobSpecSchema = z.strictObject({
     .boolean()
     .optional()
     .describe('Appends the `quorate` command of the node to the PATH of the job, also in a sandbox or an image.'),
+  access: z
+    .enum(['own', 'project'])
+    .optional()
+    .describe(
+      'What the token in its environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in its project, as far as its submitter may.',
+    ),
   secrets: secretNames
     .optional()
     .describe('Names of secrets of its project. They are set in its environment and masked in its log.'),

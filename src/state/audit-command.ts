@@ -17,10 +17,16 @@ const ADDRESS_LENGTH = 128;
 export function auditedPrincipal(caller: Caller, { address }: Principal): AuditedPrincipal {
   return {
     principal: caller.id,
-    token: 'token' in caller ? caller.token : null,
+    token: tokenOf(caller),
     // Malformed proposals in the log may have anything in its place.
     address: typeof address === 'string' ? address.slice(0, ADDRESS_LENGTH) : null,
   };
+}
+
+/** A job with access to its project acts with the token of its submitter. */
+function tokenOf(caller: Caller): AuditedPrincipal['token'] {
+  if (caller.kind === 'job') return caller.access?.state === 'granted' ? caller.access.submitter.token : null;
+  return caller.kind === 'system' ? null : caller.token;
 }
 
 export interface DescribedCommand {

@@ -1,6 +1,7 @@
 import { toInvocationView } from '../../../src/api/views/invocation-view.ts';
 import type { LogEvent } from '../../../src/api/views/views.ts';
-import { allows } from '../../../src/access/auth.ts';
+import { hash } from 'node:crypto';
+import { allows, type Identity } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
@@ -22,7 +23,8 @@ export function answerCoreCalls(core: Core): CoreCalls {
       if (!allows(identity.scopes, scope)) await core.projectAccess.check(identity, scope, { kind: 'job', id });
     },
     noteRefusal: async (request) => core.accessNotes.refused(request),
-    async share(identity, spec, shareKey, signal) {
+    async share(identity, spec, key, signal) {
+      const shareKey = keyFor(identity, key);
       const [result] = await core.jobs.submit(identity, [{ spec, idempotency: null, shareKey }]);
       // Return the id even if following the job fails: the caller must be able to remove itself from the waiters.
       if (result?.ok === true) return { id: result.id, job: await changed(result.id, null, signal).catch(() => null) };
@@ -48,6 +50,11 @@ export function answerCoreCalls(core: Core): CoreCalls {
     },
     output: (id, attempt, maxBytes) => readOutput(core, id, attempt, maxBytes),
   };
+}
+
+/** The work of a job ends with that job and is not visible to others, so it is not shared with them. */
+function keyFor({ principal: { job } }: Identity, key: string): string {
+  return job === undefined ? key : hash('sha256', `${job.id} ${key}`);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Metadata } from '@grpc/grpc-js';
 import { allows, type Identity, type Principal } from '../../../src/access/auth.ts';
+import { expectProjectAccess } from '../../../src/access/job-access.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { allowsSomewhere } from '../../../src/access/grants.ts';
 import type { RefusedRequest } from '../../server/identity/access-notes.ts';
@@ -38,6 +39,7 @@ export function createCallGuard(
 function expectScope(identity: Identity, { localName }: DescMethod, service: ServiceRegistration | undefined): void {
   const needed = service?.scopes[localName];
   if (needed === undefined) throw new Rejection('forbidden', 'this method is not served');
+  if (needed === 'blobs:read' || needed === 'blobs:write') expectProjectAccess(identity);
   if (allows(identity.scopes, needed)) return;
   if (!allowsSomewhere(identity, needed)) throw new Rejection('forbidden', `this token lacks the scope ${needed}`);
   // In which project it is needed is known once the request is read.

@@ -56,7 +56,7 @@ function routeOf(method: Verb, context: RegistryContext): Route {
     method,
     path: '/v2/*',
     scope: SCOPES[method],
-    project: 'each',
+    own: 'project',
     summary,
     params,
     query,

@@ -1,18 +1,12 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Grant } from '../../../src/access/grants.ts';
 import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
-import {
-  type Identity,
-  JOB_SCOPES,
-  type JobAttempt,
-  jobPrincipal,
-  type Scope,
-  SCOPES,
-} from '../../../src/access/auth.ts';
+import { type Identity, type JobAttempt, jobPrincipal, LOCAL, type Scope, SCOPES } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
+import { rightsOfJob } from '../../../src/state/access/job-rights.ts';
 import type { TokenRecord } from '../../../src/state/tables/records.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -113,7 +107,7 @@ export class TokenService {
     if (jobOfToken(this.#replica.state, attempt) === null) await this.#replica.barrier();
     const job = jobOfToken(this.#replica.state, attempt);
     if (job === null) throw new Rejection('unauthenticated', 'the attempt that this token belongs to has ended');
-    return jobIdentity(attempt, job);
+    return jobIdentity(this.#replica.state, attempt, job);
   }
 
   async #authenticateClient(bearer: string | null): Promise<Identity> {
@@ -204,15 +198,9 @@ function createdView(record: TokenRecord, token: NewToken): CreatedToken {
   };
 }
 
-/** A job of a token that is limited to projects has rights in its own project only. */
-export function jobIdentity(attempt: JobAttempt, { limits, plan }: Pick<Job, 'limits' | 'plan'>): Identity {
-  const principal = jobPrincipal(attempt);
-  const { project } = plan;
-  if (limits === undefined) return { principal, project, scopes: JOB_SCOPES };
-  return { principal, project, scopes: [], grants: [{ projects: [project], scopes: JOB_SCOPES, ...limits }] };
+export function jobIdentity(state: Pick<ClusterState, 'tokens' | 'cluster'>, attempt: JobAttempt, job: Job): Identity {
+  return { principal: jobPrincipal(attempt), project: job.plan.project, ...rightsOfJob(state, job, Date.now()) };
 }
-
-const LOCAL: Identity['principal'] = { id: 'local', token: null, kind: 'local' };
 
 /** The job, while the token of this attempt is valid. At a hosted runner that ends with the token of the runner. */
 export function jobOfToken(state: ClusterState, { id, attempt }: JobAttempt): LiveJob | null {

@@ -191,6 +191,7 @@ export class Starter {
     if (job.spec.baseEnv === 'none') return {};
     return {
       ...this.#dependencies.secrets.apiEnvironment({ id: job.id, attempt: job.current.attempt }),
+      ...(job.spec.access === 'project' && { QUORATE_ACCESS: 'project' }),
       ...scheduleOf(job),
     };
   }

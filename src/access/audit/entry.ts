@@ -21,7 +21,7 @@ export function ofEachChain<Value>(valueOf: (chain: AuditChain) => Value): Recor
 export interface AuditAction {
   /** `token:NAME`, `job:ID`, `local`, `joinToken:ID`, `identity:PROVIDER:SUBJECT`, `recovery`; `nobody` without a valid token. */
   readonly principal: string;
-  /** Distinguishes tokens with the same name. Null: it has no token. */
+  /** Distinguishes tokens with the same name. For a job with access to its project: that of its submitter. Null: none. */
   readonly token: TokenId | null;
   /** Of the client. Null: unknown, or there is none. */
   readonly address: string | null;

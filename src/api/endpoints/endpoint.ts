@@ -91,9 +91,10 @@ export interface Endpoint<
   readonly scope: Scope | 'public' | 'anyToken';
   /**
    * What a job may use it for with its token: to create something, or for the job or group of its own that `:id` names.
-   * Left out: for nothing. `handler`: the handler itself checks that.
+   * Left out: for nothing. `handler`: the handler itself checks that. `project`: only a job with access to its project
+   * may use it, and then as a token that is limited to that project. Its command needs a `permitJob` too.
    */
-  readonly own?: 'new' | 'job' | 'group' | 'handler';
+  readonly own?: 'new' | 'job' | 'group' | 'handler' | 'project';
   /**
    * How to find the project in which a token that is limited to projects needs the scope. Default: that of the job or
    * group that `own` names; otherwise the scope is needed in the whole cluster. `each`: the scope in any project admits

@@ -7,6 +7,7 @@ export const execInJob = endpoint({
   method: 'GET',
   path: '/v1/jobs/:id/exec',
   scope: 'jobs:write',
+  own: 'project',
   project: 'job',
   summary: 'Run a command or a shell in a running job, over a WebSocket',
   params: jobParams,

@@ -55,7 +55,7 @@ export const listGroups = endpoint({
   method: 'GET',
   path: '/v1/groups',
   scope: 'jobs:read',
-  project: 'each',
+  own: 'project',
   summary: 'List groups, newest first',
   query: z.strictObject({ ...pageQuery, consistency }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(groupView) } },

@@ -27,7 +27,7 @@ export const listNames = endpoint({
   method: 'GET',
   path: '/v1/names',
   scope: 'blobs:read',
-  project: 'each',
+  own: 'project',
   summary: 'List the names for content of one kind and project, by name',
   query: z.strictObject({
     ...pageQuery,
@@ -53,7 +53,7 @@ export const findName = endpoint({
   method: 'GET',
   path: '/v1/names/find',
   scope: 'blobs:read',
-  project: 'each',
+  own: 'project',
   summary: 'Find a name, or else the newest one with a fallback prefix; this renews its `ttl`',
   query: z.strictObject({
     space,
@@ -72,7 +72,7 @@ export const setName = endpoint({
   method: 'POST',
   path: '/v1/names',
   scope: 'blobs:write',
-  project: 'each',
+  own: 'project',
   summary: 'Create or replace a name; its blobs are not evicted while it exists',
   body: jsonBody(
     z.strictObject({
@@ -103,7 +103,7 @@ export const deleteName = endpoint({
   method: 'DELETE',
   path: '/v1/names',
   scope: 'blobs:write',
-  project: 'each',
+  own: 'project',
   summary: 'Delete a name; its blobs are evicted when space is needed',
   query: nameQuery,
   responses: { 204: { description: 'The name was deleted.' } },

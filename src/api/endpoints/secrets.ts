@@ -12,7 +12,7 @@ export const listSecrets = endpoint({
   method: 'GET',
   path: '/v1/secrets',
   scope: 'secrets:read',
-  project: 'each',
+  own: 'project',
   summary: 'List the names of secrets; only jobs get their values',
   query: z.strictObject({ project: identifier.optional(), consistency }),
   responses: { 200: { description: 'The secrets, without their values.', schema: pageOf(secretView) } },

@@ -58,6 +58,7 @@ const limits = {
   pools: listOf(pool).describe(
     'Its jobs run only on runners whose label `pool` has one of these values. Default: all runners.',
   ),
+  access: z.literal('own').describe('Its jobs cannot have `"access": "project"`. Default: they can.'),
 } satisfies { readonly [Name in keyof Required<JobLimits>]: z.ZodType };
 
 /** What a token may do in some projects. */

@@ -8,6 +8,7 @@ import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { type JobRights, rightsOfJob } from './job-rights.ts';
 
 /**
  * The principal of a proposal, with its rights in the replicated state. Only the id of its token is taken from the
@@ -28,10 +29,9 @@ export type Caller =
   | { readonly kind: 'system'; readonly id: 'system' };
 
 /** A job that uses the token in its environment. */
-export interface JobCaller {
+export interface JobCaller extends JobRights {
   readonly kind: 'job';
   readonly id: string;
-  readonly scopes: readonly Scope[];
   readonly until: null;
   readonly job: LiveJob;
 }
@@ -62,7 +62,7 @@ export function identify(state: ClusterState, principal: Principal, at: Timestam
     case 'token':
       return identifyToken(state, principal, at);
     case 'job':
-      return identifyJob(state, principal);
+      return identifyJob(state, principal, at);
     default:
       return unreachable(principal.kind);
   }
@@ -77,13 +77,15 @@ function identifyToken(state: ClusterState, principal: Principal, at: Timestamp)
 }
 
 /** Only the current attempt: its token ends with it. */
-function identifyJob({ jobs }: ClusterState, { job: attempt }: Principal): Caller | Refusal {
-  const job = attempt === undefined ? undefined : jobs.get(attempt.id);
+function identifyJob(state: ClusterState, { job: attempt }: Principal, at: Timestamp): Caller | Refusal {
+  const job = attempt === undefined ? undefined : state.jobs.get(attempt.id);
   const isLive = job?.state === 'assigned' || job?.state === 'running';
   if (!isLive || job.current.attempt !== attempt?.attempt) {
     return refuse('unauthenticated', 'the attempt that this token belongs to has ended');
   }
-  return { kind: 'job', id: jobPrincipalId(job.id), scopes: JOB_SCOPES, until: null, job };
+  // Without access, `permitJob` of each command keeps a job in its project.
+  const rights = job.spec.access === 'project' ? rightsOfJob(state, job, at) : { scopes: JOB_SCOPES };
+  return { kind: 'job', id: jobPrincipalId(job.id), ...rights, until: null, job };
 }
 
 export const NOT_OWN = refuse('forbidden', 'a job may do this only to its own children and groups');
@@ -113,7 +115,7 @@ function permitInProjects<Command>(
   command: Command,
 ): Refusal | null {
   const needed = refuse('forbidden', `this needs the scope ${scope}`);
-  if (caller.kind !== 'token' || caller.grants === undefined || caller.grants.length === 0) return needed;
+  if (caller.grants === undefined || caller.grants.length === 0) return needed;
   if (projectsOf === undefined) return refuse('forbidden', `this needs the scope ${scope} in the whole cluster`);
   const missing = projectsOf(state, command).find((project) => !allowsIn(caller, scope, project));
   if (missing === undefined) return null;
@@ -131,14 +133,18 @@ export function isLimited(caller: Caller): boolean {
   return caller.kind === 'token' && (caller.grants ?? []).length > 0 && !allows(caller.scopes, 'jobs:read');
 }
 
-/** Whether the caller has the scope in a project. What a job may do is decided elsewhere. */
+/** Whether the caller has the scope in a project. What a job without access to its project may do is decided elsewhere. */
 export function mayIn(caller: Caller, scope: Scope, project: string): boolean {
-  return caller.kind !== 'token' || allowsIn(caller, scope, project);
+  return !hasOwnRights(caller) || allowsIn(caller, scope, project);
 }
 
 /** Whether the caller may learn that a project is in use. */
 export function mayKnow(caller: Caller, project: string): boolean {
-  return caller.kind !== 'token' || isVisibleTo(caller, project);
+  return !hasOwnRights(caller) || isVisibleTo(caller, project);
+}
+
+function hasOwnRights(caller: Caller): caller is Caller & Rights {
+  return caller.kind === 'token' || (caller.kind === 'job' && caller.access !== undefined);
 }
 
 /** A token can create only tokens with scopes that it has itself, and none that outlives it. */

@@ -1,3 +1,4 @@
+import type { Enclosure } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
@@ -24,8 +25,8 @@ export function isolateForQueue(state: ClusterState, spec: JobSpec): JobSpec | R
  * The spec of a child that a job submits itself. It is isolated at least as its parent is: a job in a sandbox could
  * otherwise leave it through a child. What the child leaves open is taken from the parent.
  */
-export function isolateChild(parent: JobSpec, child: JobSpec): JobSpec | Refusal {
-  const own = isolationOf(parent);
+export function isolateChild(parent: Omit<Enclosure, 'secrets'>, child: JobSpec): JobSpec | Refusal {
+  const own = parent.isolation;
   const chosen = isolationOf(child);
   // If the parent has not chosen either, its machine has, and the state does not know how.
   if (chosen === 'process' && own !== 'process') {

@@ -4,20 +4,23 @@ import {
   isAmong,
   type JobLimits,
   limitsOf,
-  type Rights,
   ROLES,
   SEPARATED,
   submissionGrants,
 } from '../../access/grants.ts';
+import { ACCESS_SCOPES, refuseWithoutAccess } from '../../access/job-access.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { clusterImage, fullName } from '../../content/images/image-name.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
-import type { Job, LiveJob } from '../../jobs/job.ts';
+import type { Author } from '../../jobs/group.ts';
+import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { formatConstraint } from '../../resources/constraint.ts';
-import type { Caller } from '../access/permissions.ts';
-import { secretsOf } from '../tables/secrets.ts';
+import type { Caller, JobCaller } from '../access/permissions.ts';
+import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
+import { isolateChild } from './isolation.ts';
 import { planOrRefuse } from './plan-or-refuse.ts';
 
 export interface LimitedJob {
@@ -31,9 +34,13 @@ export interface LimitedJob {
  * in a sandbox if it leaves that open: as a plain process it could reach what belongs to other projects.
  */
 export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
-  if (caller.kind === 'job') return limitChild(caller.job, spec);
+  if (caller.kind === 'job') return limitChild(caller, spec);
   if (caller.kind !== 'token') return { spec };
   const { project = DEFAULT_NAME } = spec;
+  const lacking = spec.access === 'project' ? ACCESS_SCOPES.find((one) => !allowsIn(caller, one, project)) : undefined;
+  if (lacking !== undefined) {
+    return refuse('forbidden', `access: "project" needs the scope ${lacking} in the project of the job`, 'access');
+  }
   const grants = submissionGrants(caller, project);
   if (grants === null) return { spec };
   const malformed = refuseMalformed(spec);
@@ -67,22 +74,33 @@ export function limitStoredJob(caller: Caller, spec: JobSpec, written: JobLimits
 }
 
 /** The rights of a caller whose jobs in a project are limited; undefined if they are not. */
-export function limitedRightsOf(caller: Caller, project: string): Rights | undefined {
-  if (caller.kind === 'job') {
-    const { limits } = caller.job;
-    return limits && { scopes: [], grants: [{ projects: [project], scopes: ROLES.submitter, ...limits }] };
-  }
+export function limitedRightsOf(caller: Caller, project: string): Author | undefined {
+  if (caller.kind === 'job') return rightsOfParent(caller.job, project);
   if (caller.kind !== 'token' || submissionGrants(caller, project) === null) return undefined;
   return { scopes: caller.scopes, grants: caller.grants ?? [] };
+}
+
+const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...SEPARATED, 'process'] };
+
+/** What is submitted on behalf of a job may do no more than its children. */
+function rightsOfParent({ spec, limits }: Job, project: string): Author | undefined {
+  const grant = { projects: [project], scopes: ROLES.submitter };
+  if (spec.access !== 'project') return limits && { scopes: [], grants: [{ ...grant, ...limits, access: 'own' }] };
+  const { network, secrets } = spec;
+  const job = { isolation: isolationOf(spec), ...(network && { network }), ...(secrets && { secrets }) };
+  return { scopes: [], grants: [{ ...grant, ...(limits ?? NO_LIMITS) }], job };
 }
 
 /**
  * As `limitStoredJob`, for a spec that the cluster has not seen yet, such as the next job of a stored pipeline.
  * @param author the rights with which it was written; undefined: they were not limited
  */
-export function limitJobOf(author: Rights | undefined, caller: Caller, spec: JobSpec): LimitedJob | Refusal {
-  if (author === undefined) return limitJob(caller, spec);
-  const written = limitJob({ kind: 'token', id: caller.id, token: null, until: null, ...author }, spec);
+export function limitJobOf(author: Author | undefined, caller: Caller, given: JobSpec): LimitedJob | Refusal {
+  if (author === undefined) return limitJob(caller, given);
+  const { job, ...rights } = author;
+  const spec = job === undefined ? given : (refusePrivateSecrets(job, given) ?? isolateChild(job, given));
+  if ('code' in spec) return spec;
+  const written = limitJob({ kind: 'token', id: caller.id, token: null, until: null, ...rights }, spec);
   return 'code' in written ? written : limitStoredJob(caller, spec, written.limits);
 }
 
@@ -99,8 +117,10 @@ function narrowerOf(
 }
 
 /** A child could otherwise do what its parent may not. */
-function limitChild({ limits, plan, spec: parent }: LiveJob, child: JobSpec): LimitedJob | Refusal {
-  if (limits === undefined) return { spec: child };
+function limitChild({ job, access }: JobCaller, child: JobSpec): LimitedJob | Refusal {
+  const { limits, plan, spec: parent } = job;
+  if (child.access === 'project' && access?.state !== 'granted') return refuseWithoutAccess(access);
+  if (limits === undefined && access === undefined) return { spec: child };
   const malformed = refuseMalformed(child);
   if (malformed !== null) return malformed;
   const { project } = plan;
@@ -108,6 +128,7 @@ function limitChild({ limits, plan, spec: parent }: LiveJob, child: JobSpec): Li
     return refuse('forbidden', `project: this job can submit children only to its own project ${project}`, 'project');
   }
   const spec = { ...child, project };
+  if (limits === undefined) return { spec };
   const own = new Set(imagesOf(parent));
   const refusal = refusalBy(limits, spec) ?? refuseImages(spec, (owner) => owner === project, own);
   return refusal ?? { spec: complete(spec, limits), limits };
@@ -178,6 +199,10 @@ const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits
   },
   // `complete` keeps the job on these runners, whatever it asks for itself.
   pools: () => null,
+  access(limit, { access }) {
+    if (limit === undefined || access !== 'project') return null;
+    return refuse('forbidden', 'access: only own may be used here, because the token forbids project', 'access');
+  },
 };
 
 function refusalBy(limits: JobLimits, spec: JobSpec): Refusal | null {

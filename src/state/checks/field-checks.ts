@@ -77,6 +77,7 @@ const limits = {
   images: optional(isNames),
   secrets: optional(isNames),
   pools: optional(isNames),
+  access: optional(oneOf('own')),
 } satisfies ChecksOf<JobLimits>;
 export const isJobLimits = shape(limits);
 export const isGrant = shape({

@@ -27,6 +27,7 @@ import {
 import { DONE } from '../checks/command-result.ts';
 import { refuseFullStorage } from '../admission/storage-limits.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { permitWithAccess } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Sets and deletes names for content, all or none. A name that is set replaces one that exists. */
@@ -74,6 +75,7 @@ export const changeNames: CommandDefinition<ChangeNamesCommand> = {
   }),
   scope: 'blobs:write',
   system: 'may',
+  permitJob: permitWithAccess,
   projectsOf: (_, { set, deleted }) => [...set, ...deleted].map(({ project }) => project),
   audit({ set, deleted }) {
     // The registry marks layers that no image has yet.

@@ -22,6 +22,7 @@ import {
 } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { isGrant, isLabels } from '../checks/field-checks.ts';
+import { levelOfGrants } from '../../access/job-access.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import type { RunnerTerms } from '../../matching/hosted-runner.ts';
 import { type Caller, permitDelegation } from '../access/permissions.ts';
@@ -55,7 +56,8 @@ const isTerms = shape({
 
 export const createToken: CommandDefinition<CreateTokenCommand> = {
   kind: 'createToken',
-  levelOfFields: ({ grants, runners }) => (grants === undefined && runners === undefined ? 1 : 2),
+  levelOfFields: ({ grants, runners }) =>
+    grants === undefined && runners === undefined ? 1 : levelOfGrants(grants ?? []),
   isValid: fieldsOf<CreateTokenCommand>({
     id: isId,
     name: isName,

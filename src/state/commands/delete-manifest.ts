@@ -5,6 +5,7 @@ import { permitNames } from '../../content/names/permit-names.ts';
 import { refuse } from '../../base/refusal.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { permitWithAccess } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Deletes a manifest of the image registry with everything that only it needs. */
@@ -26,6 +27,7 @@ export const deleteManifest: CommandDefinition<DeleteManifestCommand> = {
   }),
   scope: 'blobs:write',
   system: 'mayNot',
+  permitJob: permitWithAccess,
   projectsOf: (_, { project }) => [project],
   audit: ({ path, digest }) => ({ action: 'deleteName', kind: 'name', objects: [`${IMAGE_SPACE}/${path}@${digest}`] }),
   apply(changes, { project, path, digest }, caller) {

@@ -27,6 +27,7 @@ import { levelOf } from '../tables/cluster-level.ts';
 import { SHARES_LEVEL } from '../tables/holdings.ts';
 import { nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { permitWithAccess } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */
@@ -65,6 +66,7 @@ export const noteInvocation: CommandDefinition<NoteInvocationCommand> = {
   }),
   scope: 'jobs:write',
   system: 'mayNot',
+  permitJob: permitWithAccess,
   projectsOf: (state, command) => [command.project, continuedInvocation(state, command)?.project ?? command.project],
   apply: note,
 };

@@ -1,7 +1,7 @@
 import { projectsOfJob } from '../access/projects.ts';
 import type { JobId } from '../../base/ids.ts';
 import { isId } from '../checks/checks.ts';
-import { changeWaiters } from '../jobs/shared-jobs.ts';
+import { changeWaiters, permitWaiter } from '../jobs/shared-jobs.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Removes a submission that waited for a shared job. The job is cancelled when none is left. */
@@ -15,6 +15,7 @@ export const removeWaiter: CommandDefinition<RemoveWaiterCommand> = {
   isValid: fieldsOf<RemoveWaiterCommand>({ job: isId }),
   scope: 'jobs:write',
   system: 'mayNot',
+  permitJob: permitWaiter,
   projectsOf: projectsOfJob,
   apply: (changes, { job }, { id: by }) => changeWaiters(changes, job, 'remove', by),
 };

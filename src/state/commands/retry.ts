@@ -36,6 +36,7 @@ import { isolateForQueue } from '../admission/isolation.ts';
 import { refuseMoreJobs } from '../admission/storage-limits.ts';
 import { planOrRefuse } from '../admission/plan-or-refuse.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { submitterOf } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 import { DELETES_JOBS } from './delete-job.ts';
 import { refuseIfPurgedSince } from './purge.ts';
@@ -74,6 +75,7 @@ const isFinalJob = shape({
   schedule: optional(shape({ name: isName, due: orNull(isTime) } satisfies ChecksOf<ScheduleOrigin>)),
   shared: optional(shape({ key: isId, holders: isPositive } satisfies ChecksOf<Shared>)),
   limits: optional(isJobLimits),
+  submitterToken: optional(isId),
   fromOtherProject: optional(oneOf(true)),
   index: isCount,
   state: oneOf(...FINAL_STATES),
@@ -129,7 +131,13 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
   if ('code' in plan) return plan;
   const { limits = record.limits } = limited;
   const { priorityScope: _, ...kept } = record;
-  const final: FinalJob = { ...kept, spec, ...scopePriority(state, plan, limits), ...(limits && { limits }) };
+  const final: FinalJob = {
+    ...kept,
+    spec,
+    ...scopePriority(state, plan, limits),
+    ...(limits && { limits }),
+    ...submitterOf(state, caller, spec),
+  };
   if (keptUntil(final) <= now.at) return refuse('notFound', 'the retention time of the job has passed');
   const missing = levelOf(state) < RETRY_WITH_DEPENDENCIES ? null : missingOf(state, plan, outcomes);
   if (missing !== null && 'code' in missing) return missing;

@@ -1,3 +1,4 @@
+import { PROJECT_ACCESS } from '../../access/job-access.ts';
 import type { GitlabConnection } from '../../gitlab/connection.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
@@ -16,6 +17,7 @@ export interface SetGitlabConnectionCommand extends Omit<GitlabConnection, 'owne
 export const setGitlabConnection: CommandDefinition<SetGitlabConnectionCommand> = {
   kind: 'setGitlabConnection',
   level: 2,
+  levelOfFields: ({ template }) => (template.access === undefined ? 2 : PROJECT_ACCESS),
   isValid: fieldsOf<SetGitlabConnectionCommand>({
     name: isKeyPart,
     url: isName,

@@ -23,6 +23,7 @@ import {
 import { DONE } from '../checks/command-result.ts';
 import { isGrant } from '../checks/field-checks.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
+import { levelOfGrants } from '../../access/job-access.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Creates an identity provider, or replaces the one of this name. */
@@ -47,7 +48,10 @@ const isLogin = shape({
 export const setIdentityProvider: CommandDefinition<SetIdentityProviderCommand> = {
   kind: 'setIdentityProvider',
   level: 2,
-  levelOfFields: ({ login }) => ((login?.clientSecret ?? login?.flow ?? login?.redirectUri) === undefined ? 2 : 3),
+  levelOfFields: ({ login, rules }) =>
+    (login?.clientSecret ?? login?.flow ?? login?.redirectUri) === undefined
+      ? levelOfGrants(rules.flatMap(({ grants }) => grants))
+      : 3,
   isValid: fieldsOf<SetIdentityProviderCommand>({
     name: isId,
     issuer: isName,

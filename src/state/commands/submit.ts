@@ -1,6 +1,7 @@
-import type { Rights } from '../../access/grants.ts';
 import type { Moment } from '../../base/time.ts';
 import type { JobId } from '../../base/ids.ts';
+import type { Author } from '../../jobs/group.ts';
+import { isolationOf } from '../../jobs/isolation.ts';
 import { FINAL_STATES, type FinalState, type Job, type LiveJob, type Placement } from '../../jobs/job.ts';
 import { compactSpec } from '../../jobs/compact-job.ts';
 import { assignJob, meetDependency, submitJob } from '../../jobs/lifecycle.ts';
@@ -28,11 +29,12 @@ import {
 } from '../jobs/idempotency.ts';
 import { isJob } from '../jobs/job-steps.ts';
 import { type Caller, isLimited, mayIn, type JobCaller } from '../access/permissions.ts';
+import { submitterOf } from '../access/delegation.ts';
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
 import { avoidRunners } from '../admission/avoid-runners.ts';
 import { demandOverLimit } from '../admission/demand-over-limit.ts';
 import { isolateForQueue, isolateChild } from '../admission/isolation.ts';
-import { checkSecrets, secretsOf } from '../tables/secrets.ts';
+import { checkSecrets, refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
 import { joinShared, repeatedShare } from '../jobs/shared-jobs.ts';
 import { refuseMoreJobs } from '../admission/storage-limits.ts';
 import { planOrRefuse } from '../admission/plan-or-refuse.ts';
@@ -89,7 +91,7 @@ export const submit: CommandDefinition<SubmitCommand> = {
     if ('code' in limited) return limited;
     const { spec: wanted, ...origin } = limited;
     if (caller.kind !== 'job') return submitAs(changes, { ...command, spec: wanted }, caller, origin);
-    const spec = isolateChild(caller.job.spec, wanted);
+    const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, wanted);
     if ('code' in spec) return spec;
     const isMarked = levelOf(changes.state) >= PROJECT_OF_SUBMITTER && isFromOtherProject(caller.job, spec);
     return submitAs(changes, { ...command, spec }, caller, { ...origin, ...(isMarked && { fromOtherProject: true }) });
@@ -103,7 +105,7 @@ export const submit: CommandDefinition<SubmitCommand> = {
 };
 
 /** A job under a key of its group continues the work of the group's creator, as the jobs of a pipeline do. */
-function authorOf({ groups }: ClusterState, { keyScope, spec: { group } }: SubmitCommand): Rights | undefined {
+function authorOf({ groups }: ClusterState, { keyScope, spec: { group } }: SubmitCommand): Author | undefined {
   return keyScope === undefined || group === undefined ? undefined : groups.get(group)?.rights;
 }
 
@@ -148,7 +150,18 @@ export function submitAs(
   const shared = command.shareKey === undefined ? {} : { shared: { key: command.shareKey, holders: 1 } };
   const scoped = scopePriority(state, plan, origin.limits);
   const fresh = submitJob(
-    { id, spec, ...scoped, submittedBy: by.id, sequence, depth, missing, ...origin, ...shared },
+    {
+      id,
+      spec,
+      ...scoped,
+      submittedBy: by.id,
+      sequence,
+      depth,
+      missing,
+      ...origin,
+      ...shared,
+      ...submitterOf(state, by, spec),
+    },
     now,
   );
   const job = meetDependencies(fresh, outcomes, now);
@@ -201,8 +214,14 @@ function permitChild(state: ClusterState, caller: JobCaller, { spec: given }: Su
   const mayJoin =
     group === undefined || group === caller.job.plan.group || state.groups.get(group)?.createdBy === caller.id;
   if (!mayJoin) return refuse('forbidden', 'a job can submit only to its own group or to one that it created', 'group');
-  if (!sharesSecrets(caller.job, spec))
-    return refuse('forbidden', 'a job can pass on only secrets that it has itself', 'secrets');
+  if (caller.access?.state === 'granted') return refusePrivateSecrets(caller.job.spec, spec);
+  if (!sharesSecrets(caller.job, spec)) {
+    return refuse(
+      'forbidden',
+      'a job can pass on only secrets that it has itself, unless its access is "project"',
+      'secrets',
+    );
+  }
   if (spec.caches === undefined || !isFromOtherProject(caller.job, spec)) return null;
   return refuse('forbidden', 'caches: a job cannot use those of another project through its children', 'caches');
 }

@@ -2,6 +2,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { nameKey, type NameReference } from '../../content/names/content-name.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { permitWithAccess } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Records that a name was used, so that it expires later. A name that was deleted meanwhile is ignored. */
@@ -20,6 +21,7 @@ export const useName: CommandDefinition<UseNameCommand> = {
   // Reading the content of a name counts as its use.
   scope: 'blobs:read',
   system: 'may',
+  permitJob: permitWithAccess,
   projectsOf: (_, { project }) => [project],
   apply(changes, name) {
     const { names } = changes.state;

@@ -1,7 +1,8 @@
 import type { JobId } from '../../base/ids.ts';
 import type { UnfinishedJob } from '../../jobs/job.ts';
 import { shareJob } from '../../jobs/lifecycle.ts';
-import { refuse } from '../../base/refusal.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { cancelWithChildren } from './follow-ups.ts';
@@ -35,6 +36,12 @@ export function changeWaiters(changes: ChangeSet, id: JobId, change: 'add' | 're
   changes.putJob(job, shareJob(job, holders === 0 ? null : { ...shared, holders }, changes.now));
   if (holders === 0) cancelWithChildren(changes, id, by);
   return DONE;
+}
+
+/** A job waits only for its own children. */
+export function permitWaiter(state: ClusterState, caller: JobCaller, { job }: { readonly job: JobId }): Refusal | null {
+  const { parent = caller.job.id } = state.jobs.get(job)?.plan ?? {};
+  return caller.access !== undefined && parent === caller.job.id ? null : NOT_OWN;
 }
 
 function isBeingCancelled(job: UnfinishedJob): boolean {

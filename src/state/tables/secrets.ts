@@ -25,6 +25,16 @@ export function secretsOf({ secrets = [], image, services: given }: JobSpec): re
   ];
 }
 
+/** The names under which the private variables of one GitLab job or of one pipeline are stored. */
+const PRIVATE_SECRET = /^(GITLAB_JOB_|PIPELINE_[0-9a-f]{16}$)/;
+
+/** A job with access to its project may use its secrets, but not read the variables of other jobs through them. */
+export function refusePrivateSecrets({ secrets = [] }: Pick<JobSpec, 'secrets'>, child: JobSpec): Refusal | null {
+  const other = secretsOf(child).find(({ name }) => PRIVATE_SECRET.test(name) && !secrets.includes(name));
+  if (other === undefined) return null;
+  return refuse('forbidden', `secrets: ${other.name} has the variables of another job or pipeline`, other.field);
+}
+
 /** Refuses a job that names a secret which its project does not have. */
 export function checkSecrets({ secrets }: ClusterState, project: string, spec: JobSpec): Refusal | null {
   for (const { name, field } of secretsOf(spec)) {

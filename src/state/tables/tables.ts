@@ -29,11 +29,11 @@ import type {
   RemovedRecord,
   RevivedRecord,
   RunnerRecord,
-  TokenRecord,
 } from './records.ts';
 import { GitlabTable } from './gitlab-table.ts';
 import { NameTable } from './name-table.ts';
 import { Table } from './table.ts';
+import { TokenTable } from './token-table.ts';
 
 /** How long an expired token is kept, so that its holder learns why it is refused. */
 const EXPIRED_TOKEN_KEPT_MS = 24 * 60 * 60 * 1000;
@@ -57,7 +57,7 @@ export class Tables {
     letter: 'n',
     event: (id, node) => ({ kind: 'node', id, node }),
   });
-  readonly tokens = new Table<'token', TokenId, TokenRecord>('token', {
+  readonly tokens = new TokenTable('token', {
     letter: 't',
     counts: [{ limit: 'tokens', projectOf: (token) => (token.provider === undefined ? holderOf(token) : null) }],
     event: (id, token) => ({ kind: 'token', id, token }),

@@ -9,6 +9,7 @@ import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
+import { expectProjectAccess } from '../../../../src/access/job-access.ts';
 import { plainAddress } from '../../../platform/net/plain-address.ts';
 import { watchAccess } from '../../identity/watch-access.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
@@ -196,7 +197,7 @@ export class Serving {
 
   /** The token of a job is valid only for what belongs to that job, whatever its scopes allow. */
   async #checkOwn({ own, scope }: Route, identity: Identity, params: unknown): Promise<void> {
-    if (identity.principal.job === undefined || own === 'handler' || scope === 'anyToken') return;
+    if (identity.principal.job === undefined || own === 'handler' || own === 'project' || scope === 'anyToken') return;
     await this.#dependencies.core.jobTokenAccess.check(identity, own === undefined ? null : namedBy(own, params));
   }
 
@@ -224,7 +225,8 @@ function isOver({ destroyed, writableEnded }: ServerResponse): boolean {
 
 /** @throws Rejection `forbidden` */
 function expectScope(route: Route, identity: Identity): void {
-  const { scope } = route;
+  const { scope, own } = route;
+  if (own === 'project') expectProjectAccess(identity);
   if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
   if (!allowsSomewhere(identity, scope)) throw new Rejection('forbidden', `this needs a token with the scope ${scope}`);
   if (projectRuleOf(route) !== null) return;
@@ -250,7 +252,7 @@ type ProjectRule = 'job' | 'group' | 'each';
 /** Null: the scope is needed in the whole cluster. */
 function projectRuleOf({ own, project }: Pick<Route, 'own' | 'project'>): ProjectRule | null {
   if (project !== undefined) return project;
-  if (own === 'new') return 'each';
+  if (own === 'new' || own === 'project') return 'each';
   return own === 'job' || own === 'group' ? own : null;
 }
 

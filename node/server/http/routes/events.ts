@@ -27,7 +27,8 @@ type Query = z.output<NonNullable<typeof followEvents.query>>;
 export function eventRoutes(core: Core, followers: SharedLimit): readonly Route[] {
   return [
     handle(followEvents, async ({ query, identity, headers, requestId, signal }) => {
-      await core.jobTokenAccess.check(identity, ownPart(query));
+      // Events contain no specs, so a job with access to its project may follow all of that project.
+      if (identity.access?.state !== 'granted') await core.jobTokenAccess.check(identity, ownPart(query));
       const after = lastEventId(headers, parsePosition) ?? query.after ?? null;
       const filter = filterOf(query, identity);
       const ended = signal();

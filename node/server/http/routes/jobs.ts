@@ -1,3 +1,4 @@
+import type { Identity } from '../../../../src/access/auth.ts';
 import {
   cancelJob,
   deleteJob,
@@ -23,7 +24,8 @@ import { type Answer, handle, json, type Route, type RouteInput } from '../reque
 export function jobRoutes(core: Core): readonly Route[] {
   return [
     handle(submitJob, async ({ body, query, ...request }) => await submitOne(core, body, request, query.keyScope)),
-    handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...filter }, identity }) => {
+    handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...given }, identity }) => {
+      const filter = withinOwn(identity, given);
       await core.jobTokenAccess.check(identity, ownPart(filter));
       const project = filter.project ?? onlyProject(identity, 'jobs:read');
       const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
@@ -90,6 +92,11 @@ async function readKept(core: Core, id: JobId): Promise<JobView> {
       field: 'Idempotency-Key',
     });
   }
+}
+
+/** Jobs show their environment, so a job with access to its project lists its children unless it names other jobs. */
+function withinOwn({ principal: { job }, access }: Identity, filter: JobFilter): JobFilter {
+  return job === undefined || access === undefined || ownPart(filter) !== null ? filter : { ...filter, parent: job.id };
 }
 
 /** The part of the filter that limits the list to what one job may own. */

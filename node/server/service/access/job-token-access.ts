@@ -1,6 +1,8 @@
 import type { Identity, JobAttempt } from '../../../../src/access/auth.ts';
-import { jobPrincipalId } from '../../../../src/access/auth.ts';
+import { jobOfPrincipal, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection, unreachable } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Job } from '../../../../src/jobs/job.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
@@ -11,7 +13,10 @@ export type Named =
   | { readonly kind: 'job'; readonly id: JobId }
   | { readonly kind: 'group' | 'jobsOfGroup'; readonly id: GroupId };
 
-/** What a job may see of the cluster with the token in its environment: itself, its children, and its groups. */
+/**
+ * What a job may see of the cluster with the token in its environment: itself, its children, and its groups. With access
+ * to its project it also sees everything that these have started.
+ */
 export class JobTokenAccess {
   readonly #replica: Pick<Replica, 'state'>;
   readonly #jobs: Pick<JobStore, 'find'>;
@@ -22,12 +27,43 @@ export class JobTokenAccess {
   }
 
   /** Only the tokens of jobs are limited. @throws Rejection `forbidden` */
-  async check({ principal }: Identity, named: Named | null): Promise<void> {
+  async check({ principal, access }: Identity, named: Named | null): Promise<void> {
     const { job } = principal;
     if (job === undefined) return;
-    if (named === null || !(await this.#isOwn(job, named))) {
-      throw new Rejection('forbidden', 'the token of a job is valid only for its own children and groups');
+    if (named !== null && (await this.#isOwn(job, named))) return;
+    if (named !== null && access?.state === 'granted' && (await this.#isBelow(job.id, named))) return;
+    throw new Rejection('forbidden', 'the token of a job is valid only for its own children and groups');
+  }
+
+  /**
+   * Anyone in a project can name a parent, but only what was submitted with the tokens of a job and its descendants has
+   * no more rights than that job. @throws Rejection `forbidden`
+   */
+  async expectDescendant(own: JobId, descendant: Job): Promise<void> {
+    for (let job: Job | null = descendant; job !== null;) {
+      const parent: JobId | null = job.plan.parent;
+      if (parent === null || job.submittedBy !== jobPrincipalId(parent)) break;
+      if (parent === own) return;
+      job = await this.#jobs.find(parent);
     }
+    throw new Rejection('forbidden', 'a job can run commands only in jobs that it or its descendants have submitted');
+  }
+
+  async #isBelow(own: JobId, named: Named): Promise<boolean> {
+    if (named.kind === 'new') return true;
+    let above = named.kind === 'job' ? named.id : this.#creatorOf(named.id);
+    for (let depth = 0; above !== null && above !== own && depth <= LIMITS.childDepth; depth += 1) {
+      const { parent = null, group = null } = (await this.#jobs.find(above))?.plan ?? {};
+      const creator = this.#creatorOf(group);
+      above = creator === own ? own : (parent ?? creator);
+    }
+    return above === own;
+  }
+
+  /** Null: no job has created it. */
+  #creatorOf(group: GroupId | null): JobId | null {
+    const createdBy = group === null ? '' : (this.#replica.state.groups.get(group)?.createdBy ?? '');
+    return jobOfPrincipal(createdBy);
   }
 
   async #isOwn({ id: own }: JobAttempt, named: Named): Promise<boolean> {

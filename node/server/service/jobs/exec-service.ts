@@ -1,6 +1,7 @@
 import type { Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { areWithin, submissionGrants } from '../../../../src/access/grants.ts';
+import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
+import { allowsIn, areWithin, submissionGrants } from '../../../../src/access/grants.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import type { ExecRole, Terminal } from '../../../runner/protocol/exec-messages.ts';
@@ -9,6 +10,7 @@ import { type ProcessChannel, processChannel } from '../../../worker/exec/proces
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AccessNotes } from '../../identity/access-notes.ts';
+import type { JobTokenAccess } from '../access/job-token-access.ts';
 import type { JobStore } from './job-store.ts';
 
 export interface ExecServiceDependencies {
@@ -18,6 +20,7 @@ export interface ExecServiceDependencies {
   readonly network: Pick<PeerNetwork, 'connect'>;
   readonly here: Pick<ExecHere, 'open'>;
   readonly access: Pick<AccessNotes, 'record'>;
+  readonly jobTokenAccess: Pick<JobTokenAccess, 'expectDescendant'>;
 }
 
 export interface ExecCommand {
@@ -40,17 +43,20 @@ export class ExecService {
    * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`; later errors come from the channel
    */
   async open(identity: Identity, id: JobId, wanted: ExecCommand, signal: AbortSignal): Promise<ProcessChannel> {
-    const { self, replica, jobs, network, here, access } = this.#parts;
+    const { self, replica, jobs, network, here, access, jobTokenAccess } = this.#parts;
     await replica.barrier();
     const job = await jobs.get(id);
-    expectWithinLimits(identity, job);
+    const { job: own } = identity.principal;
+    if (own === undefined) expectWithinLimits(identity, job);
+    else await jobTokenAccess.expectDescendant(own.id, job);
     const { attempt, runner } = currentAttempt(job);
     if (replica.state.runners.get(runner)?.hosted !== undefined) {
       throw new Rejection('notSupported', 'this job runs on a hosted runner, which cannot run commands in jobs');
     }
     // The command itself may contain secrets.
     const noted = { action: 'execInJob', kind: 'job', objects: [id], project: job.plan.project };
-    await access.record(identity.principal, noted);
+    const { token } = identity.access?.state === 'granted' ? identity.access.submitter : identity.principal;
+    await access.record({ ...identity.principal, token }, noted);
     const { command, terminal, role } = wanted;
     const request = { by: identity.principal.id, job: id, attempt, command: [...command], terminal, role };
     const stream = runner === self ? here.open(request) : await network.connect(runner, encodeExec(request), signal);
@@ -63,9 +69,12 @@ export class ExecService {
  * projects runs commands only in jobs with the same limits or narrower ones.
  * @throws Rejection `forbidden`
  */
-function expectWithinLimits(identity: Identity, { limits, plan }: Job): void {
+function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): void {
+  const hasScopes =
+    spec.access !== 'project' || ACCESS_SCOPES.every((scope) => allowsIn(identity, scope, plan.project));
   const grants = submissionGrants(identity, plan.project);
-  if (grants === null || (limits !== undefined && grants.some((grant) => areWithin(grant, limits)))) return;
+  const isWithin = grants === null || (limits !== undefined && grants.some((grant) => areWithin(grant, limits)));
+  if (hasScopes && isWithin) return;
   throw new Rejection(
     'forbidden',
     'this job has more permissions than jobs submitted with this token, so the token cannot run commands in it',

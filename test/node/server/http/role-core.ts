@@ -49,7 +49,7 @@ export class RoleCore extends FakeCore {
   reset(): void {
     this.replica = filledReplica();
     this.filledAt = this.replica.index;
-    this.tokensByText.set('job', jobIdentity(OWN_ATTEMPT, this.replica.job(1)));
+    this.tokensByText.set('job', jobIdentity(this.replica.state, OWN_ATTEMPT, this.replica.job(1)));
     this.stored.clear();
     for (const { id, plan } of this.replica.state.jobs.values()) {
       this.stored.set(id, { ...jobView(id, { command: ['true'] }, 'running'), project: plan.project });

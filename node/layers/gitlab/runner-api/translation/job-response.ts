@@ -101,6 +101,7 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, format, featu
     variable('QUORATE_ATTEMPT', String(current.attempt), { public: true }),
     variable('QUORATE_URL', url, { public: true }),
     variable('QUORATE_TOKEN', token, { masked: true }),
+    ...(spec.access === 'project' ? [variable('QUORATE_ACCESS', 'project', { public: true })] : []),
     variable('CI_JOB_TOKEN', token, { masked: true }),
     // Without a repository, runners stop at any other value.
     variable('GIT_STRATEGY', 'empty', { public: true }),

@@ -1,0 +1,34 @@
+import { Rejection } from '../base/errors.ts';
+import { type Refusal, refuse } from '../base/refusal.ts';
+import type { Identity, JobAccess } from './auth.ts';
+import type { Grant, ProjectScope } from './grants.ts';
+
+/** The level from which a job can ask for access to its project, and a token can forbid that. */
+export const PROJECT_ACCESS = 3;
+
+export function levelOfGrants(grants: readonly Grant[]): number {
+  return grants.some(({ access }) => access !== undefined) ? PROJECT_ACCESS : 2;
+}
+
+/** What a token needs in a project to submit jobs with access to it. Clients in such jobs rely on all of them. */
+export const ACCESS_SCOPES = [
+  'jobs:read',
+  'jobs:write',
+  'blobs:read',
+  'blobs:write',
+] as const satisfies readonly ProjectScope[];
+
+/** Why the token of a job may not do what needs access to its project. */
+export function refuseWithoutAccess(access: JobAccess | undefined): Refusal {
+  const why =
+    access === undefined
+      ? 'a job can do this only if it was submitted with "access": "project" (--access project)'
+      : 'this job has lost the access to its project, because the token of its submitter was revoked or has expired';
+  return refuse('forbidden', `access: ${why}`, 'access');
+}
+
+/** Only the tokens of jobs are refused. @throws Rejection `forbidden` */
+export function expectProjectAccess({ principal, access }: Identity): void {
+  if (principal.job === undefined || access?.state === 'granted') return;
+  throw new Rejection('forbidden', refuseWithoutAccess(access).message, { field: 'access' });
+}
