@@ -22,6 +22,10 @@ export const UNNAMED_SPEC_FLAGS = defineFlags({
   '--label <K=V>': { help: 'add a label', repeatable: true },
   '--env <K=V>': { help: 'set an environment variable; K alone passes on its current value', repeatable: true },
   '--secret <NAME>': { help: 'expose a secret of the project as an environment variable', repeatable: true },
+  '--access <MODE>': {
+    help: 'rights of the job\'s token; "project" also allows uploads, test runs and pipelines (default: own)',
+    choices: ['own', 'project'],
+  },
   '--command-line': "append the node's quorate command to the PATH of the job",
   '--image <NAME>': "run in a container of this image, e.g. debian:12; COMMAND defaults to the image's command",
   '--isolation <MODE>': { help: 'run as a plain process or in a sandbox', choices: ['process', 'sandbox'] },

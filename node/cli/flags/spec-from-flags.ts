@@ -30,6 +30,7 @@ export async function specFromFlags(
     project,
     queue,
     image,
+    access: options.access,
     isolation,
     network,
     workdir,

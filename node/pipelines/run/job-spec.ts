@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import { PROJECT_ACCESS } from '../../../src/access/job-access.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { identifier } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -32,6 +33,8 @@ export interface Placement {
   readonly tags: 'require' | 'ignore';
   /** The level that the cluster is assumed to have. */
   readonly level: number;
+  /** What the job gets unless the settings of the pipeline say it. Absent: `own`. */
+  readonly access?: 'project' | undefined;
 }
 
 /** @throws Rejection when the cluster cannot run such a job */
@@ -43,7 +46,8 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
   const isIgnored = placement.tags === 'ignore';
   const warnings = isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : [];
-  const { resources, constraints = [] } = run.settings.template;
+  const offered = placement.level >= PROJECT_ACCESS ? placement.access : undefined;
+  const { resources, constraints = [], access = offered } = run.settings.template;
   const required = [...constraints, ...(isIgnored ? [] : tags.map(constraintOf))];
   const { spec, settings } = translateJob({ ...ciJob, warnings }, { constraints: required }, placement.level);
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
@@ -53,6 +57,7 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
     ...spec,
     resources,
     commandLine: true,
+    ...(access === 'project' && { access }),
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: { ...(settings.needsSources && { rootDigest: run.sources }), outputsOf, writable: true },
     retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),
@@ -115,7 +120,8 @@ export function failureSpec(start: Pick<Start, 'run' | 'job' | 'path'>, reason: 
 }
 
 function commonFields({ run, job, path }: Pick<Start, 'run' | 'job' | 'path'>): Omit<JobSpec, 'command'> {
-  const { template, infeasible } = run.settings;
+  const { access: _, ...template } = run.settings.template;
+  const { infeasible } = run.settings;
   const labels = { stage: shorten(job.stage), ...(job.environment && { environment: shorten(job.environment.name) }) };
   // The record is written by a client, and the cluster submits with rights that the client may lack.
   const { project, queue, priority, isolation, constraints } = template;

@@ -39,6 +39,8 @@ type Due<Job extends PlannedJob> = Start<Job> & Pick<JobState, 'generation'>;
 export class JobStarter {
   readonly #run: StoredRun;
   readonly #local: LocalSources;
+  /** Undefined: the token does not allow jobs with access to their project, so they run without it. */
+  #access: Placement['access'] = 'project';
   readonly #extra: Pick<JobSpec, 'awaitedBy'>;
   /** By the id and the attempt of the job that has reported them. */
   readonly #dotenv = new Map<string, readonly Variable[]>();
@@ -76,9 +78,14 @@ export class JobStarter {
 
   /** A token may not be allowed to read the level of the cluster or its runners, so refusals show what is possible. */
   async #startScript(start: Due<ScriptJob>, placement: Placement = { tags: 'require', level: 3 }): Promise<void> {
+    const access = this.#access;
     try {
-      await this.#run.submit(start, { ...scriptSpec(start, placement), ...this.#extra });
+      await this.#run.submit(start, { ...scriptSpec(start, { ...placement, access }), ...this.#extra });
     } catch (error) {
+      if (access !== undefined && forbidsAccess(error)) {
+        this.#access = undefined;
+        return await this.#startScript(start, placement);
+      }
       if (needsUpgrade(error) && placement.level > 2) return await this.#startScript(start, { ...placement, level: 2 });
       if (!isInfeasible(error) || start.job.tags.length === 0 || placement.tags === 'ignore') throw error;
       await this.#startScript(start, { ...placement, tags: 'ignore' });
@@ -149,6 +156,10 @@ function recordFor(record: RunRecord, variables: Variables): RunRecord {
 /** A node of version 0.2 refuses newer fields as unknown. */
 function needsUpgrade(error: unknown): error is Error {
   return error instanceof ApiError && (error.code === 'needsUpgrade' || error.code === 'unknownField');
+}
+
+function forbidsAccess(error: unknown): boolean {
+  return error instanceof ApiError && error.code === 'forbidden' && error.problem.field === 'access';
 }
 
 function isInfeasible(error: unknown): error is ApiError {

@@ -59,7 +59,10 @@ export interface RunRecord extends PipelineRecord {
 }
 
 export interface JobSettings {
-  readonly template: Pick<JobSpec, 'project' | 'queue' | 'priority' | 'isolation' | 'resources' | 'constraints'>;
+  readonly template: Pick<
+    JobSpec,
+    'project' | 'queue' | 'priority' | 'isolation' | 'access' | 'resources' | 'constraints'
+  >;
   readonly images: 'use' | 'ignore';
   /** For jobs without an image. */
   readonly defaultImage: string | null;

@@ -18,6 +18,7 @@ const template = jobSpecSchema
     retry: true,
     isolation: true,
     network: true,
+    access: true,
   })
   .describe('Fields for all jobs from this server. Jobs without an image run in a sandbox.');
 

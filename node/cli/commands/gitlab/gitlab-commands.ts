@@ -21,6 +21,10 @@ export const GITLAB = defineCommand({
         '--cpu <N>': { help: 'CPUs per job (default: 1)', parse: decimal },
         '--memory <SIZE>': 'memory per job, e.g. 2GiB',
         '--isolation <MODE>': 'for jobs without an image: sandbox, or process if they are trusted (default: sandbox)',
+        '--access <MODE>': {
+          help: '"project" lets jobs distribute work, and use all secrets, caches and images of the project (default: own)',
+          choices: ['own', 'project'],
+        },
         '--ca <FILE>': 'CA certificates in PEM to verify the server with',
         ...JSON_FLAG,
       },

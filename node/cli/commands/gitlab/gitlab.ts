@@ -13,13 +13,13 @@ const HEADING = ['NAME', 'URL', 'PROJECT', 'JOBS', 'STATE', 'PROBLEM'];
 export const gitlab: Action<typeof GITLAB> = {
   async connect(context, _, options) {
     // Here --url and --token are those of the GitLab server, not of a node.
-    const { url, project, queue, maxJobs, cpu, memory, isolation, json } = options;
+    const { url, project, queue, maxJobs, cpu, memory, isolation, access, json } = options;
     const host = URL.parse(url)?.hostname;
     if (host === undefined) throw new UsageError(`invalid URL: ${url}`, 'use the form https://gitlab.example');
     const token = options.token === '-' ? await readValue(context, 'Runner token: ') : options.token;
     const ca = options.ca === undefined ? undefined : await readText(options.ca, context.stdin, 'bodyBytes');
     const resources = cpu === undefined && memory === undefined ? undefined : omitUndefined({ cpu, memory });
-    const job = omitUndefined({ project, queue, isolation: isolation as 'sandbox' | undefined, resources });
+    const job = omitUndefined({ project, queue, isolation: isolation as 'sandbox' | undefined, access, resources });
     const connection = await connect(context, omitUndefined({ json })).call('PUT /v1/gitlab-connections/:name', {
       params: { name: options.name ?? host },
       body: { url, token, job, ...omitUndefined({ maxJobs, ca }) },

@@ -31,6 +31,10 @@ const JOB_FLAGS = defineFlags({
   '--cpu <N>': { help: 'CPUs per job (default: 1)', parse: decimal },
   '--memory <SIZE>': 'memory per job, such as 2GiB',
   '--constraint <TEXT>': { help: 'condition on the labels of runners, such as "os == linux"', repeatable: true },
+  '--access <MODE>': {
+    help: 'rights of the tokens of jobs (default: project, unless your token forbids it)',
+    choices: ['own', 'project'],
+  },
   '--isolation <MODE>': { help: 'isolation of jobs without an image', choices: ['process', 'sandbox'] },
   '--default-image <NAME>': 'image for jobs that specify none',
   '--no-images': 'ignore image and services, and use the programs installed on the machines',

@@ -40,8 +40,8 @@ export async function readSourceSettings(
 
 /** @throws Rejection for a flag with an invalid value */
 export function jobSettingsOf(options: RunOptions): JobSettings {
-  const { project, queue, priority, isolation, cpu, memory, constraint: constraints } = options;
-  const flags = { project, queue, priority, isolation, constraints, resources: { cpu, memory } };
+  const { project, queue, priority, isolation, access, cpu, memory, constraint: constraints } = options;
+  const flags = { project, queue, priority, isolation, access, constraints, resources: { cpu, memory } };
   const { command: _, ...template } = checkJobSpec({ command: ['true'], ...flags });
   return {
     template,

@@ -111,7 +111,7 @@ function permissionsOf({ project, role, scope = [], ...options }: CreateOptions)
   return { grants: [{ projects: [...project], scopes: scopes.filter(isProjectScope), ...limits }] };
 }
 
-function limitsIn({ queue, maxPriority, isolation, image, secret, pool }: CreateOptions): JobLimits {
+function limitsIn({ queue, maxPriority, isolation, image, secret, pool, access }: CreateOptions): JobLimits {
   return omitUndefined({
     queues: queue,
     priority: maxPriority,
@@ -119,6 +119,7 @@ function limitsIn({ queue, maxPriority, isolation, image, secret, pool }: Create
     images: image,
     secrets: secret,
     pools: pool,
+    access: access === 'own' ? access : undefined,
   });
 }
 

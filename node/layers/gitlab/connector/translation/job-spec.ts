@@ -99,7 +99,8 @@ export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, leve
     },
     warnings: [...job.warnings, ...warnings, ...(job.services.length > 0 ? withheldWarnings(values.madePrivate) : [])],
   };
-  const { spec, settings, names } = translateJob(ciJob, { isolation: 'sandbox', ...template }, level);
+  const client = template.access === 'project' && { commandLine: true };
+  const { spec, settings, names } = translateJob(ciJob, { isolation: 'sandbox', ...client, ...template }, level);
   return {
     spec: checkJobSpec({
       ...spec,
