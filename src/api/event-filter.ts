@@ -1,6 +1,7 @@
 import type { GroupId, JobId } from '../base/ids.ts';
 import type { Group } from '../jobs/group.ts';
 import type { JobState } from '../jobs/job.ts';
+import type { TestRunRecord } from '../test-runs/test-run.ts';
 import type { EventKind, JobEventView } from './views/event-view.ts';
 import { kindOf, type KeptChange } from './views/to-event-view.ts';
 
@@ -12,6 +13,7 @@ export interface EventFilter {
   readonly queue?: string | undefined;
   readonly group?: GroupId | undefined;
   readonly parent?: JobId | undefined;
+  readonly testRun?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The job changed to one of these states. */
   readonly states?: ReadonlySet<JobState> | undefined;
@@ -25,6 +27,8 @@ export interface EventFilter {
  */
 export function matchesEvent(change: KeptChange, filter: EventFilter): boolean {
   if (!filter.kinds.has(kindOf(change))) return false;
+  if (change.kind === 'testRun') return matchesTestRun(change.id, change.run, filter);
+  if (filter.testRun !== undefined) return false;
   switch (change.kind) {
     case 'job':
       if (filter.job !== undefined && filter.job !== change.id) return false;
@@ -67,6 +71,14 @@ function matchesGroup(group: Group | null, filter: EventFilter): boolean {
     (project === undefined || project === group.project) &&
     hasLabels(group.labels, labels)
   );
+}
+
+/** `job` is the job that started it, and `group` that of its workers. */
+function matchesTestRun(id: string, run: TestRunRecord | null, { kinds: _, sees, ...wanted }: EventFilter): boolean {
+  if (sees !== undefined && (run === null || !sees(run.project))) return false;
+  const { project, job, group, pipeline } = run ?? {};
+  const facts: Readonly<Record<string, unknown>> = { testRun: id, project, job: job?.id, group, pipeline };
+  return Object.entries(wanted).every(([name, value]) => value === undefined || value === facts[name]);
 }
 
 function narrowsToJobs({ kinds: _kinds, sees: _sees, ...narrowing }: EventFilter): boolean {

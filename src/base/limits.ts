@@ -188,6 +188,22 @@ export const LIMITS = {
   testFileBytes: 8 * 1024 * 1024,
   /** The code of tests that is searched for the names of variables and files that workers lack. */
   testScannedBytes: 16 * 1024 * 1024,
+  /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
+  recordedTestRuns: 10_000,
+  /** How long a test run is remembered, with its cases, reports and attachments. */
+  testRunTtlMs: 7 * 24 * 60 * 60 * 1000,
+  /** How long a test run may record nothing before it counts as lost. */
+  testRunSilenceMs: 2 * 60 * 1000,
+  /** The command or the problem in the record of a test run. */
+  testRunTextLength: 1000,
+  /** The reports that this record names. */
+  testRunReports: 16,
+  /** One file with recorded cases, and so one case with all its attempts. */
+  testRunChunkBytes: 256 * 1024,
+  /** The JUnit reports of one job of a pipeline that are read for its test run. */
+  testJunitBytes: 128 * 1024 * 1024,
+  /** The attempts and attachments of one recorded case. */
+  testRunCaseEntries: 1000,
   /** The history of the tests of one branch, compressed. The oldest results are removed first. */
   testHistoryBytes: 16 * 1024 * 1024,
   /** Results of one test in that history. */

@@ -13,6 +13,7 @@ import { QueuesClient } from './resources/queues-client.ts';
 import { RunnersClient } from './resources/runners-client.ts';
 import { SchedulesClient } from './resources/schedules-client.ts';
 import { SecretsClient } from './resources/secrets-client.ts';
+import { TestRunsClient } from './resources/test-runs-client.ts';
 import { TokensClient } from './resources/tokens-client.ts';
 import { Transport, type TransportOptions } from './http/transport.ts';
 import { printWarning, unencryptedToken } from './http/unencrypted-token.ts';
@@ -55,6 +56,7 @@ export class QuorateClient {
   readonly tokens: TokensClient;
   readonly secrets: SecretsClient;
   readonly invocations: InvocationsClient;
+  readonly testRuns: TestRunsClient;
   readonly blobs: BlobsClient;
   readonly names: NamesClient;
   readonly audit: AuditClient;
@@ -86,6 +88,7 @@ export class QuorateClient {
     this.tokens = new TokensClient(calls);
     this.secrets = new SecretsClient(calls);
     this.invocations = new InvocationsClient(calls);
+    this.testRuns = new TestRunsClient(calls);
     this.blobs = new BlobsClient(calls);
     this.names = new NamesClient(calls);
     this.audit = new AuditClient(calls, { silentMs });

@@ -41,6 +41,7 @@ export type { AuditEntryView, AuditPageView } from '../api/views/audit-view.ts';
 export type { EventGap, EventKind, EventView, JobEventView } from '../api/views/event-view.ts';
 export type { FiringView, ScheduleView } from '../api/views/schedule-view.ts';
 export type { InvocationView } from '../api/views/invocation-view.ts';
+export type { PastTestCaseView, TestCaseView, TestRunView } from '../api/views/test-run-view.ts';
 export type { ContentNameView } from '../api/views/content-name-view.ts';
 export type { SecretView } from '../api/views/secret-view.ts';
 export type { JobState } from '../jobs/job.ts';
@@ -56,6 +57,13 @@ export type { ProjectRequest } from './resources/projects-client.ts';
 export type { QueueRequest } from './resources/queues-client.ts';
 export type { ScheduleChange, ScheduleRequest } from './resources/schedules-client.ts';
 export type { SecretReference } from './resources/secrets-client.ts';
+export type {
+  TestCaseQuery,
+  TestHistoryQuery,
+  TestRunQuery,
+  TestRunRequest,
+  TestRunUpdate,
+} from './resources/test-runs-client.ts';
 export type { EndedJob, MapOptions, MappedJob } from './resources/map-jobs.ts';
 export type { RanJob, RunOptions } from './resources/run-job.ts';
 export type { BatchOptions } from './resources/submit-batch.ts';

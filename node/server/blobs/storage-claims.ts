@@ -6,6 +6,11 @@ import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import { type Caller, identify, mayIn } from '../../../src/state/access/permissions.ts';
 import { limitJob } from '../../../src/state/admission/limited-jobs.ts';
 import type { ChangeNamesCommand } from '../../../src/state/commands/change-names.ts';
+import {
+  type CreateTestRunCommand,
+  resultsNamedBy,
+  type UpdateTestRunCommand,
+} from '../../../src/state/commands/record-test-run.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { isExempt, type Need } from '../../blobs/local/needs.ts';
@@ -23,7 +28,10 @@ export interface Claim {
   readonly mayDeleteCaches: boolean;
 }
 
+type NameChange = Pick<ChangeNamesCommand, 'set' | 'deleted'>;
+
 export function keepsContent(command: Command): boolean {
+  if (recordsTestRun(command)) return (command.progress?.results ?? null) !== null;
   return command.kind === 'changeNames' ? command.set.length > 0 : specOf(command)?.inputs?.rootDigest !== undefined;
 }
 
@@ -35,9 +43,20 @@ export function claimsOf(state: ClusterState, principal: Principal, command: Com
   if (!keepsContent(command)) return [];
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
   if ('code' in caller) return [];
-  const claims = command.kind === 'changeNames' ? ofNames(state, caller, command) : ofInputs(caller, specOf(command));
+  const change = namesChangedBy(state, command);
+  const claims = change === null ? ofInputs(caller, specOf(command)) : ofNames(state, caller, change);
   const exempt = exemptOf(state);
   return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
+}
+
+function recordsTestRun(command: Command): command is CreateTestRunCommand | UpdateTestRunCommand {
+  return command.kind === 'createTestRun' || command.kind === 'updateTestRun';
+}
+
+function namesChangedBy(state: ClusterState, command: Command): NameChange | null {
+  if (!recordsTestRun(command)) return command.kind === 'changeNames' ? command : null;
+  const name = resultsNamedBy(state, command);
+  return name === null ? null : { set: [name], deleted: [] };
 }
 
 /** The firings of a schedule need no claim: the schedule keeps their inputs already. */
@@ -66,7 +85,7 @@ function ofInputs(caller: Caller, spec: JobSpec | undefined): readonly Claim[] {
     });
 }
 
-function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: ChangeNamesCommand): readonly Claim[] {
+function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: NameChange): readonly Claim[] {
   const isPermitted = set.every(({ project }) => mayIn(caller, 'blobs:write', project));
   if (!isPermitted || (caller.kind !== 'system' && permitNames(caller, set) !== null)) return [];
   const removed = [...new Set([...set, ...deleted].map(nameKey))].flatMap((key) => names.get(key) ?? []);

@@ -25,6 +25,9 @@ import { projectRoutes } from './routes/projects.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import type { HttpLogger } from './requests/serve.ts';
 import { stateRoute } from './routes/state-route.ts';
+import { testRunReadRoutes } from './test-runs/read-routes.ts';
+import { StoredCases } from './test-runs/stored-cases.ts';
+import { testRunWriteRoutes } from './test-runs/write-routes.ts';
 import { tokenRoutes } from './routes/tokens.ts';
 
 export interface TableDependencies {
@@ -56,6 +59,7 @@ function nameOf({ method, path }: Endpoint): string {
 
 function handledRoutes(dependencies: TableDependencies): readonly Route[] {
   const { core, followers } = dependencies;
+  const cases = new StoredCases(dependencies.blobs);
   return [
     ...jobRoutes(core),
     ...batchRoutes(dependencies),
@@ -70,6 +74,8 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...tokenRoutes(core),
     ...identityTokenRoutes(core),
     ...invocationRoutes(core, dependencies.blobs),
+    ...testRunReadRoutes(core, cases),
+    ...testRunWriteRoutes(core, dependencies.blobs, cases),
     ...outputRoutes(core, dependencies.blobs),
     ...blobRoutes(dependencies.blobs),
     ...nameRoutes(dependencies),

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { type Attempt, type CaseReport, countVerdicts } from '../../../src/testing/report.ts';
-import { attachmentsOf, inertTypeOf } from '../results/attachments.ts';
+import { inertTypeOf } from '../../../src/test-runs/inert-type.ts';
+import { attachmentsOf } from '../results/attachments.ts';
 import {
   decidingAttempt,
   durationOf,

@@ -4,7 +4,8 @@ import { extname, join } from 'node:path';
 import type { Attempt, CaseReport } from '../../../src/testing/report.ts';
 import { type Attachment, qualifiedName } from '../../../src/testing/test.ts';
 import { makeWhole } from '../../client/write-whole.ts';
-import { attachmentsOf, inertTypeOf } from '../results/attachments.ts';
+import { inertTypeOf } from '../../../src/test-runs/inert-type.ts';
+import { attachmentsOf } from '../results/attachments.ts';
 import {
   decidingAttempt,
   NOT_RUN_MESSAGE,

@@ -27,9 +27,9 @@ export interface JunitFile {
 }
 
 /** Reads JUnit XML of any size. Of a damaged file it returns the cases before the damage. */
-export async function readJunit(file: string): Promise<JunitFile> {
+export async function readJunit(file: string, content?: AsyncIterable<Uint8Array>): Promise<JunitFile> {
   const reader = new JunitReader();
-  const problem = await readXml(file, reader).then(
+  const problem = await readXml(file, reader, content).then(
     () => null,
     ({ code, message }: NodeJS.ErrnoException) =>
       `${basename(file)} ${code === 'ENOENT' ? 'does not exist' : `cannot be read: ${message}`}`,

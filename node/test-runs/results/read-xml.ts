@@ -18,9 +18,10 @@ export interface XmlReader {
 
 /**
  * Reads a file as a stream. Entities that the file declares are neither fetched nor expanded.
+ * @param content replaces that of the file on the disk
  * @throws Error at the first damage, after the reader has received all that precedes it
  */
-export async function readXml(file: string, reader: XmlReader): Promise<void> {
+export async function readXml(file: string, reader: XmlReader, content?: AsyncIterable<Uint8Array>): Promise<void> {
   const parser = new SAXParser(true, { maxBufferLength: ATTRIBUTE_MAX_LENGTH, multipleDocuments: true });
   parser.onopentag = ({ name, attributes }) => reader.open(name, attributes);
   parser.onclosetag = (name) => reader.close?.(name);
@@ -30,15 +31,15 @@ export async function readXml(file: string, reader: XmlReader): Promise<void> {
       throw new Error(`line ${parser.line + 1} is not valid XML (${message.split('\n')[0]})`);
     parser.resume();
   };
-  for await (const piece of decode(createReadStream(file))) parser.write(piece).flush();
+  for await (const piece of decode(content ?? createReadStream(file))) parser.write(piece).flush();
   if (!parser.closedRoot) throw new Error(parser.sawRoot ? 'it is truncated' : 'it is empty');
 }
 
 /** Invalid bytes become U+FFFD, because tests print anything. */
-async function* decode(chunks: AsyncIterable<Buffer>): AsyncGenerator<string, void> {
+async function* decode(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
   let decoder: TextDecoder | undefined;
   for await (const chunk of chunks) {
-    decoder ??= decoderFor(chunk);
+    decoder ??= decoderFor(Buffer.from(chunk));
     yield decoder.decode(chunk, { stream: true });
   }
 }

@@ -19,6 +19,7 @@ export const AUDIT_KINDS = [
   'schedule',
   'secret',
   'service',
+  'testRun',
   'token',
 ] as const;
 export type AuditKind = (typeof AUDIT_KINDS)[number];
@@ -32,6 +33,7 @@ const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
   ['identity-token', 'audience'],
   ['sha256', 'blob'],
   ['stat', 'cluster'],
+  ['test-run', 'testRun'],
   ['v4', 'runner'],
 ]);
 

@@ -3,7 +3,7 @@ import { identifier } from '../../base/fields.ts';
 import { JOB_STATES } from '../../jobs/job.ts';
 import { endpoint } from './endpoint.ts';
 import { EVENT_KINDS } from '../views/event-view.ts';
-import { groupId, jobId, labelsWanted, several } from '../fields/fields.ts';
+import { anyId, groupId, jobId, labelsWanted, several } from '../fields/fields.ts';
 import { parsePosition } from '../views/to-event-view.ts';
 
 const position = z
@@ -27,6 +27,7 @@ export const followEvents = endpoint({
     queue: identifier.optional(),
     group: z.string().transform(groupId).optional(),
     parent: z.string().transform(jobId).optional(),
+    testRun: anyId.optional(),
     label: labelsWanted,
     after: position.describe(
       'Like `Last-Event-ID`, for clients that cannot set headers. Also accepts an index from `Quorate-Index`.',

@@ -20,6 +20,7 @@ import * as queues from './queues.ts';
 import * as runners from './runners.ts';
 import * as schedules from './schedules.ts';
 import * as secrets from './secrets.ts';
+import * as testRuns from './test-runs.ts';
 import * as tokens from './tokens.ts';
 import type { Wire } from '../fields/wire.ts';
 
@@ -42,6 +43,7 @@ const FILES = [
   gitlab,
   secrets,
   invocations,
+  testRuns,
   outputs,
   blobs,
   names,

@@ -14,6 +14,7 @@ export interface EventOptions {
   readonly queue?: string;
   readonly group?: string;
   readonly parent?: string;
+  readonly testRun?: string;
   /** All must match. */
   readonly labels?: Readonly<Record<string, string>>;
   /** The id of an event, or a log index: starts with what came after it. When left out, it starts now. */

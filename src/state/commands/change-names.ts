@@ -98,7 +98,7 @@ export const changeNames: CommandDefinition<ChangeNamesCommand> = {
       const known = state.names.get(nameKey(name));
       return known !== undefined && (name.digest === undefined || name.digest === known.digest);
     });
-    const refusal = checkRoom(state, set, leaving) ?? checkStorage(state, set, leaving);
+    const refusal = refuseNames(state, set, leaving);
     if (refusal !== null) return refusal;
     for (const name of leaving) changes.put(state.names, nameKey(name), null);
     let existed = set.length > 0;
@@ -118,6 +118,15 @@ export const changeNames: CommandDefinition<ChangeNamesCommand> = {
     return existed ? { ok: true, existed: true } : DONE;
   },
 };
+
+/** Refuses a change of names for which the cluster or a project has no room. */
+export function refuseNames(
+  state: ClusterState,
+  set: readonly NewName[],
+  deleted: readonly NameReference[],
+): Refusal | null {
+  return checkRoom(state, set, deleted) ?? checkStorage(state, set, deleted);
+}
 
 function checkStorage(state: ClusterState, set: readonly NewName[], deleted: readonly NameReference[]): Refusal | null {
   const replaced = new Set([...set, ...deleted].map(nameKey));

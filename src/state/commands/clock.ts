@@ -1,5 +1,6 @@
 import type { JobId, NodeId } from '../../base/ids.ts';
 import { expireJob, extendClaim, releaseJob } from '../../jobs/lifecycle.ts';
+import { asLost } from '../../test-runs/test-run.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { DONE } from '../checks/command-result.ts';
 import type { Due } from '../tables/due-times.ts';
@@ -41,9 +42,17 @@ function carryOut(changes: ChangeSet, { kind, key }: Due): void {
       return reviewClaim(changes, key as JobId);
     case 'runner':
       return removeRunner(changes, key as NodeId, 'lost');
+    case 'testRun':
+      return expireTestRun(changes, key);
     default:
       return expire(changes, kind, key);
   }
+}
+
+function expireTestRun(changes: ChangeSet, id: string): void {
+  const run = changes.state.testRuns.get(id);
+  if (run?.state === 'running') changes.putTestRun(asLost(run, 'its program stopped reporting', changes.now.at));
+  else if (run !== undefined) changes.removeTestRun(run);
 }
 
 function expire(changes: ChangeSet, kind: StateTable, key: string): void {

@@ -17,6 +17,7 @@ export { clock } from './clock.ts';
 export { setClock } from './set-clock.ts';
 export { restartWaits } from './restart-waits.ts';
 export { noteInvocation } from './note-invocation.ts';
+export { cancelTestRun, createTestRun, updateTestRun } from './record-test-run.ts';
 export { createGroup } from './create-group.ts';
 export { closeGroup } from './close-group.ts';
 export { cancelGroup } from './cancel-group.ts';

@@ -3,6 +3,7 @@ import type { Group } from '../../jobs/group.ts';
 import type { Job, JobState } from '../../jobs/job.ts';
 import type { ContentName } from '../../content/names/content-name.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
+import type { TestRunRecord } from '../../test-runs/test-run.ts';
 import type { NodeRecord, ProjectRecord, QueueRecord, RunnerRecord, TokenRecord } from './records.ts';
 
 /** What others react to, in the order in which it happened. A null value: it is gone. */
@@ -24,6 +25,7 @@ export type ChangeEvent =
   /** Once per entry, with the record as it is at its end. */
   | { readonly kind: 'schedule'; readonly name: string; readonly schedule: Schedule | null }
   | { readonly kind: 'contentName'; readonly key: string; readonly name: ContentName | null }
+  | { readonly kind: 'testRun'; readonly id: string; readonly run: TestRunRecord | null }
   | { readonly kind: 'runner'; readonly id: NodeId; readonly runner: RunnerRecord | null }
   | { readonly kind: 'node'; readonly id: NodeId; readonly node: NodeRecord | null }
   | { readonly kind: 'token'; readonly id: TokenId; readonly token: TokenRecord | null };

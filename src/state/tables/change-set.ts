@@ -91,6 +91,7 @@ export class ChangeSet extends TableChanges {
     if (isFinal(after) && !isFinal(job) && this.state.relations.childrenOf(after.id).size > 0) {
       this.putFollowUp({ kind: 'children', job: after.id, by: `its parent ${after.id}`, after: 0, at: this.now.at });
     }
+    if (before !== null && isLive(before) && !isLive(after)) this.closeTestRunsOf(after.id, this.now.at);
     this.#letThrough(after.plan);
     if (before !== null && isLive(before) && !isLive(after)) this.#passOn(before);
   }

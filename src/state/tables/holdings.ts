@@ -13,6 +13,7 @@ const SHARED = [
   'contentNames',
   'allContentParts',
   'invocations',
+  'recordedTestRuns',
   'tokens',
   'exchangedTokens',
 ] as const satisfies readonly LimitName[];

@@ -1,5 +1,9 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
 import { assert } from '../../base/errors.ts';
+import type { JobId } from '../../base/ids.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { nameKey } from '../../content/names/content-name.ts';
+import { asLost, nameOfResults, type TestRunRecord } from '../../test-runs/test-run.ts';
 import type { ChangeEvent } from './change-event.ts';
 import { levelOf } from './cluster-level.ts';
 import { setExpiry } from './derived.ts';
@@ -42,6 +46,37 @@ export class TableChanges {
   /** Adds an entry to the audit log, or removes it (null). Only the database keeps these records. */
   putAudit(key: string, entry: AuditEntry | null): void {
     this.#note('audit', key, entry);
+  }
+
+  putTestRun(run: TestRunRecord): void {
+    this.put(this.state.testRuns, run.id, run);
+    this.#noteAtJob(run);
+  }
+
+  /** Releases its results too. */
+  removeTestRun(run: TestRunRecord): void {
+    const { testRuns, names } = this.state;
+    this.put(testRuns, run.id, null);
+    if (run.results !== null) this.put(names, nameKey(nameOfResults(run)), null);
+    this.#noteAtJob({ ...run, isOpen: false });
+  }
+
+  /** Must be called when an attempt has ended. */
+  protected closeTestRunsOf(job: JobId, at: Timestamp): void {
+    for (const id of this.state.openTestRuns.get(job)?.ids ?? []) {
+      const run = this.state.testRuns.get(id);
+      if (run !== undefined)
+        this.putTestRun({ ...asLost(run, 'its job ended before it had a result', at), isOpen: false });
+    }
+  }
+
+  #noteAtJob({ id, job, isOpen }: TestRunRecord): void {
+    if (job === null) return;
+    const { openTestRuns } = this.state;
+    const known = openTestRuns.get(job.id)?.ids ?? [];
+    if (known.includes(id) === isOpen) return;
+    const ids = isOpen ? [...known, id] : known.filter((other) => other !== id);
+    this.put(openTestRuns, job.id, ids.length === 0 ? null : { ids });
   }
 
   #note(table: StateTable, key: string, value: unknown): void {

@@ -14,6 +14,7 @@ import { LIMITS } from '../../base/limits.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import type { Secret } from '../../access/secrets/secret.ts';
+import { dueTimeOf, type TestRunRecord } from '../../test-runs/test-run.ts';
 import { AuditReserve } from './audit-reserve.ts';
 import { ProjectTable } from './project-table.ts';
 import type {
@@ -135,6 +136,17 @@ export class Tables {
   readonly gitlab = new GitlabTable();
   /** Key: see `nameKey`. */
   readonly names = new NameTable();
+  /** Key: the id. When a running one is due, `clock` marks it as lost instead of removing it. */
+  readonly testRuns = new Table<'testRun', string, TestRunRecord>('testRun', {
+    level: 3,
+    counts: [{ limit: 'recordedTestRuns', projectOf: ({ project }) => project }],
+    event: (id, run) => ({ kind: 'testRun', id, run }),
+    expiresAt: dueTimeOf,
+  });
+  /** The ids of the open test runs of a job, which end with its attempt. Key: the job id. */
+  readonly openTestRuns = new Table<'openTestRuns', string, { readonly ids: readonly string[] }>('openTestRuns', {
+    level: 3,
+  });
   readonly invocations = new ProjectTable<'invocation', Invocation>('invocation', {
     letter: 'b',
     nameOf: ({ id, project }) => ({ name: id, project }),

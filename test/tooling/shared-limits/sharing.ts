@@ -39,6 +39,7 @@ export const REFUSING = [
 export const REMOVING = [
   'finalJobs',
   'invocations',
+  'recordedTestRuns',
   'auditSettings',
   'auditAccess',
   'auditSecrets',
@@ -59,7 +60,8 @@ const SEPARATE = [
   'gitlabArtifactBytes', 'pipelineFileBytes', 'pipelineValues', 'pipelineNesting', 'pipelineIncludes',
   'pipelineFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
   'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
-  'testScannedBytes',
+  'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
+  'testRunCaseEntries', 'testJunitBytes',
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',
   'testDependenciesTtlMs', 'testCachedProjects',
   'testFileBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',

@@ -47,6 +47,8 @@ function describeEvent(event: EventView): string {
       return event.queue === null ? 'has the default settings' : `weight ${event.queue.weight}${pausedOf(event.queue)}`;
     case 'runner':
       return event.runner === null ? 'was removed' : event.runner.state;
+    case 'testRun':
+      return event.testRun === null ? 'was purged' : `${event.testRun.state} ${event.testRun.suite}`;
     case 'member':
       return event.member === null ? 'was removed' : `${event.member.http ?? 'no HTTP'} ${event.member.version}`;
   }

@@ -17,6 +17,7 @@ import { handle, type Route } from '../requests/route.ts';
 const NEEDED: Readonly<Record<EventKind, Scope>> = {
   job: 'jobs:read',
   group: 'jobs:read',
+  testRun: 'jobs:read',
   queue: 'jobs:read',
   runner: 'runners:read',
   member: 'cluster:read',
@@ -58,7 +59,7 @@ function ownPart({ job, parent, group }: Query): Named | null {
 
 /** Queues, runners and members belong to no project. */
 function mayFollow(identity: Identity, kind: EventKind): boolean {
-  const isInProject = kind === 'job' || kind === 'group';
+  const isInProject = kind === 'job' || kind === 'group' || kind === 'testRun';
   return isInProject ? allowsSomewhere(identity, NEEDED[kind]) : allows(identity.scopes, NEEDED[kind]);
 }
 

@@ -95,7 +95,7 @@ function unknownName({ space, project, name }: NameReference, fallbacks: readonl
  * @returns the size of all files
  * @throws Rejection `notFound` with the name of a blob that is missing; `invalidTree`, `tooLarge`
  */
-async function expectContent(
+export async function expectContent(
   blobs: ReadBlobs,
   { digest, content, parts }: Pick<NamedContent, 'digest' | 'content' | 'parts'>,
 ): Promise<number> {

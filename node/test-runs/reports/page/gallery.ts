@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import type { Attachment } from '../../../../src/testing/test.ts';
-import { inertTypeOf } from '../../results/attachments.ts';
+import { inertTypeOf } from '../../../../src/test-runs/inert-type.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
 import { leftOut } from './left-out.ts';
 

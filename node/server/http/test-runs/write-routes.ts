@@ -1,0 +1,100 @@
+import { v7 as uuidv7 } from 'uuid';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allowsIn, isVisibleTo } from '../../../../src/access/grants.ts';
+import {
+  cancelTestRun,
+  createTestRun,
+  findTestRun,
+  type ProgressBody,
+  updateTestRun,
+} from '../../../../src/api/endpoints/test-runs.ts';
+import { toTestRunView } from '../../../../src/api/views/test-run-view.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { GroupId, JobId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { type Progress, testRunWithKey } from '../../../../src/state/commands/record-test-run.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
+import type { StoredResults, TestRunOrigin } from '../../../../src/test-runs/test-run.ts';
+import type { Core } from '../../service/core.ts';
+import { handle, json, type Route } from '../requests/route.ts';
+import type { ServedBlobs } from '../routes/blobs.ts';
+import { expectContent } from '../routes/names.ts';
+import type { StoredCases } from './stored-cases.ts';
+
+/** Recording and cancelling test runs. */
+export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: StoredCases): readonly Route[] {
+  async function resultsOf(digest: string): Promise<StoredResults> {
+    const bytes = await expectContent(blobs, { digest, content: 'tree', parts: [] });
+    const { files } = await stored.folder(digest, [RESULTS_TREE.files]);
+    return { digest, bytes, reports: files.slice(0, LIMITS.testRunReports).map(({ name }) => name) };
+  }
+  async function progressOf(identity: Identity, project: string, body: ProgressBody): Promise<Progress> {
+    const { result = null, group = null, counts, openTests = null, results, problem = null } = body;
+    if (results !== undefined) expectScope(identity, 'blobs:write', project);
+    const kept = results === undefined ? null : await resultsOf(results);
+    return { result, group: group as GroupId | null, counts, openTests, results: kept, problem };
+  }
+  async function projectOf(identity: Identity, id: string): Promise<string> {
+    const sees = (project: string): boolean => isVisibleTo(identity, project);
+    const { project } = await core.state.read('linearizable', (state) => findTestRun(state, id, sees));
+    expectScope(identity, 'jobs:write', project);
+    return project;
+  }
+  const change = (identity: Identity, command: Command & { readonly id: string }) =>
+    core.state.propose(identity, command, (state, { sees }) =>
+      json(toTestRunView(findTestRun(state, command.id, sees))),
+    );
+  return [
+    handle(createTestRun, async ({ body, identity }) => {
+      const { project, key, suite, branch = null, command = null, framework = null } = body;
+      expectScope(identity, 'jobs:write', project);
+      const origin = { project, key, suite, branch, command, framework, ...(await linksOf(core, identity, body)) };
+      const progress = body.progress === undefined ? null : await progressOf(identity, project, body.progress);
+      const proposal = { kind: 'createTestRun', id: uuidv7(), origin, progress } as const;
+      return await core.state.propose(identity, proposal, (state, { result, sees }) => {
+        const run = toTestRunView(findTestRun(state, testRunWithKey(state, origin)?.id ?? proposal.id, sees));
+        const headers = { location: `/v1/test-runs/${run.id}` };
+        return { kind: 'json', status: result.existed === true ? 200 : 201, body: run, headers };
+      });
+    }),
+    handle(updateTestRun, async ({ params: { id }, query: { sequence }, body, identity }) => {
+      const progress = await progressOf(identity, await projectOf(identity, id), body);
+      return await change(identity, { kind: 'updateTestRun', id, sequence, progress });
+    }),
+    handle(cancelTestRun, async ({ params: { id }, identity }) => {
+      await projectOf(identity, id);
+      return await change(identity, { kind: 'cancelTestRun', id });
+    }),
+  ];
+}
+
+/** @throws Rejection `notFound` unless the job is in the project of the run and had this attempt */
+async function linksOf(
+  core: Core,
+  { principal }: Identity,
+  given: { readonly project: string; readonly job?: string | undefined; readonly attempt?: number | undefined },
+): Promise<Pick<TestRunOrigin, 'job' | 'pipeline'>> {
+  const id = (given.job as JobId | undefined) ?? principal.job?.id;
+  if (id === undefined) {
+    if (given.attempt === undefined) return { job: null, pipeline: null };
+    throw new Rejection('invalidRequest', 'attempt: needs the field job', { field: 'attempt' });
+  }
+  const job = await core.jobs.get(id, 'linearizable').catch((error: unknown) => {
+    if (error instanceof Rejection && error.code === 'notFound') return null;
+    throw error;
+  });
+  if (job?.project !== given.project) {
+    throw new Rejection('notFound', `the project ${given.project} has no job with the id ${id}`, { field: 'job' });
+  }
+  const { attempt = job.attempts.at(-1)?.attempt ?? 1 } = given;
+  if (!job.attempts.some((one) => one.attempt === attempt)) {
+    throw new Rejection('notFound', `the job had no attempt ${attempt}`, { field: 'attempt' });
+  }
+  return { job: { id, attempt }, pipeline: null };
+}
+
+function expectScope(identity: Identity, scope: 'jobs:write' | 'blobs:write', project: string): void {
+  if (allowsIn(identity, scope, project)) return;
+  throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${project}`);
+}

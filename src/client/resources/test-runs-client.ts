@@ -1,0 +1,57 @@
+import type { PastTestCaseView, TestCaseView, TestRunView } from '../../api/views/test-run-view.ts';
+import type { Page } from '../../api/views/views.ts';
+import type { BodyOf, CallOptions, Calls, QueryOf, ReadOptions } from '../http/calls.ts';
+
+export type TestRunQuery = QueryOf<'GET /v1/test-runs'>;
+export type TestCaseQuery = QueryOf<'GET /v1/test-runs/:id/cases'>;
+export type TestHistoryQuery = QueryOf<'GET /v1/test-runs/history'>;
+export type TestRunRequest = BodyOf<'POST /v1/test-runs'>;
+export type TestRunUpdate = BodyOf<'PUT /v1/test-runs/:id/progress'>;
+
+/** The records of test runs, with their cases and reports. They need level 3 of the cluster. */
+export class TestRunsClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** One page, newest first. */
+  list(query: TestRunQuery = {}, { signal }: CallOptions = {}): Promise<Page<TestRunView>> {
+    return this.#calls.call('GET /v1/test-runs', { query, signal });
+  }
+
+  get(id: string, { consistency, signal }: ReadOptions = {}): Promise<TestRunView> {
+    return this.#calls.call('GET /v1/test-runs/:id', { params: { id }, query: { consistency }, signal });
+  }
+
+  /** One page, failed cases first. Only a `nextCursor` of null means that no more follow. */
+  cases(id: string, query: TestCaseQuery = {}, { signal }: CallOptions = {}): Promise<Page<TestCaseView>> {
+    return this.#calls.call('GET /v1/test-runs/:id/cases', { params: { id }, query, signal });
+  }
+
+  /** One page of the results of a case in the runs of a suite, newest first. */
+  history(query: TestHistoryQuery, { signal }: CallOptions = {}): Promise<Page<PastTestCaseView>> {
+    return this.#calls.call('GET /v1/test-runs/history', { query, signal });
+  }
+
+  /** @param path one of the `reports` of the run, or that of an attachment */
+  file(id: string, path: string, { signal }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
+    return this.#calls.bytes('GET /v1/test-runs/:id/files/*', { params: { id, '*': path }, signal });
+  }
+
+  /** Cancels its workers too. ApiError `alreadyFinal` if it has ended in another way. */
+  cancel(id: string, { signal }: CallOptions = {}): Promise<TestRunView> {
+    return this.#calls.call('POST /v1/test-runs/:id/cancel', { params: { id }, repeat: 'always', signal });
+  }
+
+  /** Returns the existing run if the project has one with this `key`. */
+  create(body: TestRunRequest, { signal }: CallOptions = {}): Promise<TestRunView> {
+    return this.#calls.call('POST /v1/test-runs', { body, repeat: 'always', signal });
+  }
+
+  /** @param sequence higher than in the previous update */
+  update(id: string, sequence: number, body: TestRunUpdate, { signal }: CallOptions = {}): Promise<TestRunView> {
+    return this.#calls.call('PUT /v1/test-runs/:id/progress', { params: { id }, query: { sequence }, body, signal });
+  }
+}

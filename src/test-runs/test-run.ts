@@ -1,0 +1,90 @@
+import type { GroupId, JobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import type { Timestamp } from '../base/time.ts';
+import type { NameReference } from '../content/names/content-name.ts';
+import type { Verdict } from '../testing/report.ts';
+
+/** In the order in which cases are listed. */
+export const VERDICTS = ['failed', 'notRun', 'flaky', 'quarantined', 'passed', 'skipped'] as const satisfies Verdict[];
+
+/** How a run can end according to the program that records it. */
+export const TEST_RUN_RESULTS = ['passed', 'failed', 'incomplete', 'interrupted'] as const;
+export type TestRunResult = (typeof TEST_RUN_RESULTS)[number];
+
+/** `lost`: its job ended, or its program fell silent, before a result was recorded. */
+export const TEST_RUN_STATES = ['running', ...TEST_RUN_RESULTS, 'lost'] as const;
+export type TestRunState = (typeof TEST_RUN_STATES)[number];
+
+/** The record of a test run. Its cases and reports are a tree of blobs: see `results-tree.ts`. */
+export interface TestRunRecord extends TestRunOrigin, TestRunProgress {
+  readonly id: string;
+  /** The principal that created it. No other may add results. */
+  readonly owner: string;
+  readonly state: TestRunState;
+  /** Whether updates are accepted. A run that was cancelled or fell silent still waits for its last one. */
+  readonly isOpen: boolean;
+  /** That of the last update; 0 before the first. */
+  readonly sequence: number;
+  readonly cancelledBy: string | null;
+  readonly createdAt: Timestamp;
+  readonly changedAt: Timestamp;
+  readonly finishedAt: Timestamp | null;
+}
+
+/** What never changes. */
+export interface TestRunOrigin {
+  readonly project: string;
+  /** Unique within the project, so that a repeated request creates no second run. */
+  readonly key: string;
+  readonly suite: string;
+  readonly branch: string | null;
+  readonly command: string | null;
+  readonly framework: string | null;
+  /** The attempt that started it, or whose reports it shows. */
+  readonly job: { readonly id: JobId; readonly attempt: number } | null;
+  /** That of the job, or of a job above it. */
+  readonly pipeline: GroupId | null;
+}
+
+/** What each update replaces. */
+export interface TestRunProgress {
+  /** That of its workers. */
+  readonly group: GroupId | null;
+  readonly counts: Readonly<Record<Verdict, number>>;
+  /** The number of tests that have no verdict yet; null until they are listed. */
+  readonly openTests: number | null;
+  readonly results: StoredResults | null;
+  /** Why it has no verdict, or why results are missing. */
+  readonly problem: string | null;
+}
+
+export interface StoredResults {
+  /** The root of the tree, as `sha256:…`. */
+  readonly digest: string;
+  readonly bytes: number;
+  /** The names of the files at the top of its folder `files`. */
+  readonly reports: readonly string[];
+}
+
+export const NO_PROGRESS: TestRunProgress = {
+  group: null,
+  counts: { failed: 0, notRun: 0, flaky: 0, quarantined: 0, passed: 0, skipped: 0 },
+  openTests: null,
+  results: null,
+  problem: null,
+};
+
+/** The name that keeps the results from eviction and charges them. Clients cannot use a space with a slash. */
+export function nameOfResults({ id, project }: Pick<TestRunRecord, 'id' | 'project'>): NameReference {
+  return { space: 'test/run', project, name: id };
+}
+
+/** When a running one becomes lost, and when any other is removed. */
+export function dueTimeOf({ state, changedAt }: TestRunRecord): Timestamp {
+  return changedAt + (state === 'running' ? LIMITS.testRunSilenceMs : LIMITS.testRunTtlMs);
+}
+
+/** One that is not running stays as it is. */
+export function asLost(run: TestRunRecord, problem: string, at: Timestamp): TestRunRecord {
+  return run.state === 'running' ? { ...run, state: 'lost', problem, changedAt: at, finishedAt: at } : run;
+}
