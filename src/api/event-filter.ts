@@ -2,6 +2,7 @@ import type { GroupId, JobId } from '../base/ids.ts';
 import type { Group } from '../jobs/group.ts';
 import type { JobState } from '../jobs/job.ts';
 import type { TestRunRecord } from '../test-runs/test-run.ts';
+import type { Pipeline } from '../pipelines/pipeline.ts';
 import type { EventKind, JobEventView } from './views/event-view.ts';
 import { kindOf, type KeptChange } from './views/to-event-view.ts';
 
@@ -35,6 +36,8 @@ export function matchesEvent(change: KeptChange, filter: EventFilter): boolean {
       return change.job === null ? matchesPurged(change.project, filter) : matchesJob(change.job, filter);
     case 'group':
       return (filter.group === undefined || filter.group === change.id) && matchesGroup(change.group, filter);
+    case 'pipeline':
+      return (filter.group === undefined || filter.group === change.id) && matchesPipeline(change.pipeline, filter);
     default:
       return !narrowsToJobs(filter);
   }
@@ -79,6 +82,13 @@ function matchesTestRun(id: string, run: TestRunRecord | null, { kinds: _, sees,
   const { project, job, group, pipeline } = run ?? {};
   const facts: Readonly<Record<string, unknown>> = { testRun: id, project, job: job?.id, group, pipeline };
   return Object.entries(wanted).every(([name, value]) => value === undefined || value === facts[name]);
+}
+
+/** The filter `group` has its id. No other filter for jobs matches it. */
+function matchesPipeline(pipeline: Pipeline | null, { group: _, project, ...filter }: EventFilter): boolean {
+  if (narrowsToJobs(filter)) return false;
+  if (pipeline === null) return project === undefined && filter.sees === undefined;
+  return filter.sees?.(pipeline.project) !== false && (project === undefined || project === pipeline.project);
 }
 
 function narrowsToJobs({ kinds: _kinds, sees: _sees, ...narrowing }: EventFilter): boolean {

@@ -156,6 +156,26 @@ export const LIMITS = {
   pipelineDotenvBytes: 64 * 1024,
   /** How long a pipeline can be continued, and how long its jobs are kept. */
   pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
+  /** Pipelines that the cluster keeps. The oldest that do not run give way, in the projects that have most. */
+  pipelines: 10_000,
+  /** Pipelines that run at the same time. */
+  runningPipelines: 1000,
+  /** The private variables of all kept pipelines, encrypted. The oldest pipelines that do not run give way. */
+  pipelineSecretBytes: 64 * 1024 * 1024,
+  /** Pipelines that one job or pipeline starts, directly or through other pipelines. */
+  startedPipelines: 200,
+  /** Levels of pipelines that jobs start through the API. */
+  pipelineDepth: 4,
+  /** The reason why a pipeline cannot advance. A longer one is shortened. */
+  pipelineProblemLength: 1000,
+  /** Stored variables of the pipelines of one project. */
+  pipelineVariables: 500,
+  /** Those of them that are private and apply to one environment. Each is one of the secrets of a job. */
+  pipelinePrivateVariables: 28,
+  /** The pipeline settings of one project, without private values. */
+  pipelineSettingsLength: 128 * 1024,
+  /** The same for all projects. */
+  allPipelineSettingsLength: 16 * 1024 * 1024,
   /** Tests of one run of `quorate test`. */
   tests: 500_000,
   /** Retries or repetitions of one test in a test run. */

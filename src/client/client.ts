@@ -7,7 +7,9 @@ import { findCluster } from './http/find-cluster.ts';
 import { GroupsClient } from './resources/groups-client.ts';
 import { InvocationsClient } from './resources/invocations-client.ts';
 import { JobsClient } from './resources/jobs-client.ts';
+import { JobTreeClient } from './job-tree/job-tree-client.ts';
 import { NamesClient } from './resources/names-client.ts';
+import { PipelinesClient } from './resources/pipelines-client.ts';
 import { ProjectsClient } from './resources/projects-client.ts';
 import { QueuesClient } from './resources/queues-client.ts';
 import { RunnersClient } from './resources/runners-client.ts';
@@ -55,11 +57,13 @@ export class QuorateClient {
   readonly cluster: ClusterClient;
   readonly tokens: TokensClient;
   readonly secrets: SecretsClient;
+  readonly pipelines: PipelinesClient;
   readonly invocations: InvocationsClient;
   readonly testRuns: TestRunsClient;
   readonly blobs: BlobsClient;
   readonly names: NamesClient;
   readonly audit: AuditClient;
+  readonly jobTree: JobTreeClient;
   readonly #calls: Calls;
 
   /** @throws TypeError when there is no address or one is not a URL */
@@ -87,11 +91,13 @@ export class QuorateClient {
     this.cluster = new ClusterClient(calls);
     this.tokens = new TokensClient(calls);
     this.secrets = new SecretsClient(calls);
+    this.pipelines = new PipelinesClient(calls);
     this.invocations = new InvocationsClient(calls);
     this.testRuns = new TestRunsClient(calls);
     this.blobs = new BlobsClient(calls);
     this.names = new NamesClient(calls);
     this.audit = new AuditClient(calls, { silentMs });
+    this.jobTree = new JobTreeClient(this);
   }
 
   /**

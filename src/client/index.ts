@@ -40,6 +40,14 @@ export type {
 export type { AuditEntryView, AuditPageView } from '../api/views/audit-view.ts';
 export type { EventGap, EventKind, EventView, JobEventView } from '../api/views/event-view.ts';
 export type { FiringView, ScheduleView } from '../api/views/schedule-view.ts';
+export type {
+  PipelineJobsView,
+  PipelineJobView,
+  PipelineSettingsView,
+  PipelineView,
+  StartedJobsView,
+} from '../api/views/pipeline-view.ts';
+export type { PipelineQuery, PipelineRequest, PipelineSettingsChange } from './resources/pipelines-client.ts';
 export type { InvocationView } from '../api/views/invocation-view.ts';
 export type { PastTestCaseView, TestCaseView, TestRunView } from '../api/views/test-run-view.ts';
 export type { ContentNameView } from '../api/views/content-name-view.ts';
@@ -67,3 +75,4 @@ export type {
 export type { EndedJob, MapOptions, MappedJob } from './resources/map-jobs.ts';
 export type { RanJob, RunOptions } from './resources/run-job.ts';
 export type { BatchOptions } from './resources/submit-batch.ts';
+export type { Folded, TreeLevel, TreeNode } from './job-tree/tree-node.ts';

@@ -42,6 +42,8 @@ interface GroupBase extends GroupSpec {
   readonly createdBy: string;
   /** Those of its creator, if they limit its jobs. Absent below level 3. */
   readonly rights?: Author;
+  /** It belongs to the pipeline with its id, and is kept as long as that. */
+  readonly pipeline?: true;
   readonly createdAt: Timestamp;
   readonly counts: GroupCounts;
   /** The request that cancelled all its jobs; null: there was none. */
@@ -73,6 +75,14 @@ export function closeGroup(group: Group, now: Moment): Group {
   return settle({ ...rest, state: 'closed', index: now.index }, now);
 }
 
+/** Makes the group accept jobs again, and ends its cancellation. */
+export function reopenGroup(group: Group, now: Moment): Group {
+  const reopened = { cancelled: null, index: now.index, state: 'open' } as const;
+  if (group.state !== 'finished') return { ...group, ...reopened };
+  const { finishedAt: _, ...rest } = group;
+  return { ...rest, ...reopened };
+}
+
 /** Records since when an open group has no unfinished jobs: it is removed when that lasts too long. */
 export function noteIdle(group: Group, now: Moment): Group {
   if (group.state !== 'open') return group;
@@ -84,6 +94,7 @@ export function noteIdle(group: Group, now: Moment): Group {
 
 /** When the group is removed; null: not while it is as it is. */
 export function expiryOf(group: Group): Timestamp | null {
+  if (group.pipeline) return null;
   if (group.state === 'finished') return group.finishedAt + LIMITS.groupTtlMs;
   if (group.state === 'closed' || group.idleSince === undefined) return null;
   return group.idleSince + LIMITS.idleGroupTtlMs;

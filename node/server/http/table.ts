@@ -20,6 +20,7 @@ import { jobRoutes } from './routes/jobs.ts';
 import { logRoutes } from './routes/logs.ts';
 import { nameRoutes } from './routes/names.ts';
 import { outputRoutes } from './routes/outputs.ts';
+import { pipelineRoutes } from './routes/pipelines.ts';
 import type { Route } from './requests/route.ts';
 import { projectRoutes } from './routes/projects.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
@@ -64,6 +65,7 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...jobRoutes(core),
     ...batchRoutes(dependencies),
     ...groupRoutes(core),
+    ...pipelineRoutes(),
     ...logRoutes(core, followers.logs),
     ...execRoutes(core),
     ...eventRoutes(core, followers.events),

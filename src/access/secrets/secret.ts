@@ -12,6 +12,8 @@ export interface Secret {
    * have, so it must be set again.
    */
   readonly sealed: string | null;
+  /** It holds private variables of one pipeline, or one of the pipeline settings, and changes only with them. */
+  readonly partOf?: 'pipeline' | 'settings';
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
 }

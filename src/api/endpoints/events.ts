@@ -25,7 +25,7 @@ export const followEvents = endpoint({
     job: z.string().transform(jobId).optional(),
     project: identifier.optional(),
     queue: identifier.optional(),
-    group: z.string().transform(groupId).optional(),
+    group: z.string().transform(groupId).optional().describe('A group or a pipeline, and its jobs.'),
     parent: z.string().transform(jobId).optional(),
     testRun: anyId.optional(),
     label: labelsWanted,

@@ -17,7 +17,8 @@ export const listSecrets = endpoint({
   query: z.strictObject({ project: identifier.optional(), consistency }),
   responses: { 200: { description: 'The secrets, without their values.', schema: pageOf(secretView) } },
   answer({ secrets }, { query }, { sees }) {
-    const byKey = [...secrets].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, secret]) => secret);
+    const ordinary = [...secrets].filter(([, { partOf }]) => partOf === undefined);
+    const byKey = ordinary.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, secret]) => secret);
     const wanted = byKey.filter(
       ({ project: own }) => sees(own) && (query.project === undefined || own === query.project),
     );

@@ -15,6 +15,8 @@ import * as jobs from './jobs.ts';
 import * as logs from './logs.ts';
 import * as names from './names.ts';
 import * as outputs from './outputs.ts';
+import * as pipelineSettings from './pipeline-settings.ts';
+import * as pipelines from './pipelines.ts';
 import * as projects from './projects.ts';
 import * as queues from './queues.ts';
 import * as runners from './runners.ts';
@@ -28,6 +30,8 @@ import type { Wire } from '../fields/wire.ts';
 const FILES = [
   jobs,
   groups,
+  pipelines,
+  pipelineSettings,
   queues,
   projects,
   cluster,

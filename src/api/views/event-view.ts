@@ -1,8 +1,9 @@
 import type { JobState } from '../../jobs/job.ts';
 import type { TestRunView } from './test-run-view.ts';
+import type { PipelineView } from './pipeline-view.ts';
 import type { GroupView, MemberView, QueueView, RunnerView } from './views.ts';
 
-export const EVENT_KINDS = ['job', 'group', 'queue', 'runner', 'member', 'testRun'] as const;
+export const EVENT_KINDS = ['job', 'group', 'pipeline', 'queue', 'runner', 'member', 'testRun'] as const;
 export type EventKind = (typeof EVENT_KINDS)[number];
 
 /** The new state of a job, without its spec and its earlier attempts. */
@@ -39,6 +40,7 @@ export type EventView = {
   | { readonly kind: 'job'; readonly job: JobEventView | null }
   | { readonly kind: 'group'; readonly group: GroupView | null }
   | { readonly kind: 'testRun'; readonly testRun: TestRunView | null }
+  | { readonly kind: 'pipeline'; readonly pipeline: PipelineView | null }
   | { readonly kind: 'queue'; readonly queue: Pick<QueueView, 'name' | 'weight' | 'paused' | 'strategy'> | null }
   | { readonly kind: 'runner'; readonly runner: Pick<RunnerView, 'id' | 'incarnation' | 'state'> | null }
   | {

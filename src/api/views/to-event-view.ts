@@ -4,6 +4,7 @@ import type { ChangeEvent } from '../../state/apply.ts';
 import type { EventKind, EventView, JobEventView } from './event-view.ts';
 import { toGroupView } from './group-view.ts';
 import { toTime } from './job-view.ts';
+import { toPipelineView } from './pipeline-view.ts';
 import { toTestRunView } from './test-run-view.ts';
 
 /** The position of an event: the log index of its entry, and its number among the changes of that entry. */
@@ -59,6 +60,13 @@ export function toEventView({ index, ordinal, at, change }: KeptEvent): EventVie
       };
     case 'testRun':
       return { ...common, kind: 'testRun', subject: change.id, testRun: change.run && toTestRunView(change.run) };
+    case 'pipeline':
+      return {
+        ...common,
+        kind: 'pipeline',
+        subject: change.id,
+        pipeline: change.pipeline && toPipelineView(change.pipeline),
+      };
     case 'queue': {
       const { name, queue } = change;
       const view = queue && { name, weight: queue.weight, paused: queue.state === 'paused', strategy: queue.strategy };

@@ -13,6 +13,10 @@ const COUNTED = {
   secrets: 'secrets',
   contentNames: 'names for content',
   allContentParts: 'references to blobs in names',
+  pipelines: 'pipelines',
+  runningPipelines: 'running pipelines',
+  pipelineSecretBytes: 'bytes of private variables of pipelines',
+  allPipelineSettingsLength: 'characters of pipeline settings',
   tokens: 'tokens',
   exchangedTokens: 'exchanged identity tokens',
 } as const satisfies Partial<Record<StateLimit, string>>;

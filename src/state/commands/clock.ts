@@ -1,10 +1,11 @@
-import type { JobId, NodeId } from '../../base/ids.ts';
+import type { GroupId, JobId, NodeId } from '../../base/ids.ts';
 import { expireJob, extendClaim, releaseJob } from '../../jobs/lifecycle.ts';
 import { asLost } from '../../test-runs/test-run.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { DONE } from '../checks/command-result.ts';
 import type { Due } from '../tables/due-times.ts';
 import { removeRunner } from '../cluster/members.ts';
+import { removePipeline } from '../pipelines/pipelines.ts';
 import { isLive } from '../tables/state.ts';
 import type { StateTable } from '../tables/tables.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -44,6 +45,8 @@ function carryOut(changes: ChangeSet, { kind, key }: Due): void {
       return removeRunner(changes, key as NodeId, 'lost');
     case 'testRun':
       return expireTestRun(changes, key);
+    case 'pipeline':
+      return removePipeline(changes, key as GroupId);
     default:
       return expire(changes, kind, key);
   }

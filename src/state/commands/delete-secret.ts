@@ -2,6 +2,7 @@ import { refuse } from '../../base/refusal.ts';
 import { secretKey } from '../../access/secrets/secret.ts';
 import { isKeyPart } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { refuseChange } from '../tables/secrets.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Jobs that run keep the value; jobs that name the secret and have not started fail. */
@@ -24,6 +25,8 @@ export const deleteSecret: CommandDefinition<DeleteSecretCommand> = {
     if (!secrets.has(key)) {
       return refuse('notFound', `the project ${project} has no secret ${name}`, 'name');
     }
+    const refusal = refuseChange(secrets.get(key));
+    if (refusal !== null) return refusal;
     changes.put(secrets, key, null);
     return DONE;
   },

@@ -3,6 +3,7 @@ import { secretKey } from '../../access/secrets/secret.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { refuseChange } from '../tables/secrets.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Creates a secret, or replaces the value of the one with the same name. */
@@ -15,11 +16,11 @@ export interface SetSecretCommand {
 }
 
 /** In base64, which is longer than the value. */
-const MAX_SEALED_LENGTH = 2 * LIMITS.secretBytes;
+export const isSealed = textOf(2 * LIMITS.secretBytes);
 
 export const setSecret: CommandDefinition<SetSecretCommand> = {
   kind: 'setSecret',
-  isValid: fieldsOf<SetSecretCommand>({ project: isKeyPart, name: isKeyPart, sealed: textOf(MAX_SEALED_LENGTH) }),
+  isValid: fieldsOf<SetSecretCommand>({ project: isKeyPart, name: isKeyPart, sealed: isSealed }),
   scope: 'secrets:write',
   system: 'mayNot',
   projectsOf: (_, { project }) => [project],
@@ -29,7 +30,7 @@ export const setSecret: CommandDefinition<SetSecretCommand> = {
     const { secrets } = changes.state;
     const key = secretKey({ project, name });
     const known = secrets.get(key);
-    const refusal = known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : null;
+    const refusal = known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : refuseChange(known);
     if (refusal !== null) return refusal;
     const createdAt = known?.createdAt ?? now.at;
     changes.put(secrets, key, { project, name, sealed, createdAt, changedAt: now.at });

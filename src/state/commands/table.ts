@@ -21,6 +21,12 @@ export { cancelTestRun, createTestRun, updateTestRun } from './record-test-run.t
 export { createGroup } from './create-group.ts';
 export { closeGroup } from './close-group.ts';
 export { cancelGroup } from './cancel-group.ts';
+export { createPipeline } from './create-pipeline.ts';
+export { notePipeline } from './note-pipeline.ts';
+export { resumePipeline } from './resume-pipeline.ts';
+export { cancelPipeline } from './cancel-pipeline.ts';
+export { setPipelineSettings } from './set-pipeline-settings.ts';
+export { deletePipelineSettings } from './delete-pipeline-settings.ts';
 export { createSchedule } from './create-schedule.ts';
 export { setSchedule } from './set-schedule.ts';
 export { deleteSchedule } from './delete-schedule.ts';

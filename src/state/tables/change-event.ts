@@ -2,6 +2,7 @@ import type { GroupId, JobId, NodeId, TokenId } from '../../base/ids.ts';
 import type { Group } from '../../jobs/group.ts';
 import type { Job, JobState } from '../../jobs/job.ts';
 import type { ContentName } from '../../content/names/content-name.ts';
+import type { Pipeline } from '../../pipelines/pipeline.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import type { TestRunRecord } from '../../test-runs/test-run.ts';
 import type { NodeRecord, ProjectRecord, QueueRecord, RunnerRecord, TokenRecord } from './records.ts';
@@ -20,6 +21,8 @@ export type ChangeEvent =
   | { readonly kind: 'purged'; readonly id: JobId; readonly project?: string }
   /** Once per entry, with the record as it is at its end. */
   | { readonly kind: 'group'; readonly id: GroupId; readonly group: Group | null }
+  /** Once per entry, with the record as it is at its end. */
+  | { readonly kind: 'pipeline'; readonly id: GroupId; readonly pipeline: Pipeline | null }
   | { readonly kind: 'queue'; readonly name: string; readonly queue: QueueRecord | null }
   | { readonly kind: 'project'; readonly name: string; readonly project: ProjectRecord | null }
   /** Once per entry, with the record as it is at its end. */

@@ -13,6 +13,7 @@ import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } f
 import { cancelBeforeQueueing, giveUpClaim, waitForTurn, releaseJob, takeOverRoom } from '../../jobs/lifecycle.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
+import { cancelledPipeline, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
 import { isInProject } from '../../projects/project-settings.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
@@ -275,6 +276,17 @@ export class ChangeSet extends TableChanges {
     const counted = countJob(group, before?.state ?? null, state, this.now);
     if (failsWith(counted, state)) this.cancelGroup(counted, `the end of ${id}`);
     else this.putGroup(counted);
+    if (group.pipeline && before === null && plan.parent === null) this.#wakePipeline(group);
+  }
+
+  /** A job was played, and the jobs after it need the driver. */
+  #wakePipeline({ id }: Group): void {
+    const pipeline = this.state.pipelines.get(id);
+    if (pipeline !== undefined && pipeline.status !== 'running') this.putPipeline(wokenPipeline(pipeline));
+  }
+
+  putPipeline(pipeline: Omit<Pipeline, 'index'>): void {
+    this.put(this.state.pipelines, pipeline.id, { ...pipeline, index: this.now.index });
   }
 
   putGroup(group: Group): void {
@@ -286,5 +298,7 @@ export class ChangeSet extends TableChanges {
     const through = this.state.cluster?.submissions ?? 0;
     this.putGroup(cancelGroup(group, by, through, this.now));
     this.putFollowUp({ kind: 'members', group: group.id, by, after: 0, at: this.now.at });
+    const pipeline = this.state.pipelines.get(group.id);
+    if (pipeline !== undefined) this.putPipeline(cancelledPipeline(pipeline, this.now.at));
   }
 }

@@ -14,6 +14,10 @@ const SHARED = [
   'allContentParts',
   'invocations',
   'recordedTestRuns',
+  'pipelines',
+  'runningPipelines',
+  'pipelineSecretBytes',
+  'allPipelineSettingsLength',
   'tokens',
   'exchangedTokens',
 ] as const satisfies readonly LimitName[];

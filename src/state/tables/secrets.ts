@@ -1,6 +1,6 @@
 import type { JobSpec } from '../../jobs/spec.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
+import { type Secret, secretKey } from '../../access/secrets/secret.ts';
 import type { ClusterState } from './state.ts';
 
 interface NamedSecret {
@@ -33,6 +33,14 @@ export function refusePrivateSecrets({ secrets = [] }: Pick<JobSpec, 'secrets'>,
   const other = secretsOf(child).find(({ name }) => PRIVATE_SECRET.test(name) && !secrets.includes(name));
   if (other === undefined) return null;
   return refuse('forbidden', `secrets: ${other.name} has the variables of another job or pipeline`, other.field);
+}
+
+/** Refuses to set or delete a secret that belongs to something else. */
+export function refuseChange(secret: Secret | undefined): Refusal | null {
+  if (secret?.partOf === undefined) return null;
+  const whose =
+    secret.partOf === 'pipeline' ? 'a pipeline, and is removed with it' : 'the pipeline settings: change those';
+  return refuse('conflict', `the secret ${secret.name} belongs to ${whose}`, 'name');
 }
 
 /** Refuses a job that names a secret which its project does not have. */

@@ -11,6 +11,8 @@ import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { type PipelineSettings, sizeOfSettings } from '../../pipelines/pipeline-settings.ts';
+import { expiryOfPipeline, type Pipeline } from '../../pipelines/pipeline.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import type { Secret } from '../../access/secrets/secret.ts';
@@ -85,10 +87,26 @@ export class Tables {
   readonly removed = new Table<'removed', string, RemovedRecord>('removed', { letter: 'x', newest: 10_000 });
   readonly groups = new Table<'group', GroupId, Group>('group', {
     letter: 'g',
-    counts: [{ limit: 'groups', projectOf: ({ project }) => project }],
+    counts: [{ limit: 'groups', projectOf: ({ project, pipeline }) => (pipeline ? null : project) }],
     event: (id, group) => ({ kind: 'group', id, group }),
     eventPer: 'entry',
     expiresAt: expiryOf,
+  });
+  /** Key: the id of its group. */
+  readonly pipelines = new Table<'pipeline', GroupId, Pipeline>('pipeline', {
+    level: 3,
+    counts: [
+      { limit: 'pipelines', projectOf: ({ project }) => project },
+      { limit: 'runningPipelines', projectOf: ({ project, status }) => (status === 'running' ? project : null) },
+    ],
+    event: (id, pipeline) => ({ kind: 'pipeline', id, pipeline }),
+    eventPer: 'entry',
+    expiresAt: expiryOfPipeline,
+  });
+  /** Key: the name of the project. */
+  readonly pipelineSettings = new Table<'pipelineSettings', string, PipelineSettings>('pipelineSettings', {
+    level: 3,
+    counts: [{ limit: 'allPipelineSettingsLength', projectOf: ({ project }) => project, amountOf: sizeOfSettings }],
   });
   /** Key: its kind, a blank and the id, or the name of the schedule. */
   readonly followUps = new Table<'followUp', string, FollowUpRecord>('followUp', { letter: 'u' });
@@ -115,7 +133,14 @@ export class Tables {
   /** Key: the project, a blank and the name. */
   readonly secrets = new Table<'secret', string, Secret>('secret', {
     letter: 'k',
-    counts: [{ limit: 'secrets', projectOf: ({ project }) => project }],
+    counts: [
+      { limit: 'secrets', projectOf: ({ project, partOf }) => (partOf === 'pipeline' ? null : project) },
+      {
+        limit: 'pipelineSecretBytes',
+        projectOf: ({ project, partOf }) => (partOf === 'pipeline' ? project : null),
+        amountOf: ({ sealed }) => sealed?.length ?? 0,
+      },
+    ],
   });
   /** Key: the name. */
   readonly identityProviders = new Table<'identityProvider', string, IdentityProvider>('identityProvider', {

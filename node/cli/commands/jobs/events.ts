@@ -43,6 +43,10 @@ function describeEvent(event: EventView): string {
       return event.job === null ? 'was purged' : describeJob(event.job);
     case 'group':
       return event.group === null ? 'was purged' : `${event.group.state} ${formatCounts(event.group.counts)}`;
+    case 'pipeline':
+      return event.pipeline === null
+        ? 'was purged'
+        : [event.pipeline.status, event.pipeline.problem ?? []].flat().join(': ');
     case 'queue':
       return event.queue === null ? 'has the default settings' : `weight ${event.queue.weight}${pausedOf(event.queue)}`;
     case 'runner':

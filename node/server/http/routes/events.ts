@@ -18,6 +18,7 @@ const NEEDED: Readonly<Record<EventKind, Scope>> = {
   job: 'jobs:read',
   group: 'jobs:read',
   testRun: 'jobs:read',
+  pipeline: 'jobs:read',
   queue: 'jobs:read',
   runner: 'runners:read',
   member: 'cluster:read',
@@ -59,7 +60,7 @@ function ownPart({ job, parent, group }: Query): Named | null {
 
 /** Queues, runners and members belong to no project. */
 function mayFollow(identity: Identity, kind: EventKind): boolean {
-  const isInProject = kind === 'job' || kind === 'group' || kind === 'testRun';
+  const isInProject = kind === 'job' || kind === 'group' || kind === 'pipeline' || kind === 'testRun';
   return isInProject ? allowsSomewhere(identity, NEEDED[kind]) : allows(identity.scopes, NEEDED[kind]);
 }
 

@@ -1,0 +1,222 @@
+import { z } from 'zod';
+import { secretValue } from '../../access/secrets/secret.ts';
+import { Rejection } from '../../base/errors.ts';
+import { identifier, jobReference, readBy, shortText, text } from '../../base/fields.ts';
+import type { GroupId, JobId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { parseName } from '../../content/cas/digest.ts';
+import { OWN_SECRET, type Pipeline, PIPELINE_STATUSES } from '../../pipelines/pipeline.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { consistency, groupParams, keyHeaders, pageOf, pageQuery, readQuery, several } from '../fields/fields.ts';
+import { projectField } from '../fields/project-field.ts';
+import { pipelineJobsView, pipelineView, startedJobsView, toPipelineView } from '../views/pipeline-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+
+/** Pipelines, which the leader advances. The id of a pipeline is that of its group. */
+
+const pipeline = { 200: { description: 'The pipeline.', schema: pipelineView } };
+const started = { 200: { description: 'The pipeline, and the jobs that were started.', schema: startedJobsView } };
+
+const ownSecret = z.string().regex(OWN_SECRET, 'must be PIPELINE_ and 16 hex digits');
+const jobName = text
+  .min(1)
+  .describe('The full name of a job, as `deploy > test`, or that of its `parallel` definition.');
+const subject = {
+  commit: shortText.optional(),
+  ref: shortText.optional(),
+  source: shortText.optional().describe('As in `CI_PIPELINE_SOURCE`.'),
+};
+
+export const createPipeline = endpoint({
+  method: 'POST',
+  path: '/v1/pipelines',
+  scope: 'jobs:write',
+  own: 'project',
+  summary: 'Start a pipeline whose plan and sources were uploaded',
+  body: jsonBody(
+    z.strictObject({
+      project: projectField,
+      name: shortText.min(1).optional(),
+      record: readBy(parseName).describe('The digest of the blob with its plan, as `sha256:…`.'),
+      ...subject,
+      origin: shortText.optional().describe('Equal for the pipelines of one ref from one working copy.'),
+      job: jobReference
+        .optional()
+        .describe('The running job that starts it. One that has ended is ignored. Default: the calling job.'),
+      secrets: z
+        .record(ownSecret, secretValue)
+        .refine(
+          (secrets) => Object.keys(secrets).length <= LIMITS.jobSecrets,
+          `at most ${LIMITS.jobSecrets} secrets (jobSecrets)`,
+        )
+        .optional()
+        .describe('Its private variables, by the names that its plan uses. They are removed with the pipeline.'),
+    }),
+  ),
+  headers: keyHeaders,
+  responses: {
+    201: { description: 'The new pipeline, stored by a quorum.', schema: pipelineView },
+    200: { description: 'The pipeline that was created earlier with this idempotency key.', schema: pipelineView },
+  },
+  command({ body: { secrets = {}, ...body } }, { newId, idempotencyOf, seal }) {
+    const { project, record, name = null, commit = null, ref = null, source = null, origin = null } = body;
+    const spec = { project, name, record, commit, ref, source, origin, job: (body.job ?? null) as JobId | null };
+    return {
+      kind: 'createPipeline',
+      id: newId() as GroupId,
+      spec,
+      secrets: Object.entries(secrets).map(([own, value]) => ({
+        name: own,
+        sealed: seal({ project, name: own }, value),
+      })),
+      // A hash of the values would let a reader of the log test guesses.
+      idempotency: idempotencyOf({ ...spec, secrets: Object.keys(secrets) }),
+    };
+  },
+  answer: (state, _input, { result }) => toPipelineView(findPipeline(state, result.group)),
+  location: ({ id }) => `/v1/pipelines/${id}`,
+});
+
+export const listPipelines = endpoint({
+  method: 'GET',
+  path: '/v1/pipelines',
+  scope: 'jobs:read',
+  own: 'project',
+  summary: 'List pipelines, newest first',
+  query: z.strictObject({
+    ...pageQuery,
+    project: identifier.optional(),
+    ref: shortText.optional(),
+    commit: shortText.optional().describe('The commit, or its beginning.'),
+    origin: shortText.optional().describe('The origin, or its beginning.'),
+    status: several(z.enum(PIPELINE_STATUSES)).optional(),
+    job: jobReference.optional().describe('Only pipelines that this job has started.'),
+    consistency,
+  }),
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(pipelineView) } },
+  answer({ pipelines }, { query: { limit, cursor, project, ref, commit, origin, status, job } }, { sees }) {
+    const matches = (one: Pipeline): boolean =>
+      (cursor === undefined || one.id < cursor) &&
+      (project === undefined || one.project === project) &&
+      (ref === undefined || one.ref === ref) &&
+      (commit === undefined || one.commit?.startsWith(commit) === true) &&
+      (origin === undefined || one.origin?.startsWith(origin) === true) &&
+      (status === undefined || status.includes(one.status)) &&
+      (job === undefined || one.job === job) &&
+      sees(one.project);
+    const wanted = pipelines.values().filter(matches).toArray();
+    const page = wanted.toSorted((a, b) => (a.id < b.id ? 1 : -1)).slice(0, limit);
+    return { items: page.map(toPipelineView), nextCursor: wanted.length > limit ? (page.at(-1)?.id ?? null) : null };
+  },
+});
+
+export const getPipeline = endpoint({
+  method: 'GET',
+  path: '/v1/pipelines/:id',
+  scope: 'jobs:read',
+  own: 'group',
+  summary: 'Get a pipeline, with its status and the number of its jobs in each status',
+  params: groupParams,
+  query: readQuery,
+  responses: pipeline,
+  answer: (state, { params }) => toPipelineView(findPipeline(state, params.id)),
+});
+
+export const listPipelineJobs = endpoint({
+  method: 'GET',
+  path: '/v1/pipelines/:id/jobs',
+  scope: 'jobs:read',
+  own: 'group',
+  summary: 'List the stages and jobs of a pipeline, also those that have not started',
+  params: groupParams,
+  query: z.strictObject({
+    limit: pageQuery.limit,
+    cursor: shortText.optional().describe('The `nextCursor` of the previous page.'),
+  }),
+  responses: { 200: { description: 'All stages, and one page of the jobs.', schema: pipelineJobsView } },
+});
+
+export const playPipeline = endpoint({
+  method: 'POST',
+  path: '/v1/pipelines/:id/play',
+  scope: 'jobs:write',
+  own: 'group',
+  summary: 'Start a manual job; the pipeline continues with the rights of the caller',
+  params: groupParams,
+  body: jsonBody(
+    z.strictObject({
+      job: jobName,
+      variables: z.record(z.string().regex(/^\w+$/, 'must be a name of letters, digits and _'), text).optional(),
+    }),
+    { types: 'orUntyped' },
+  ),
+  responses: started,
+});
+
+export const retryPipeline = endpoint({
+  method: 'POST',
+  path: '/v1/pipelines/:id/retry',
+  scope: 'jobs:write',
+  own: 'group',
+  summary: 'Run jobs of a pipeline again, and then its later stages, with the rights of the caller',
+  params: groupParams,
+  body: jsonBody(
+    z.strictObject({
+      jobs: z
+        .array(jobName)
+        .min(1)
+        .max(LIMITS.listMax)
+        .optional()
+        .describe('Default: all that failed or were cancelled.'),
+    }),
+    { types: 'orUntyped' },
+  ),
+  responses: started,
+});
+
+export const resumePipeline = endpoint({
+  method: 'POST',
+  path: '/v1/pipelines/:id/resume',
+  scope: 'jobs:write',
+  own: 'group',
+  summary: 'Continue a pipeline with the rights of the caller, also one that version 0.2 started',
+  params: groupParams,
+  body: jsonBody(
+    z.strictObject({
+      reopen: z
+        .boolean()
+        .optional()
+        .describe('Also if it has ended: jobs that a cancellation kept from starting then run. No job is repeated.'),
+      adopt: z
+        .strictObject({ ...subject, secrets: z.array(ownSecret).max(LIMITS.jobSecrets).optional() })
+        .optional()
+        .describe('What the plan says about a pipeline that version 0.2 started. Ignored for others.'),
+    }),
+    { types: 'orUntyped' },
+  ),
+  responses: pipeline,
+  command({ params: { id }, body: { reopen = false, adopt = {} } }) {
+    const { commit = null, ref = null, source = null, secrets = [] } = adopt;
+    return { kind: 'resumePipeline', id, ifEnded: reopen ? 'reopen' : 'keep', adopt: { commit, ref, source, secrets } };
+  },
+  answer: (state, { params }) => toPipelineView(findPipeline(state, params.id)),
+});
+
+export const cancelPipeline = endpoint({
+  method: 'POST',
+  path: '/v1/pipelines/:id/cancel',
+  scope: 'jobs:write',
+  own: 'group',
+  summary: 'Cancel a pipeline; its group is finished once its jobs have stopped',
+  params: groupParams,
+  responses: pipeline,
+  command: ({ params }) => ({ kind: 'cancelPipeline', id: params.id }),
+  answer: (state, { params }) => toPipelineView(findPipeline(state, params.id)),
+});
+
+/** @throws Rejection `notFound` */
+export function findPipeline({ pipelines }: Pick<ClusterState, 'pipelines'>, id: GroupId | undefined): Pipeline {
+  const found = id === undefined ? undefined : pipelines.get(id);
+  if (found === undefined) throw new Rejection('notFound', `no pipeline has the id ${id ?? ''}`);
+  return found;
+}

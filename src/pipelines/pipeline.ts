@@ -1,0 +1,105 @@
+import type { Principal } from '../access/auth.ts';
+import type { GroupId, JobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import type { Timestamp } from '../base/time.ts';
+
+/** What the replicated state has of a pipeline besides its group and its jobs: docs/adr/0078-pipelines-in-the-cluster.md. */
+
+/** `manual`: nothing runs, and a job waits to be played. The last four are final, until a retry. */
+export const PIPELINE_STATUSES = ['running', 'manual', 'success', 'failed', 'canceled', 'skipped'] as const;
+export type PipelineStatus = (typeof PIPELINE_STATUSES)[number];
+
+/** `blocked`: it waits for other jobs. `ready`: it is about to be submitted. `running` includes waiting in the cluster. */
+export const PIPELINE_JOB_STATUSES = ['blocked', 'ready', ...PIPELINE_STATUSES] as const;
+export type PipelineJobStatus = (typeof PIPELINE_JOB_STATUSES)[number];
+
+/** The number of jobs with each status, those of child pipelines included. Absent: none. */
+export type PipelineCounts = Readonly<Partial<Record<PipelineJobStatus, number>>>;
+
+/** The labels of the group of a pipeline. */
+export const GROUP_LABELS = { record: 'pipeline', origin: 'pipeline.origin' } as const;
+
+/** The name of a secret with private variables of one pipeline. */
+export const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
+
+/** What the driver has computed from the plan and the jobs. */
+export interface PipelineSummary {
+  readonly status: PipelineStatus;
+  readonly counts: PipelineCounts;
+  /** Why it cannot advance; null: it can. */
+  readonly problem: string | null;
+}
+
+/** What a pipeline runs for. Null: it is not known. */
+export interface PipelineSubject {
+  readonly commit: string | null;
+  readonly ref: string | null;
+  /** As in `CI_PIPELINE_SOURCE`. */
+  readonly source: string | null;
+}
+
+export interface Pipeline extends PipelineSummary, PipelineSubject {
+  /** Also that of its group. */
+  readonly id: GroupId;
+  readonly project: string;
+  readonly name: string | null;
+  /** The digest of the blob with its plan. */
+  readonly record: string;
+  /** Equal for the pipelines of one ref from one working copy. */
+  readonly origin: string | null;
+  /** The job that started it. */
+  readonly job: JobId | null;
+  /** Absent: no job started it. */
+  readonly lineage?: Lineage;
+  /** The names of the secrets that are removed with it. */
+  readonly secrets: readonly string[];
+  readonly createdBy: string;
+  /** The principal with whose rights its jobs are submitted. */
+  readonly owner: Principal;
+  readonly createdAt: Timestamp;
+  /** Null unless its status is final. */
+  readonly finishedAt: Timestamp | null;
+  /**
+   * Grows whenever a client cancels, resumes or retries it, or adds a job while it does not run. The driver must then read
+   * its group and jobs again: summaries of an earlier epoch are refused.
+   */
+  readonly epoch: number;
+  /** The log index up to which the summary reflects its jobs. */
+  readonly asOf: number;
+  /** The log index of the entry that last changed it. */
+  readonly index: number;
+}
+
+/** The place of a pipeline among those that one job has started, directly or through other pipelines. */
+export interface Lineage {
+  /** The job or pipeline that a user or a schedule started. */
+  readonly root: string;
+  /** From 1. */
+  readonly depth: number;
+}
+
+export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean {
+  return status !== 'running' && status !== 'manual';
+}
+
+/** When it is removed. Its record and its sources are kept for the same time. */
+export function expiryOfPipeline({ createdAt }: Pick<Pipeline, 'createdAt'>): Timestamp {
+  return createdAt + LIMITS.pipelineTtlMs;
+}
+
+/**
+ * Jobs that have not ended count as cancelled at once, although they may take their grace period to stop. A pipeline that
+ * has ended keeps its status, and only its optional manual jobs are cancelled.
+ */
+export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
+  const { blocked = 0, ready = 0, running = 0, manual = 0, canceled = 0, ...ended } = pipeline.counts;
+  const stopped = blocked + ready + running + manual + canceled;
+  const counts = stopped === 0 ? ended : { ...ended, canceled: stopped };
+  const end = isFinished(pipeline) ? {} : ({ status: 'canceled', finishedAt: at } as const);
+  return { ...pipeline, ...end, counts, problem: null, epoch: pipeline.epoch + 1 };
+}
+
+/** The driver looks at it again, and then writes its real status. */
+export function wokenPipeline(pipeline: Pipeline): Pipeline {
+  return { ...pipeline, status: 'running', problem: null, finishedAt: null, epoch: pipeline.epoch + 1 };
+}
