@@ -17,7 +17,7 @@ export type PipelineJobStatus = (typeof PIPELINE_JOB_STATUSES)[number];
 export type PipelineCounts = Readonly<Partial<Record<PipelineJobStatus, number>>>;
 
 /** The labels of the group of a pipeline. */
-export const GROUP_LABELS = { record: 'pipeline', origin: 'pipeline.origin' } as const;
+export const GROUP_LABELS = { record: 'pipeline', origin: 'pipeline.origin', decisions: 'pipeline.decisions' } as const;
 
 /** The name of a secret with private variables of one pipeline. */
 export const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;

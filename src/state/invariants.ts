@@ -7,6 +7,8 @@ import { attemptOf } from '../jobs/lifecycle.ts';
 import { fits } from '../resources/resources.ts';
 import { dueOf as dueOfSchedule } from '../schedules/schedule.ts';
 import { followUpKey } from './tables/follow-up-key.ts';
+import { lends } from './placement/lending.ts';
+import { NestedJobs } from './tables/nested-jobs.ts';
 import type { JobsInOrder } from './tables/relations.ts';
 import { checkResources } from './resource-invariants.ts';
 import { type ClusterState, isLive } from './tables/state.ts';
@@ -17,6 +19,7 @@ export function checkInvariants(state: ClusterState): void {
   checkCounts(state);
   checkDue(state);
   checkRelations(state);
+  checkNested(state);
   checkSchedules(state);
   const successors = [...state.jobs.values()].filter((job) => isLive(job) && job.current.takesOverFrom !== undefined);
   assert(state.successors.size === successors.length, 'the index of successors has one entry for each successor');
@@ -76,19 +79,41 @@ function checkRelations(state: ClusterState): void {
     }
     for (const semaphore of semaphoresHeld(state, job)) inside.set(semaphore, (inside.get(semaphore) ?? 0) + 1);
   }
-  for (const semaphore of relations.semaphores.values()) {
+  for (const [key, semaphore] of relations.semaphores) {
     assert(semaphore.inside === (inside.get(semaphore) ?? 0), 'a semaphore counts the jobs that hold a permit');
-    assert(semaphore.inside <= semaphore.capacity, 'a semaphore never exceeds its capacity');
+    const isLent = key.startsWith('group ') && lends(state);
+    for (const holders of Map.groupBy(semaphore.holders, (id) => (isLent ? jobs.get(id)?.depth : 0)).values())
+      assert(holders.length <= semaphore.capacity, 'a semaphore exceeds its capacity only by loans to deeper jobs');
     const next = semaphore.next();
     assert(next === null || willBeCancelled(state, next), 'no job waits for a semaphore with a free permit');
     assert(!semaphore.isIdle, 'an idle semaphore is not stored');
   }
+  for (const { id } of state.pipelines.values()) assert(groups.has(id), 'a pipeline has a group');
   for (const group of groups.values()) {
+    assert((group.pipeline === true) === state.pipelines.has(group.id), 'a group knows that it has a pipeline');
     assert(unfinishedOf(group) === (unfinished.get(group.id) ?? 0), 'a group counts its jobs');
     const isOver = group.state !== 'open' && unfinishedOf(group) === 0;
     assert((group.state === 'finished') === isOver, 'a group is finished when it is closed and all its jobs are final');
   }
   assert(state.followUpOrder.size === state.followUps.size, 'each follow-up is to be carried out');
+}
+
+function checkNested({ nested, jobs, allocations }: ClusterState): void {
+  const rebuilt = new NestedJobs(jobs);
+  for (const job of jobs.values()) rebuilt.enter(job);
+  assert(new Set(nested.lenders).symmetricDifference(rebuilt.lenders).size === 0, 'the lenders are known');
+  for (const id of nested.lenders)
+    assert(nested.below(id).size === rebuilt.below(id).size, 'their nested jobs are known');
+  const [kept, wanted] = [pendingOf(nested), pendingOf(rebuilt)];
+  assert(kept.symmetricDifference(wanted).size === 0, 'the jobs that could borrow are known as they now are');
+  const loans = [...jobs.values()].filter(isLive).filter(({ current }) => current.borrowsAt !== undefined);
+  const loansAt = Map.groupBy(loans, ({ current }) => current.runner);
+  for (const [runner, { borrowers = 0 }] of allocations)
+    assert(borrowers === (loansAt.get(runner)?.length ?? 0), 'a runner counts its borrowers');
+}
+
+function pendingOf({ pending }: NestedJobs): Set<Job> {
+  return new Set(pending.values().flatMap((run) => run.values()));
 }
 
 function checkSchedules({ schedules, schedulesDue, relations, jobs }: ClusterState): void {

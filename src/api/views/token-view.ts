@@ -115,6 +115,7 @@ export const tokenUsesView = z
   .object({
     schedules: z.array(z.object({ project: z.string(), name: z.string() })).describe('Their jobs would be refused.'),
     gitlabConnections: z.array(z.string()).describe('They would request no further jobs.'),
+    pipelines: z.array(z.string()).describe('They would start no further jobs until they are resumed.'),
     runners: z.array(z.string()).describe('Hosted runners that would lose their jobs and get no others.'),
   })
   .meta({ id: 'TokenUses' });
@@ -134,12 +135,13 @@ export const invitation = z
 /** How another machine becomes a member. */
 export type InvitationView = Wire<typeof invitation>;
 
-export function toTokenUsesView({ schedules, gitlabConnections, runners }: TokenUses): TokenUsesView {
+export function toTokenUsesView({ schedules, gitlabConnections, pipelines, runners }: TokenUses): TokenUsesView {
   return {
     schedules: schedules
       .map(({ spec, name }) => ({ project: projectOfSpec(spec), name }))
       .toSorted((a, b) => compareText(a.project, b.project) || compareText(a.name, b.name)),
     gitlabConnections: gitlabConnections.map(({ name }) => name).toSorted(),
+    pipelines: pipelines.map(({ id }) => id).toSorted(),
     runners: runners.flatMap(({ id, state }) => (state === 'lost' ? [] : [id])).toSorted(),
   };
 }

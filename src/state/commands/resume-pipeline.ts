@@ -7,25 +7,27 @@ import { expiryOfPipeline, GROUP_LABELS, type PipelineSubject, wokenPipeline } f
 import { ownerFor } from '../access/delegation.ts';
 import { type Caller, mayIn } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';
-import { refuseOverShare } from '../admission/shared-limits.ts';
-import { isId, listOf, oneOf, shape } from '../checks/checks.ts';
+import { isId, isName, listOf, oneOf, optional, orNull, shape } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { permitOwnGroup } from '../jobs/groups.ts';
 import { roomForPipeline } from '../pipelines/pipeline-room.ts';
-import { NOT_STARTED, refuseReopening, removePipeline, reopenPipeline } from '../pipelines/pipelines.ts';
+import { NOT_STARTED, refuseReopening, refuseWaking, removePipeline, reopenPipeline } from '../pipelines/pipelines.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { isOwnSecret, SUBJECT_CHECKS } from './create-pipeline.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
-/**
- * Makes the caller the owner of a pipeline. A group that version 0.2 created for a pipeline becomes one. Playing a job is
- * this command and a submission to the group. Retrying jobs is this command and their `retry`, which reopens the pipeline.
- */
+/** Makes the caller the owner of a pipeline. A group that version 0.2 created for a pipeline becomes one. */
 export interface ResumePipelineCommand {
   readonly kind: 'resumePipeline';
   readonly id: GroupId;
   /** `reopen`: it runs again although it has ended, so that jobs start which a cancellation has kept from it. */
   readonly ifEnded: 'keep' | 'reopen';
+  /**
+   * Plays or retries jobs: the label `pipeline.decisions` of the group changes to another digest, and the pipeline runs
+   * again. It is refused with `conflict` if the label has changed meanwhile. With `keep`, the group must be open.
+   */
+  readonly decisions?: { readonly from: string | null; readonly to: string };
   /** What the record of a pipeline of version 0.2 says. Absent: it is not known. */
   readonly adopt?: PipelineSubject & { readonly secrets: readonly string[] };
 }
@@ -38,32 +40,53 @@ export const resumePipeline: CommandDefinition<ResumePipelineCommand> = {
   isValid: fieldsOf<ResumePipelineCommand>({
     id: isId,
     ifEnded: oneOf('keep', 'reopen'),
-    adopt: (value) => value === undefined || isAdoption(value),
+    decisions: optional(shape({ from: orNull(isName), to: isName })),
+    adopt: optional(isAdoption),
   }),
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: projectsOfGroup,
   permitJob: (state, caller, { id }) => permitOwnGroup(state, caller, id),
-  audit: ({ id }) => ({ action: 'resumePipeline', kind: 'pipeline', objects: [id] }),
+  audit: (command) => ({ action: actionOf(command), kind: 'pipeline', objects: [command.id] }),
   apply: resume,
 };
 
+function actionOf({ decisions, ifEnded }: ResumePipelineCommand): string {
+  if (decisions === undefined) return 'resumePipeline';
+  return ifEnded === 'reopen' ? 'retryPipeline' : 'playPipeline';
+}
+
 function resume(changes: ChangeSet, command: ResumePipelineCommand, caller: Caller): CommandResult {
-  const { state } = changes;
-  const { id, ifEnded } = command;
+  const { state, now } = changes;
+  const { id, ifEnded, decisions } = command;
   const owner = ownerFor(state, caller);
   if ('code' in owner) return owner;
   const known = state.pipelines.get(id);
-  const wakes = ifEnded === 'reopen' && known !== undefined && known.status !== 'running';
+  const runs = ifEnded === 'reopen' || decisions !== undefined || known?.status === 'running';
   const refusal =
+    refuseDecisions(state, command) ??
     (ifEnded === 'reopen' ? refuseReopening(state, id) : null) ??
-    (wakes ? refuseOverShare(state, 'runningPipelines', [known.project, 1]) : null) ??
+    (runs ? refuseWaking(state, id) : null) ??
     (known === undefined ? adopt(changes, command, caller, owner) : null);
   if (refusal !== null) return refusal;
+  const group = state.groups.get(id);
+  if (group !== undefined && decisions !== undefined)
+    changes.putGroup({
+      ...group,
+      labels: { ...group.labels, [GROUP_LABELS.decisions]: decisions.to },
+      index: now.index,
+    });
   if (ifEnded === 'reopen') reopenPipeline(changes, id, owner);
-  else if (known?.status === 'running') changes.putPipeline({ ...wokenPipeline(known), owner });
-  else if (known !== undefined) changes.putPipeline({ ...known, owner });
+  else if (known !== undefined) changes.putPipeline({ ...(runs ? wokenPipeline(known) : known), owner });
   return DONE;
+}
+
+function refuseDecisions({ groups }: ClusterState, { id, ifEnded, decisions }: ResumePipelineCommand): Refusal | null {
+  const group = groups.get(id);
+  if (group === undefined || decisions === undefined) return null;
+  if ((group.labels[GROUP_LABELS.decisions] ?? null) !== decisions.from)
+    return refuse('conflict', 'other jobs of the pipeline were played or retried meanwhile; try again');
+  return ifEnded === 'reopen' || group.state === 'open' ? null : refuse('wrongState', 'the pipeline has ended');
 }
 
 /** It begins as `running`, also if its group has finished: only the driver can compute its status. */

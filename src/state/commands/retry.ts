@@ -35,6 +35,7 @@ import { NOT_OWN } from '../access/permissions.ts';
 import { isolateForQueue } from '../admission/isolation.ts';
 import { refuseMoreJobs } from '../admission/storage-limits.ts';
 import { planOrRefuse } from '../admission/plan-or-refuse.ts';
+import { reopeningFor, reopenPipeline } from '../pipelines/pipelines.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { submitterOf } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -141,9 +142,13 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
   if (keptUntil(final) <= now.at) return refuse('notFound', 'the retention time of the job has passed');
   const missing = levelOf(state) < RETRY_WITH_DEPENDENCIES ? null : missingOf(state, plan, outcomes);
   if (missing !== null && 'code' in missing) return missing;
+  const pipeline = reopeningFor(state, caller, plan);
+  if (pipeline !== null && 'code' in pipeline) return pipeline;
   const sequence = cluster.submissions + 1;
   const result = putStep(changes, final, reviveJob(final, sequence, missing, now));
-  if (result.ok) state.cluster = { ...cluster, submissions: sequence };
+  if (!result.ok) return result;
+  state.cluster = { ...cluster, submissions: sequence };
+  if (pipeline !== null) reopenPipeline(changes, pipeline.id, pipeline.owner);
   return result;
 }
 

@@ -3,7 +3,11 @@ import { secretKey } from '../../access/secrets/secret.ts';
 import type { GroupId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { type Group, reopenGroup, unfinishedOf } from '../../jobs/group.ts';
+import type { JobPlan } from '../../jobs/plan.ts';
 import { type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
+import { ownerFor } from '../access/delegation.ts';
+import type { Caller } from '../access/permissions.ts';
+import { refuseOverShare } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { followUpKey } from '../tables/follow-up-key.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -34,6 +38,27 @@ export function findPipeline({ pipelines, groups }: ClusterState, id: GroupId): 
 export function refuseReopening({ followUps }: ClusterState, id: GroupId): Refusal | null {
   if (!followUps.has(followUpKey('members', id))) return null;
   return refuse('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
+}
+
+/** Refuses to let a pipeline run again while too many others do. */
+export function refuseWaking(state: ClusterState, id: GroupId): Refusal | null {
+  const pipeline = state.pipelines.get(id);
+  if (pipeline === undefined || pipeline.status === 'running') return null;
+  return refuseOverShare(state, 'runningPipelines', [pipeline.project, 1]);
+}
+
+/**
+ * The pipeline that continues with the rights of a caller who retries one of its jobs. Null: the job has none. The children
+ * of its jobs may be in its group too, but no stage depends on them.
+ */
+export function reopeningFor(
+  state: ClusterState,
+  caller: Caller,
+  { group: id, parent }: JobPlan,
+): Pick<Pipeline, 'id' | 'owner'> | Refusal | null {
+  if (id === null || parent !== null || !state.pipelines.has(id)) return null;
+  const owner = ownerFor(state, caller);
+  return 'code' in owner ? owner : (refuseReopening(state, id) ?? refuseWaking(state, id) ?? { id, owner });
 }
 
 /** Lets the jobs start that have not run yet. `refuseReopening` must have allowed it. */
