@@ -80,14 +80,15 @@ export function limitedRightsOf(caller: Caller, project: string): Author | undef
   return { scopes: caller.scopes, grants: caller.grants ?? [] };
 }
 
+/** Limits of any kind keep a job and its descendants in their project. */
 const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...SEPARATED, 'process'] };
 
 /** What is submitted on behalf of a job may do no more than its children. */
-function rightsOfParent({ spec, limits }: Job, project: string): Author | undefined {
+function rightsOfParent({ spec, limits, depth = 0 }: Job, project: string): Author | undefined {
   const grant = { projects: [project], scopes: ROLES.submitter };
   if (spec.access !== 'project') return limits && { scopes: [], grants: [{ ...grant, ...limits, access: 'own' }] };
   const { network, secrets } = spec;
-  const job = { isolation: isolationOf(spec), ...(network && { network }), ...(secrets && { secrets }) };
+  const job = { depth, isolation: isolationOf(spec), ...(network && { network }), ...(secrets && { secrets }) };
   return { scopes: [], grants: [{ ...grant, ...(limits ?? NO_LIMITS) }], job };
 }
 
@@ -118,9 +119,9 @@ function narrowerOf(
 
 /** A child could otherwise do what its parent may not. */
 function limitChild({ job, access }: JobCaller, child: JobSpec): LimitedJob | Refusal {
-  const { limits, plan, spec: parent } = job;
+  const { limits = access && NO_LIMITS, plan, spec: parent } = job;
   if (child.access === 'project' && access?.state !== 'granted') return refuseWithoutAccess(access);
-  if (limits === undefined && access === undefined) return { spec: child };
+  if (limits === undefined) return { spec: child };
   const malformed = refuseMalformed(child);
   if (malformed !== null) return malformed;
   const { project } = plan;
@@ -128,7 +129,6 @@ function limitChild({ job, access }: JobCaller, child: JobSpec): LimitedJob | Re
     return refuse('forbidden', `project: this job can submit children only to its own project ${project}`, 'project');
   }
   const spec = { ...child, project };
-  if (limits === undefined) return { spec };
   const own = new Set(imagesOf(parent));
   const refusal = refusalBy(limits, spec) ?? refuseImages(spec, (owner) => owner === project, own);
   return refusal ?? { spec: complete(spec, limits), limits };

@@ -14,7 +14,8 @@ import {
   VERDICTS,
 } from '../../test-runs/test-run.ts';
 import { permitWithAccess } from '../access/delegation.ts';
-import type { Caller } from '../access/permissions.ts';
+import { type Caller, type JobCaller, NOT_OWN } from '../access/permissions.ts';
+import { permitOwnGroup } from '../jobs/groups.ts';
 import {
   type ChecksOf,
   isCount,
@@ -84,13 +85,14 @@ const isProgress = shape({
   problem: orNull(isText),
 } satisfies ChecksOf<Progress>);
 
-const RULE = { level: 3, scope: 'jobs:write', system: 'mayNot', permitJob: permitWithAccess } as const;
+const RULE = { level: 3, scope: 'jobs:write', system: 'mayNot' } as const;
 
 export const createTestRun: CommandDefinition<CreateTestRunCommand> = {
   kind: 'createTestRun',
   ...RULE,
   isValid: fieldsOf<CreateTestRunCommand>({ id: isKeyPart, origin: isOrigin, progress: orNull(isProgress) }),
   projectsOf: (_, { origin }) => [origin.project],
+  permitJob: permitWorkers,
   audit: ({ id }) => ({ action: 'createTestRun', kind: 'testRun', objects: [id], effect: 'createOnly' }),
   apply: create,
   repeat: (state, { id, origin }) => {
@@ -104,6 +106,7 @@ export const updateTestRun: CommandDefinition<UpdateTestRunCommand> = {
   ...RULE,
   isValid: fieldsOf<UpdateTestRunCommand>({ id: isId, sequence: isPositive, progress: isProgress }),
   projectsOf: projectsOfRun,
+  permitJob: permitWorkers,
   apply(changes, { id, sequence, progress }, caller) {
     const run = changes.state.testRuns.get(id);
     if (run === undefined) return unknownRun(id);
@@ -119,6 +122,8 @@ export const cancelTestRun: CommandDefinition<CancelTestRunCommand> = {
   ...RULE,
   isValid: fieldsOf<CancelTestRunCommand>({ id: isId }),
   projectsOf: projectsOfRun,
+  permitJob: (state, caller, { id }) =>
+    permitWithAccess(state, caller) ?? (state.testRuns.get(id)?.owner === caller.id ? null : NOT_OWN),
   audit: ({ id }) => ({ action: 'cancelTestRun', kind: 'testRun', objects: [id] }),
   apply(changes, { id }, { id: by }) {
     const run = changes.state.testRuns.get(id);
@@ -131,6 +136,16 @@ export const cancelTestRun: CommandDefinition<CancelTestRunCommand> = {
     return DONE;
   },
 };
+
+/** Cancelling a run cancels its group, so a job can name only a group that it may cancel. */
+function permitWorkers(
+  state: ClusterState,
+  caller: JobCaller,
+  { progress }: { readonly progress: Progress | null },
+): Refusal | null {
+  const group = progress?.group ?? null;
+  return permitWithAccess(state, caller) ?? (group === null ? null : permitOwnGroup(state, caller, group));
+}
 
 export function testRunWithKey(
   { testRuns }: ClusterState,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Scope, SCOPES } from '../../../../src/access/auth.ts';
+import { jobPrincipal, type Principal, type Scope, SCOPES } from '../../../../src/access/auth.ts';
 import { allowsIn, type Grant, type JobLimits, PROJECT_SCOPES } from '../../../../src/access/grants.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
@@ -11,7 +11,19 @@ import type { Command } from '../../../../src/state/proposal.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { randomRuns } from '../../../support/random-runs.ts';
-import { amounts, bearer, createToken, submit, TestReplica } from '../../builders.ts';
+import {
+  amounts,
+  assign,
+  bearer,
+  changeNames,
+  createToken,
+  I1,
+  jobId,
+  R1,
+  register,
+  submit,
+  TestReplica,
+} from '../../builders.ts';
 
 interface Rights {
   readonly scopes: readonly Scope[];
@@ -32,6 +44,7 @@ const SPECS: readonly Partial<JobSpec>[] = [
   { priority: 90 },
   { secrets: ['CI_KEY'] },
   { secrets: ['KEY'] },
+  { access: 'project' },
 ];
 
 const some = (...names: string[]) => fc.subarray(names, { minLength: 1 });
@@ -42,6 +55,7 @@ const limits = {
   images: some('docker.io/library/*', 'docker.io/library/debian', 'quay.io/*'),
   secrets: some('*', 'CI_*', 'CI_KEY'),
   pools: some('gpu', 'cpu'),
+  access: fc.constant('own'),
 } satisfies { readonly [Name in keyof Required<JobLimits>]: fc.Arbitrary<unknown> };
 const projects = some('a', 'a/*', 'b');
 const projectScopes = fc.subarray([...PROJECT_SCOPES]);
@@ -73,34 +87,48 @@ function changeRights(held: Rights, { by, part }: Change): Rights {
   return { scopes: held.scopes, grants: held.grants.map(change) };
 }
 
-/** All that a token may do, found by trying it. */
-function abilitiesOf({ scopes, grants }: Rights): ReadonlySet<string> {
-  const replica = new TestReplica();
+/** A cluster with secrets and the token `t`. */
+function clusterWith({ scopes, grants }: Rights): TestReplica {
+  const replica = withTokens({ admin: { scopes: ['admin'], grants: [] }, t: { scopes, grants } });
   const secrets = PROJECTS.flatMap((project) =>
     ['CI_KEY', 'KEY'].map((name): Command => ({ kind: 'setSecret', project, name, sealed: 'x' })),
   );
-  replica.system(
-    { kind: 'createCluster', clusterId: 'cluster', auth: 'required' },
-    { kind: 'raiseLevel', level: 2 },
-    createToken('admin', ['admin']),
-    { ...createToken('t', scopes), grants } as Command,
-  );
   replica.propose(bearer('admin'), secrets);
+  return replica;
+}
+
+/** All that a principal may do, found by trying it. */
+function tryAll(replica: TestReplica, principal: Principal): ReadonlySet<string> {
+  const caller = identify(replica.state, principal, replica.at);
+  if ('code' in caller || caller.kind === 'system') return new Set();
+  const parent = principal.job && { parent: principal.job.id };
+  const first = replica.index * 100;
   const jobs = PROJECTS.flatMap((project) => SPECS.map((spec) => ({ project, ...spec })));
   const results = replica.propose(
-    bearer('t'),
-    jobs.map((spec, n) => submit(n, { spec })),
+    principal,
+    jobs.map((spec, n) => submit(first + n, { spec: { ...spec, ...parent } })),
   );
   const runs = jobs.flatMap((spec, n) => {
     if (results[n]?.ok !== true) return [];
-    const plan = planOf(replica.job(n).spec);
+    const plan = planOf(replica.job(first + n).spec);
     const able = POOLS.filter((pool) => couldHold({ total: amounts(), labels: { pool, ...ISOLATED } }, plan));
     return able.map((pool) => `${JSON.stringify(spec)} in the pool ${pool}`);
   });
+  const commands = PROJECTS.flatMap((project): Command[] => [
+    changeNames(['cache', project, 'deps']),
+    { kind: 'setSecret', project, name: 'KEY', sealed: 'x' },
+  ]);
+  const done = replica.propose(principal, commands).flatMap(({ ok }, n) => (ok ? JSON.stringify(commands[n]) : []));
+  // What a job may do in spite of its scopes was tried above.
+  if (caller.kind === 'job' && caller.access?.state !== 'granted') return new Set([...runs, ...done]);
   const inProjects = PROJECTS.flatMap((project) =>
-    SCOPES.filter((scope) => allowsIn({ scopes, grants }, scope, project)).map((scope) => `${scope} in ${project}`),
+    SCOPES.filter((scope) => allowsIn(caller, scope, project)).map((scope) => `${scope} in ${project}`),
   );
-  return new Set([...scopes, ...inProjects, ...runs]);
+  return new Set([...caller.scopes, ...inProjects, ...runs, ...done]);
+}
+
+function abilitiesOf(held: Rights): ReadonlySet<string> {
+  return tryAll(clusterWith(held), bearer('t'));
 }
 
 /**
@@ -123,9 +151,20 @@ function withTokens(tokens: Readonly<Record<string, Rights>>): TestReplica {
   replica.system(
     { kind: 'createCluster', clusterId: 'cluster', auth: 'required' },
     { kind: 'raiseLevel', level: 2 },
+    { kind: 'raiseLevel', level: 3 },
     ...Object.entries(tokens).map(([id, given]) => created(id, given)),
   );
   return replica;
+}
+
+/** Submits a job to the project `a` and assigns it. @returns its principal; null: it was refused */
+function runJob(replica: TestReplica, by: Principal, n: number, spec: Partial<JobSpec>): Principal | null {
+  const own = { project: 'a', resources: { cpu: 0 }, ...(by.job && { parent: by.job.id }) };
+  if (replica.propose(by, [submit(n, { spec: { ...spec, ...own } })])[0]?.ok !== true) return null;
+  const [pool = 'gpu'] = replica.job(n).limits?.pools ?? [];
+  if (n === 0) replica.system(register(R1, I1, amounts(), { pool, ...ISOLATED }));
+  expect(replica.system(assign(n, 1))).toMatchObject([{ ok: true }]);
+  return jobPrincipal({ id: jobId(n), attempt: 1 });
 }
 
 describe('delegation', () => {
@@ -139,6 +178,33 @@ describe('delegation', () => {
       }),
       { numRuns: randomRuns(400) },
     );
+  });
+
+  it('gives a job no more than its submitter, and with access to its project nothing in others', () => {
+    const access = fc.constantFrom('project', 'project', 'own');
+    const line = fc.array(fc.record({ access, spec: fc.constantFrom({}, ...SPECS) }), { minLength: 1, maxLength: 3 });
+    let withAccess = 0;
+    fc.assert(
+      fc.property(rights, line, (held, generations) => {
+        const replica = clusterWith(held);
+        let [submitter, above] = [bearer('t'), allAbilitiesOf(held)];
+        for (const [n, wanted] of generations.entries()) {
+          const job = runJob(replica, submitter, n, { ...wanted.spec, access: wanted.access });
+          if (job === null) return;
+          const abilities = tryAll(replica, job);
+          expect(abilities.difference(above)).toEqual(new Set());
+          if (wanted.access === 'project') {
+            withAccess += 1;
+            expect([...abilities].filter((one) => !/"project":"a"| in a$/.test(one))).toEqual([]);
+          }
+          [submitter, above] = [job, abilities];
+        }
+        replica.propose(bearer('admin'), [{ kind: 'revokeToken', id: 't' as TokenId }]);
+        expect([...tryAll(replica, submitter)].filter((one) => /"access"|"kind"|:read|:write/.test(one))).toEqual([]);
+      }),
+      { numRuns: randomRuns(200) },
+    );
+    expect(withAccess).toBeGreaterThan(20);
   });
 });
 
