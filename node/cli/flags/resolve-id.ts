@@ -1,4 +1,6 @@
 import type { QuorateClient } from '../../../src/client/client.ts';
+import type { TreeNode } from '../../../src/client/job-tree/tree-node.ts';
+import type { Page } from '../../../src/api/views/views.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { isGroupId, isJobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -10,6 +12,8 @@ interface Candidate {
   readonly id: string;
   readonly state: string;
   readonly name: string | null;
+  /** The id of a build is unique only in its project. */
+  readonly project?: string;
 }
 
 interface Search {
@@ -24,26 +28,86 @@ const PREFIX_MIN = 4;
 const HIGHEST_ID = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
 const CANDIDATES_SHOWN = 5;
 
+const KINDS = {
+  job: { one: 'job', several: 'jobs', code: 'notFound', advice: 'use the full ID; quorate jobs --name NAME shows it' },
+  group: {
+    one: 'group',
+    several: 'groups',
+    code: 'unknownGroup',
+    advice: 'use the full ID; quorate group list shows it',
+  },
+  tree: {
+    one: 'pipeline, job, group, test run or build',
+    several: 'objects',
+    code: 'notFound',
+    advice: 'use the full ID',
+  },
+} as const;
+type Kind = keyof typeof KINDS;
+
 /**
  * The id of the job that has this name, or whose id begins with the text. A whole id is returned unchanged, also one that
  * does not exist.
  * @throws UsageError `ambiguous` if several jobs match
  * @throws ApiError `notFound` if none does
  */
-export async function jobIdOf({ jobs }: QuorateClient, text: string): Promise<string> {
-  if (isJobId(text)) return text;
-  async function* candidates(query: Parameters<typeof jobs.all>[0]): AsyncGenerator<Candidate, void> {
-    for await (const { id, state, spec } of jobs.all(query)) yield { id, state, name: spec.name ?? null };
-  }
-  return resolve('job', text, {
-    named: (name) => candidates({ name, limit: LIMITS.listMax }),
-    below: (cursor) => candidates({ cursor, limit: CANDIDATES_SHOWN + 1 }),
-  });
+export async function jobIdOf(client: QuorateClient, text: string): Promise<string> {
+  return isJobId(text) ? text : choose('job', text, await search(text, jobSearch(client))).id;
 }
 
 /** The same for a group. @throws ApiError `unknownGroup` if no group matches */
-export async function groupIdOf({ groups }: QuorateClient, text: string): Promise<string> {
-  if (isGroupId(text)) return text;
+export async function groupIdOf(client: QuorateClient, text: string): Promise<string> {
+  return isGroupId(text) ? text : choose('group', text, await search(text, groupSearch(client))).id;
+}
+
+/** The same for a pipeline, job, group, test run or build. Pipelines are found as groups. */
+export async function treeNodeOf(client: QuorateClient, text: string): Promise<TreeNode> {
+  const { jobTree, testRuns, invocations } = client;
+  const exact = await jobTree.find(text);
+  if (exact !== null) return exact;
+  const limit = LIMITS.listMax;
+  const found = await Promise.all([
+    search(text, jobSearch(client)),
+    search(text, groupSearch(client)),
+    withPrefix(text, (cursor) => testRuns.list({ limit, cursor })),
+    withPrefix(text, (cursor) => invocations.list({ limit, cursor })),
+  ]);
+  const { id, project } = choose('tree', text, found.flat());
+  const node = await jobTree.find(id, project === undefined ? {} : { project });
+  if (node === null) throw noneMatches('tree', text);
+  return node;
+}
+
+/** Reads a whole list. Nodes of version 0.2 have none of test runs. */
+async function withPrefix(
+  text: string,
+  list: (cursor: string | undefined) => Promise<Page<Omit<Candidate, 'name'>>>,
+): Promise<readonly Candidate[]> {
+  if (text.length < PREFIX_MIN) return [];
+  const found: Candidate[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await list(cursor).catch((error: unknown) => {
+      if (error instanceof ApiError && error.problem.status === 404) return { items: [], nextCursor: null };
+      throw error;
+    });
+    for (const item of page.items) if (item.id.startsWith(text)) found.push({ ...item, name: null });
+    cursor = page.nextCursor ?? undefined;
+  } while (cursor !== undefined);
+  return found;
+}
+
+function jobSearch({ jobs }: QuorateClient): Search {
+  async function* candidates(query: Parameters<typeof jobs.all>[0]): AsyncGenerator<Candidate, void> {
+    for await (const { id, state, spec } of jobs.all(query)) yield { id, state, name: spec.name ?? null };
+  }
+  return {
+    named: (name) => candidates({ name, limit: LIMITS.listMax }),
+    below: (cursor) => candidates({ cursor, limit: CANDIDATES_SHOWN + 1 }),
+  };
+}
+
+function groupSearch({ groups }: QuorateClient): Search {
   async function* below(first: string | null): AsyncGenerator<Candidate, void> {
     let cursor = first;
     do {
@@ -55,10 +119,10 @@ export async function groupIdOf({ groups }: QuorateClient, text: string): Promis
   async function* named(text: string): AsyncGenerator<Candidate, void> {
     for await (const group of below(null)) if (group.name === text) yield group;
   }
-  return resolve('group', text, { named, below });
+  return { named, below };
 }
 
-/** The same for the jobs and the group by which a list or events are narrowed. */
+/** Resolves the jobs and the group by which a list or events are narrowed. */
 export async function withIds<
   Query extends {
     readonly job?: string | undefined;
@@ -75,7 +139,7 @@ export async function withIds<
   };
 }
 
-async function resolve(kind: 'job' | 'group', text: string, { named, below }: Search): Promise<string> {
+async function search(text: string, { named, below }: Search): Promise<readonly Candidate[]> {
   const found = new Map<string, Candidate>();
   const cursor = text + HIGHEST_ID.slice(text.length);
   if (text.length >= PREFIX_MIN && isJobId(cursor)) {
@@ -90,23 +154,23 @@ async function resolve(kind: 'job' | 'group', text: string, { named, below }: Se
       if (found.size > CANDIDATES_SHOWN) break;
     }
   }
-  const [first, ...others] = found.values();
+  return [...found.values()];
+}
+
+function choose(kind: Kind, text: string, found: readonly Candidate[]): Candidate {
+  const [first] = found;
   if (first === undefined) throw noneMatches(kind, text);
-  if (others.length === 0) return first.id;
-  const shown = [first, ...others].slice(0, CANDIDATES_SHOWN).map(describe).join(', ');
-  const more = found.size > CANDIDATES_SHOWN ? ', and more' : '';
-  const list = kind === 'job' ? `quorate jobs --name NAME` : 'quorate group list';
-  throw new UsageError(
-    `several ${kind}s match ${text}: ${shown}${more}`,
-    `use the full ID; ${list} shows it`,
-    'ambiguous',
-  );
+  if (found.length === 1) return first;
+  const shown = found.slice(0, CANDIDATES_SHOWN).map(describe).join(', ');
+  const more = found.length > CANDIDATES_SHOWN ? ', and more' : '';
+  const { several, advice } = KINDS[kind];
+  throw new UsageError(`several ${several} match ${text}: ${shown}${more}`, advice, 'ambiguous');
 }
 
 /** The error of a node for an id that does not exist, so that `--json` prints the same fields. */
-function noneMatches(kind: 'job' | 'group', text: string): ApiError {
-  const code = kind === 'job' ? 'notFound' : 'unknownGroup';
-  const detail = `no ${kind} has the ID or name ${text}`;
+function noneMatches(kind: Kind, text: string): ApiError {
+  const { one, code } = KINDS[kind];
+  const detail = `no ${one} has the ID or name ${text}`;
   return new ApiError({ type: 'about:blank', title: 'Not Found', status: 404, code, detail }, '');
 }
 

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { shortText } from '../../base/fields.ts';
+import { jobOfPrincipal } from '../../access/auth.ts';
+import { jobReference, shortText } from '../../base/fields.ts';
 import { hash32 } from '../../base/hash.ts';
 import { harmlessPattern } from '../../invocations/harmless-text.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
@@ -24,10 +25,17 @@ export const listInvocations = endpoint({
   scope: 'jobs:read',
   own: 'project',
   summary: 'List builds, newest first',
-  query: z.strictObject({ ...pageQuery, cursor, project: shortText.optional(), consistency }),
+  query: z.strictObject({
+    ...pageQuery,
+    cursor,
+    project: shortText.optional(),
+    job: jobReference.optional().describe('Only builds that this job has reported.'),
+    consistency,
+  }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(invocationView) } },
   answer(state, { query }, { sees, isAdmin }) {
     const places = [...state.invocations.values()]
+      .filter(({ owner }) => query.job === undefined || jobOfPrincipal(owner) === query.job)
       .filter(({ project }) => sees(project) && (query.project === undefined || project === query.project))
       .map((invocation) => ({ place: cursorOf(state, invocation), invocation }))
       .filter(({ place }) => query.cursor === undefined || place < query.cursor)

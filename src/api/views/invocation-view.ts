@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { jobOfPrincipal } from '../../access/auth.ts';
 import { parseName } from '../../content/cas/digest.ts';
 import type { Invocation } from '../../invocations/invocation.ts';
 import { time } from '../fields/fields.ts';
@@ -9,6 +10,7 @@ export const invocationView = z
     id: z.string(),
     project: z.string(),
     owner: z.string(),
+    job: z.string().nullable().describe('The job whose token has reported it.'),
     state: z
       .enum(['running', 'succeeded', 'failed', 'ended'])
       .describe('`ended`: the tool exited without reporting a result.'),
@@ -38,6 +40,7 @@ export function toInvocationView(invocation: Invocation): InvocationView {
     id,
     project,
     owner,
+    job: jobOfPrincipal(owner),
     state: stateOf(invocation),
     command: command ?? null,
     user: user ?? null,

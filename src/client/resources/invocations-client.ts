@@ -1,6 +1,6 @@
 import type { InvocationView } from '../../api/views/invocation-view.ts';
 import type { Page } from '../../api/views/views.ts';
-import type { CallOptions, Calls, InProject, PageQuery } from '../http/calls.ts';
+import type { CallOptions, Calls, InProject, QueryOf } from '../http/calls.ts';
 
 /** Builds, as reported by the tools that run them. Their actions are the jobs with the label `invocation`. */
 export class InvocationsClient {
@@ -11,7 +11,7 @@ export class InvocationsClient {
   }
 
   /** One page, newest first. */
-  list(query: PageQuery & InProject = {}, { signal }: CallOptions = {}): Promise<Page<InvocationView>> {
+  list(query: QueryOf<'GET /v1/invocations'> = {}, { signal }: CallOptions = {}): Promise<Page<InvocationView>> {
     return this.#calls.call('GET /v1/invocations', { query, signal });
   }
 

@@ -71,6 +71,7 @@ export const STATUS = defineCommand({
   name: 'status',
   description: 'show a job and its attempts',
   operands: { '<ID>': JOB },
+  flags: { '--tree': 'show everything that it started; ID may also be a pipeline, group, test run or build' },
 });
 
 export const EXPLAIN = defineCommand({

@@ -12,6 +12,7 @@ import type { STATUS } from './job-commands.ts';
 
 export const status: Action<typeof STATUS> = async (context, { id }, options) => {
   const client = connect(context, options);
+  if (options.tree === true) return (await import('./status-tree.ts')).statusTree(client, id);
   const job = await client.jobs.get(await jobIdOf(client, id));
   return { value: job, text: (columns) => describeJob(job, Date.now(), columns) };
 };

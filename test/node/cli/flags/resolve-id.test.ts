@@ -91,3 +91,42 @@ describe('a group on the command line', () => {
     expect(stderr).toContain('several groups match');
   });
 });
+
+describe('the root of a tree', () => {
+  const LISTS: Readonly<Record<string, readonly object[]>> = {
+    'test-runs': [
+      { id: '019b5555-0000-7000-8000-000000000001', state: 'passed', suite: 'unit', counts: {}, group: null },
+    ],
+    invocations: [{ id: '019b5566-build', state: 'failed', project: 'p', command: 'build' }],
+    pipelines: [],
+  };
+
+  async function statusOf(text: string) {
+    answerLists();
+    const others = cli.api.handler;
+    cli.api.handler = (request, response) => {
+      const [, , list = '', id] = request.path.split('/');
+      const isBelow = ['job', 'parent', 'awaitedBy', 'group', 'label'].some((name) => request.query.has(name));
+      const items = isBelow ? [] : LISTS[list];
+      if (items === undefined) return others(request, response);
+      if (id === undefined) return answerJson(response, { items, nextCursor: null });
+      const found = items.find((item) => 'id' in item && item.id === id);
+      return found === undefined ? answerProblem(response, 404, 'notFound') : answerJson(response, found);
+    };
+    return cli.quorate(['status', '--tree', '--json', text]);
+  }
+
+  it.each([
+    ['019b2', 'job'],
+    ['nightly', 'group'],
+    ['019b5555', 'testRun'],
+    ['019b5566', 'build'],
+  ])('%s is a %s', async (text, kind) => {
+    expect(JSON.parse((await statusOf(text)).stdout)).toMatchObject({ kind });
+  });
+
+  it('is never guessed among different kinds', async () => {
+    expect(await statusOf('019b55')).toMatchObject({ code: 2, stderr: expect.stringContaining('several objects') });
+    expect((await statusOf('ffff')).stderr).toContain('no pipeline, job, group, test run or build has');
+  });
+});

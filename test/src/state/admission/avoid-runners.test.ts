@@ -6,8 +6,8 @@ function cluster(level = 3) {
   const replica = TestReplica.founded();
   replica.system(
     { kind: 'raiseLevel', level },
-    { ...register(R1, I1), labels: { [RUNNER_LABEL]: R1, pool: 'a' } },
-    { ...register(R2, I2), labels: { [RUNNER_LABEL]: R2, pool: 'b' } },
+    register(R1, I1, undefined, { [RUNNER_LABEL]: R1, pool: 'a' }),
+    register(R2, I2, undefined, { [RUNNER_LABEL]: R2, pool: 'b' }),
   );
   return replica;
 }

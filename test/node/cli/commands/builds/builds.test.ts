@@ -10,6 +10,7 @@ const BUILD: InvocationView = {
   id: 'b-1',
   project: 'default',
   owner: 'token:ci',
+  job: null,
   state: 'succeeded',
   command: 'test //...',
   user: 'ada',

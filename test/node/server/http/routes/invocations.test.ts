@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { InvocationView } from '../../../../../src/api/views/invocation-view.ts';
 import type { TokenId } from '../../../../../src/base/ids.ts';
 import { formatName } from '../../../../../src/content/cas/digest.ts';
+import { NO_EVENTS } from '../../../../../src/invocations/invocation.ts';
+import { jobId } from '../../../../src/builders.ts';
 import { at, bytesOf } from '../../../../src/invocations/event-bytes.ts';
 import { digestOf } from '../../../../support/digest-of.ts';
 import { FakeBlobs } from '../fake-blobs.ts';
@@ -55,4 +57,16 @@ it('a later build is served as it was stored', async () => {
   const { ask } = await serveBuild(3);
   expect((await ask('GET', '/v1/invocations/b/events', READER)).text).toBe(events('hunter2').toString());
   expect((await ask('GET', '/v1/invocations/b', READER)).json<InvocationView>().events.blobs).toHaveLength(2);
+});
+
+it('links a build to the job whose token has reported it', async () => {
+  const core = new FakeCore();
+  const build = { project: 'default', events: NO_EVENTS, createdAt: 0, changedAt: 0 };
+  for (const [id, owner] of Object.entries({ a: `job:${jobId(1)}`, b: `job:${jobId(2)}`, c: 'token:ci' })) {
+    core.replica.state.invocations.set(id, { ...build, id, owner });
+  }
+  const { ask } = await serve(core);
+  const listed = (await ask('GET', `/v1/invocations?job=${jobId(1)}`)).json();
+  expect(listed).toMatchObject({ items: [{ id: 'a', job: jobId(1) }] });
+  expect((await ask('GET', '/v1/invocations/c')).json()).toMatchObject({ job: null });
 });

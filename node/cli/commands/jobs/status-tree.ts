@@ -1,0 +1,60 @@
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { JOB_TREE_LIMITS } from '../../../../src/client/job-tree/limits.ts';
+import type { Counts, Folded, TreeNode } from '../../../../src/client/job-tree/tree-node.ts';
+import { formatDuration } from '../../../client/format.ts';
+import { treeNodeOf } from '../../flags/resolve-id.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import type { Result } from '../../terminal/result.ts';
+import { table } from '../../terminal/table.ts';
+import { cut } from '../../terminal/text-width.ts';
+
+const HEADING = ['WHAT', 'STATE', 'STARTED', 'TOOK', 'ID', 'DETAILS'];
+const OPTIONAL = ['STARTED', 'ID'];
+/** A table never cuts its first column. */
+const NAME_COLUMNS = 50;
+
+export async function statusTree(client: QuorateClient, text: string): Promise<Result> {
+  const root = await client.jobTree.load(await treeNodeOf(client, text));
+  return { value: root, text: (columns) => describeTree(root, Date.now(), columns) };
+}
+
+/** @param columns of the terminal; null for no limit */
+export function describeTree(root: TreeNode, now: number, columns: number | null): string {
+  /** @param branch precedes the line of the node @param indent precedes the lines below it */
+  function rowsOf(node: TreeNode, branch: string, indent: string): string[][] {
+    const { nodes = [], folded = null } = node.children ?? {};
+    const below = nodes.flatMap((child, at) => {
+      const isLast = at === nodes.length - 1 && folded === null;
+      return rowsOf(child, `${indent}${isLast ? '└─' : '├─'} `, `${indent}${isLast ? '  ' : '│ '} `);
+    });
+    const rest = folded === null ? [] : [[`${indent}└─ …`, '', '', '', '', describeFolded(folded)]];
+    return [rowOf(node, branch, now), ...below, ...rest];
+  }
+  return table(HEADING, rowsOf(root, '', ''), columns, OPTIONAL);
+}
+
+function rowOf(node: TreeNode, branch: string, now: number): string[] {
+  const { kind, id, name, state, detail, counts, startedAt, finishedAt, children } = node;
+  const what = `${kind === 'testRun' ? 'test run' : kind} ${cut(plain(name ?? ''), NAME_COLUMNS)}`;
+  const end = finishedAt === null ? now : Date.parse(finishedAt);
+  const unloaded = children === null ? 'children not loaded: the tree is too large' : null;
+  return [
+    `${branch}${what}`,
+    state,
+    startedAt?.replace(/\.\d+/, '') ?? '',
+    startedAt === null ? '' : formatDuration(end - Date.parse(startedAt)),
+    id ?? '',
+    [describeCounts(counts), detail, unloaded].filter(Boolean).join('; '),
+  ];
+}
+
+function describeFolded({ counts, more }: Folded): string {
+  const uncounted = more ? `only the newest ${JOB_TREE_LIMITS.countedItems} were counted` : '';
+  return [describeCounts(counts), uncounted].filter(Boolean).join('; ');
+}
+
+function describeCounts(counts: Counts): string {
+  return Object.entries(counts)
+    .map(([what, count]) => `${count} ${what}`)
+    .join(', ');
+}

@@ -1,0 +1,205 @@
+import type { JobView, Page } from '../../api/views/views.ts';
+import { Semaphore } from '../../async/semaphore.ts';
+import { isJobId } from '../../base/ids.ts';
+import { INVOCATION_ID } from '../../invocations/invocation.ts';
+import type { CallOptions } from '../http/calls.ts';
+import { ApiError } from '../http/client-error.ts';
+import type { GroupsClient } from '../resources/groups-client.ts';
+import type { InvocationsClient } from '../resources/invocations-client.ts';
+import type { JobQuery, JobsClient } from '../resources/jobs-client.ts';
+import type { PipelinesClient } from '../resources/pipelines-client.ts';
+import type { TestRunsClient } from '../resources/test-runs-client.ts';
+import { FAILED_JOB_STATES, foldLevel, RUNNING_JOB_STATES } from './fold-level.ts';
+import { JOB_TREE_LIMITS } from './limits.ts';
+import { pipelineLevel } from './pipeline-level.ts';
+import {
+  buildNode,
+  groupNode,
+  jobNode,
+  NO_CHILDREN,
+  pipelineNode,
+  testRunNode,
+  type TreeLevel,
+  type TreeNode,
+} from './tree-node.ts';
+
+export interface JobTreeDependencies {
+  readonly jobs: Pick<JobsClient, 'get' | 'list'>;
+  readonly groups: Pick<GroupsClient, 'get'>;
+  readonly pipelines: Pick<PipelinesClient, 'get' | 'list' | 'jobs'>;
+  readonly testRuns: Pick<TestRunsClient, 'get' | 'list'>;
+  readonly invocations: Pick<InvocationsClient, 'get' | 'list'>;
+}
+
+const { countedItems, levelNodes, expandedNodes, expandedAtOnce } = JOB_TREE_LIMITS;
+const NOTHING: Page<never> = { items: [], nextCursor: null };
+
+/** The job tree: pipelines with their stages and jobs, and what these have started. It is not one snapshot. */
+export class JobTreeClient {
+  readonly #clients: JobTreeDependencies;
+
+  constructor(clients: JobTreeDependencies) {
+    this.#clients = clients;
+  }
+
+  /** The pipeline, job, group, test run or build with this whole id, without its children; null if there is none. */
+  async find(
+    id: string,
+    { project, ...call }: CallOptions & { readonly project?: string } = {},
+  ): Promise<TreeNode | null> {
+    const { jobs, groups, pipelines, testRuns, invocations } = this.#clients;
+    // A pipeline has the id of its group.
+    const withUuid = [
+      () => jobs.get(id, call).then(jobNode),
+      () => pipelines.get(id, call).then(pipelineNode),
+      () => groups.get(id, call).then(groupNode),
+      () => testRuns.get(id, call).then(testRunNode),
+    ];
+    const build = () => invocations.get(id, { project, ...call }).then(buildNode);
+    for (const read of [...(isJobId(id) ? withUuid : []), ...(INVOCATION_ID.test(id) ? [build] : [])]) {
+      const node = await ifKnown(read());
+      if (node !== null) return node;
+    }
+    return null;
+  }
+
+  /** Loads the level below a node. That of a pipeline comes with the jobs of all its stages. */
+  async children(node: TreeNode, call: CallOptions = {}): Promise<TreeLevel> {
+    const { id, project, group } = node;
+    if (id === null) return node.children ?? NO_CHILDREN;
+    switch (node.kind) {
+      case 'pipeline':
+        return this.#ofPipeline(id, project, call);
+      case 'job':
+        return this.#ofJob(id, node, call);
+      case 'group':
+        return this.#ofGroup(id, call);
+      case 'testRun':
+        return group === null ? NO_CHILDREN : this.#ofGroup(group, call);
+      case 'build': {
+        const { items, nextCursor } = await this.#listJobs({ labels: { invocation: id }, project }, call);
+        return foldLevel(items.map(jobNode), nextCursor === null ? 'none' : 'some');
+      }
+      case 'stage':
+      case 'trigger':
+        return node.children ?? NO_CHILDREN;
+    }
+  }
+
+  /**
+   * The node with all levels below it, the upper ones first, for at most 500 nodes; the others have no `children`. What
+   * belongs below several nodes appears below the highest.
+   */
+  async load(root: TreeNode, call: CallOptions = {}): Promise<TreeNode> {
+    const loaded = new Map<TreeNode, TreeLevel>();
+    const seen = new Set([keyOf(root)]);
+    const isNew = (node: TreeNode): boolean => node.id === null || seen.size < seen.add(keyOf(node)).size;
+    const requests = new Semaphore(expandedAtOnce);
+    let room: number = expandedNodes;
+    const read = async (node: TreeNode): Promise<TreeLevel | null> =>
+      node.children ?? ((room -= 1) < 0 ? null : await requests.run(() => this.children(node, call)));
+    for (let nodes = [root]; nodes.length > 0;) {
+      const levels = await Promise.all(nodes.map(read));
+      nodes = nodes.flatMap((node, at) => {
+        const level = levels[at] ?? null;
+        if (level === null) return [];
+        const below = level.nodes.filter(isNew);
+        loaded.set(node, { ...level, nodes: below });
+        return below;
+      });
+    }
+    const assemble = (node: TreeNode): TreeNode => {
+      const level = loaded.get(node);
+      return level === undefined ? node : { ...node, children: { ...level, nodes: level.nodes.map(assemble) } };
+    };
+    return assemble(root);
+  }
+
+  async #ofPipeline(id: string, project: string, call: CallOptions): Promise<TreeLevel> {
+    const { pipelines } = this.#clients;
+    let page = await pipelines.jobs(id, { limit: countedItems }, call);
+    const items = [...page.items];
+    while (page.nextCursor !== null) {
+      page = await pipelines.jobs(id, { limit: countedItems, cursor: page.nextCursor }, call);
+      items.push(...page.items);
+    }
+    return pipelineLevel(project, { stages: page.stages, items });
+  }
+
+  async #ofGroup(id: string, call: CallOptions): Promise<TreeLevel> {
+    const group = await ifKnown(this.#clients.groups.get(id, call));
+    if (group === null) return NO_CHILDREN;
+    const { items, nextCursor } = await this.#listJobs({ group: id }, call, levelNodes);
+    return foldLevel(items.map(jobNode), nextCursor === null ? 'none' : group.counts);
+  }
+
+  async #ofJob(id: string, { group: ownGroup }: TreeNode, call: CallOptions): Promise<TreeLevel> {
+    const { pipelines, testRuns, invocations } = this.#clients;
+    const query = { job: id, limit: countedItems };
+    const pages = await Promise.all([
+      this.#listJobs({ parent: id }, call),
+      listIfKnown(this.#listJobs({ awaitedBy: id }, call)),
+      listIfKnown(pipelines.list(query, call)),
+      listIfKnown(testRuns.list(query, call)),
+      listIfKnown(invocations.list(query, call)),
+    ]);
+    const [children, awaited, started, runs, builds] = pages;
+    const shownGroups = new Set([
+      ...started.items.map(({ id }) => id),
+      ...runs.items.flatMap(({ group }) => group ?? []),
+    ]);
+    const shownBuilds = new Set(builds.items.map(({ id }) => id));
+    const jobs = uniqueJobs([...children.items, ...awaited.items]).filter(
+      ({ group, spec }) => !shownGroups.has(group ?? '') && !shownBuilds.has(spec.labels?.['invocation'] ?? ''),
+    );
+    const nodes = [
+      ...started.items.map(pipelineNode).toReversed(),
+      ...runs.items.map(testRunNode).toReversed(),
+      ...builds.items.map(buildNode).toReversed(),
+      ...(await this.#inGroups(jobs, ownGroup, call)),
+    ];
+    return foldLevel(nodes, pages.every(({ nextCursor }) => nextCursor === null) ? 'none' : 'some');
+  }
+
+  /** Replaces jobs by their group if their submitter has created it, because it then holds their work and no other. */
+  async #inGroups(jobs: readonly JobView[], ownGroup: string | null, call: CallOptions): Promise<readonly TreeNode[]> {
+    const ids = [...new Set(jobs.flatMap(({ group }) => (group === null || group === ownGroup ? [] : group)))];
+    const read = (id: string) => ifKnown(this.#clients.groups.get(id, call));
+    const groups = await Promise.all(ids.slice(0, levelNodes).map(read));
+    const groupOf = ({ group, submittedBy }: JobView) =>
+      groups.find((one) => one?.id === group && one.createdBy === submittedBy);
+    const shown = new Set(jobs.map((job) => groupOf(job) ?? job));
+    return [...shown].map((one) => ('spec' in one ? jobNode(one) : groupNode(one)));
+  }
+
+  /** The newest jobs, and if there are more, also older ones that have failed or run. The oldest comes first. */
+  async #listJobs(filter: JobQuery, call: CallOptions, limit: number = countedItems): Promise<Page<JobView>> {
+    const { jobs } = this.#clients;
+    const newest = await jobs.list({ ...filter, limit }, call);
+    const states = newest.nextCursor === null ? [] : [...FAILED_JOB_STATES, ...RUNNING_JOB_STATES];
+    const others = await Promise.all(states.map((state) => jobs.list({ ...filter, state, limit: levelNodes }, call)));
+    return { items: uniqueJobs([newest, ...others].flatMap(({ items }) => items)), nextCursor: newest.nextCursor };
+  }
+}
+
+function uniqueJobs(jobs: readonly JobView[]): JobView[] {
+  return [...new Map(jobs.map((job) => [job.id, job])).values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+function keyOf({ kind, id }: TreeNode): string {
+  return `${kind} ${id}`;
+}
+
+/** Null if the node does not know the object. One of version 0.2 also lacks some endpoints and filters. */
+async function ifKnown<Answer>(answer: Promise<Answer>): Promise<Answer | null> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof ApiError && (error.problem.status === 404 || error.code === 'invalidRequest')) return null;
+    throw error;
+  }
+}
+
+async function listIfKnown<Item>(page: Promise<Page<Item>>): Promise<Page<Item>> {
+  return (await ifKnown(page)) ?? NOTHING;
+}

@@ -1,0 +1,131 @@
+import type { InvocationView } from '../../api/views/invocation-view.ts';
+import type { PipelineView } from '../../api/views/pipeline-view.ts';
+import type { TestRunView } from '../../api/views/test-run-view.ts';
+import type { GroupView, JobView } from '../../api/views/views.ts';
+
+/** One line of the job tree, as plain data. Its texts come from users. */
+export interface TreeNode {
+  readonly kind: 'pipeline' | 'stage' | 'trigger' | 'job' | 'group' | 'testRun' | 'build';
+  /** Null for a stage, and for a job of a pipeline that was not submitted. */
+  readonly id: string | null;
+  readonly project: string;
+  readonly name: string | null;
+  /** As the API has it for this kind. A job of a pipeline that waits in the cluster is `pending`. */
+  readonly state: string;
+  /** Why it has failed or cannot advance, and the like. */
+  readonly detail: string | null;
+  readonly startedAt: string | null;
+  readonly finishedAt: string | null;
+  /** Its jobs by state, its test cases by verdict, or its `actions` and how many were `cached`. Zeros are left out. */
+  readonly counts: Counts;
+  /** The group of the workers of a test run, or the one that a job belongs to. */
+  readonly group: string | null;
+  /** Null: they were not loaded. */
+  readonly children: TreeLevel | null;
+}
+
+export interface TreeLevel {
+  readonly nodes: readonly TreeNode[];
+  /** What a large level leaves out; null if nothing. */
+  readonly folded: Folded | null;
+}
+
+export interface Folded {
+  /** By state. */
+  readonly counts: Counts;
+  /** There are more than were counted. */
+  readonly more: boolean;
+}
+
+export type Counts = Readonly<Record<string, number>>;
+
+export const NO_CHILDREN: TreeLevel = { nodes: [], folded: null };
+
+/** The fields that only some kinds have. */
+export const BLANK = { detail: null, startedAt: null, finishedAt: null, counts: {}, group: null, children: null };
+
+export function jobNode(job: JobView): TreeNode {
+  const { id, project, spec, state, attempts, exitCode, signal, reason, group, finalAt } = job;
+  const end = finalAt === null ? [] : [signal ?? describeExit(exitCode), reason];
+  return {
+    ...BLANK,
+    ...{ kind: 'job', id, project, state, group },
+    name: spec.name ?? spec.command.join(' ').slice(0, COMMAND_LENGTH),
+    detail: joinDetails([...end, describeAttempts(attempts.length)]),
+    startedAt: attempts.findLast(({ startedAt }) => startedAt !== null)?.startedAt ?? null,
+    finishedAt: finalAt,
+  };
+}
+
+/** How much of its command names a job without a name. */
+const COMMAND_LENGTH = 60;
+
+export function groupNode({
+  id,
+  project,
+  name,
+  state,
+  counts,
+  cancelledBy,
+  createdAt,
+  finishedAt,
+}: GroupView): TreeNode {
+  return {
+    ...BLANK,
+    ...{ kind: 'group', id, project, name, state, finishedAt },
+    detail: cancelledBy === null ? null : `cancelled by ${cancelledBy}`,
+    startedAt: createdAt,
+    counts: withoutZeros(counts),
+  };
+}
+
+export function pipelineNode(pipeline: PipelineView): TreeNode {
+  const { id, project, name, ref, status, problem, counts, createdAt, finishedAt } = pipeline;
+  return {
+    ...BLANK,
+    ...{ kind: 'pipeline', id, project, finishedAt },
+    name: name ?? ref,
+    state: status,
+    detail: problem,
+    startedAt: createdAt,
+    counts: withoutZeros(counts),
+  };
+}
+
+export function testRunNode(run: TestRunView): TreeNode {
+  const { id, project, suite, state, problem, counts, openTests, group, startedAt, finishedAt } = run;
+  return {
+    ...BLANK,
+    ...{ kind: 'testRun', id, project, state, group, startedAt, finishedAt },
+    name: suite,
+    detail: problem,
+    counts: withoutZeros({ ...counts, open: openTests ?? 0 }),
+  };
+}
+
+export function buildNode(build: InvocationView): TreeNode {
+  const { id, project, command, state, exitCode, actions, cacheHits, startedAt, finishedAt } = build;
+  return {
+    ...BLANK,
+    ...{ kind: 'build', id, project, state, startedAt, finishedAt },
+    name: command,
+    detail: describeExit(exitCode),
+    counts: withoutZeros({ actions: actions ?? 0, cached: cacheHits ?? 0 }),
+  };
+}
+
+export function describeExit(exitCode: number | null): string | null {
+  return exitCode === null || exitCode === 0 ? null : `exit code ${exitCode}`;
+}
+
+export function describeAttempts(attempts: number): string | null {
+  return attempts > 1 ? `attempt ${attempts}` : null;
+}
+
+export function joinDetails(details: readonly (string | null)[]): string | null {
+  return details.filter((detail) => detail !== null).join(', ') || null;
+}
+
+export function withoutZeros(counts: Counts): Counts {
+  return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+}
