@@ -3,7 +3,7 @@ import { findCluster, splitAddresses } from '../../../src/client/http/find-clust
 import { plainValue } from '../../../src/base/plain-value.ts';
 import { shownAddress } from '../../../src/client/http/transport.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
-import { createLightFetch } from './light-fetch.ts';
+import { createLightFetch } from '../../client/light-fetch.ts';
 import { findLogin } from './logins.ts';
 import type { ConnectionOptions } from './options.ts';
 import { UsageError } from '../../client/usage-error.ts';

@@ -3,10 +3,10 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createLightFetch } from '../../../../node/cli/flags/light-fetch.ts';
-import { failureOf } from '../../../../src/client/http/network-failure.ts';
-import type { Fetch, FetchInit } from '../../../../src/client/http/transport.ts';
-import { freeAddress } from '../../../support/free-address.ts';
+import { createLightFetch } from '../../../node/client/light-fetch.ts';
+import { failureOf } from '../../../src/client/http/network-failure.ts';
+import type { Fetch, FetchInit } from '../../../src/client/http/transport.ts';
+import { freeAddress } from '../../support/free-address.ts';
 
 async function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, '127.0.0.1');

@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import type { FetchedResponse } from '../../../src/client/http/read-body.ts';
-import type { Fetch } from '../../../src/client/http/transport.ts';
+import type { FetchedResponse } from '../../src/client/http/read-body.ts';
+import type { Fetch } from '../../src/client/http/transport.ts';
 
 /** An `import` would also load Node's client for `fetch`. */
 const http = process.getBuiltinModule('node:http');
