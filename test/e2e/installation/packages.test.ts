@@ -87,6 +87,11 @@ describe('the packages for npm', () => {
     expect((await run('node', ['--input-type=module', '-e', script], { cwd: folder, env })).stdout).toBe('function\n');
   });
 
+  it.each(['quorate/files', 'quorate-client/files'])('have the part of the client for Node: %s', async (name) => {
+    const script = `import { uploadFolder } from '${name}'; console.log(typeof uploadFolder)`;
+    expect((await run('node', ['--input-type=module', '-e', script], { cwd: folder, env })).stdout).toBe('function\n');
+  });
+
   it('have the library for test schedulers', async () => {
     const args = [
       '--input-type=module',
