@@ -69,6 +69,8 @@ export interface Predecessor {
 type LiveBase = AttemptBase & {
   /** Absent: resources of its own are allocated to it. */
   readonly takesOverFrom?: Predecessor;
+  /** It started with what the jobs above this depth lend. Absent: it needed no loan. */
+  readonly borrowsAt?: number;
   /** At a hosted runner: the outputs that were stored before its end. Absent: none. */
   readonly outputs?: Outputs;
 };
@@ -166,7 +168,7 @@ interface JobBase {
   /** Orders jobs of the same priority. A counter of all submissions and retries by clients in the cluster. */
   readonly sequence: number;
   readonly past: readonly EndedAttempt[];
-  /** The number of its ancestors: 0 for a job without a parent. */
+  /** The longest chain of its ancestors, by `parent` and `awaitedBy`: 0 for a job that is not nested. */
   readonly depth?: number;
   /** How often a client retried it after it was final. */
   readonly revivals?: number;

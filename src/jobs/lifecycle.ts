@@ -283,9 +283,9 @@ export function loseJob(job: LiveJob, { reason, runnersLost, lostWith, waitMs }:
   return finish({ ...job, past: [...job.past, attempt] }, 'lost', why, now);
 }
 
-/** Ends a job that waited in the queue for longer than its spec allows. */
-export function expireJob(job: QueuedJob, now: Moment): FinalJob {
-  return finish(job, 'expired', 'no runner took it within its queueTimeout', now);
+/** Ends a job that has waited for too long. */
+export function expireJob(job: QueuedJob | WaitingJob, now: Moment, reason: string): FinalJob {
+  return finish(job, 'expired', reason, now);
 }
 
 /** Queues a job whose reason to wait no longer applies. */

@@ -136,7 +136,7 @@ export function firstKeyOf(priority: number): number {
   return (LIMITS.priorityMax - priority + projectPriorities) * SEQUENCES;
 }
 
-function classKey({ demand, constraints }: JobPlan): string {
+export function classKey({ demand, constraints }: JobPlan): string {
   const { cpuMilli, memoryBytes, gpu, diskBytes, custom } = demand;
   let key = `${cpuMilli} ${memoryBytes} ${gpu} ${diskBytes}`;
   for (const name of Object.keys(custom).toSorted()) key += ` ${name}=${custom[name]}`;

@@ -1,3 +1,4 @@
+import type { JobId } from '../base/ids.ts';
 import { orderKey, type Ordered } from './lane.ts';
 import { SortedRun } from './sorted-run.ts';
 
@@ -8,11 +9,15 @@ import { SortedRun } from './sorted-run.ts';
 export class Semaphore<Job extends Ordered> {
   readonly capacity: number;
   /** Jobs that hold a permit: they are queued or have a live attempt. */
-  inside = 0;
+  readonly holders = new Set<JobId>();
   readonly #waiting = new SortedRun<Job>();
 
   constructor(capacity: number) {
     this.capacity = capacity;
+  }
+
+  get inside(): number {
+    return this.holders.size;
   }
 
   get waiting(): number {

@@ -11,13 +11,21 @@ import { projectLimitInTheWay, countingOf } from '../state/placement/project-lim
 import { roomFor } from '../state/placement/claims.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { boundsOf, couldHold, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import { Deadlocks } from './deadlocks.ts';
+import { depthOf } from '../jobs/nesting.ts';
+import { lends } from '../state/placement/lending.ts';
 import { type LowerPriority, lowerPriority } from './lower-priority.ts';
 import { isHeldByParents } from './parents.ts';
 import { pathOfShare, type ShareAccount } from '../queue/share-account.ts';
 import { dominantShare, type LimitInTheWay, limitInTheWay, NO_USE } from '../queue/use.ts';
 
 /** Why a job is in its current state, as data. */
-export type Explanation =
+export type Explanation = OfState & {
+  /** Why it cannot start as long as jobs wait for their nested jobs. Absent: it can. */
+  readonly deadlock?: string;
+};
+
+type OfState =
   | {
       readonly state: 'waiting';
       readonly why: 'notBefore' | 'backoff';
@@ -57,6 +65,8 @@ export type Explanation =
       readonly state: 'assigned' | 'running';
       readonly runner: NodeId;
       readonly attempt: number;
+      /** The number of its nested jobs that are not final. Absent: the cluster does not lend yet. */
+      readonly lendsTo?: number;
       /** The job for which this attempt is being preempted; null: it is not. */
       readonly makesRoomFor: { readonly job: JobId; readonly priority: number; readonly since: Timestamp } | null;
       readonly preempted: Preempted;
@@ -90,7 +100,7 @@ export type Reason =
   | { readonly kind: 'lost' | 'draining' | 'executor' | 'attempts'; readonly runners: number }
   /**
    * Runners that are full of jobs with unfinished children. If these jobs wait for their children, nothing can make
-   * progress.
+   * progress. Only in clusters that do not lend yet.
    */
   | { readonly kind: 'parents'; readonly runners: number }
   | { readonly kind: 'paused'; readonly queue: string; readonly runners: number }
@@ -122,16 +132,21 @@ export function explain(state: ClusterState, id: JobId): Explanation | null {
     case undefined:
       return null;
     case 'waiting':
-      return explainWaiting(state, job);
+      return { ...explainWaiting(state, job), ...deadlockOf(state, job) };
     case 'assigned':
     case 'running':
-      return explainLive(job);
+      return { ...explainLive(job), ...(lends(state) && { lendsTo: state.nested.below(id).size }) };
     case 'queued':
-      return explainQueued(state, job);
+      return { ...explainQueued(state, job), ...deadlockOf(state, job) };
   }
 }
 
-function explainLive({ state, current, preempt, past }: LiveJob): Explanation {
+function deadlockOf(state: ClusterState, job: QueuedJob | WaitingJob): Pick<Explanation, 'deadlock'> {
+  const deadlock = depthOf(job) === 0 ? null : new Deadlocks(state, 'presumed').describe(job);
+  return deadlock === null ? {} : { deadlock };
+}
+
+function explainLive({ state, current, preempt, past }: LiveJob): Extract<OfState, { readonly attempt: number }> {
   const { runner, attempt } = current;
   const makesRoomFor =
     preempt === undefined ? null : { job: preempt.by, priority: preempt.priority, since: preempt.at };
@@ -260,7 +275,7 @@ function countOf(
 function parentsReason(state: ClusterState, plan: JobPlan, ready: readonly Allocation[]): Reason {
   const isFullOfParents = (allocation: Allocation): boolean =>
     demandsOf(plan).some(({ of, wanted }) => wanted > of(allocation.free)) && isHeldByParents(state, allocation);
-  return { kind: 'parents', runners: ready.filter(isFullOfParents).length };
+  return { kind: 'parents', runners: lends(state) ? 0 : ready.filter(isFullOfParents).length };
 }
 
 function constraintReasons({ constraints }: JobPlan, ready: readonly Allocation[]): Reason[] {

@@ -2,6 +2,7 @@ import type { NodeId } from '../base/ids.ts';
 import { accepts, boundsOf, maxAttemptsOf } from '../matching/feasibility.ts';
 import type { Command } from '../state/proposal.ts';
 import type { ClusterState } from '../state/tables/state.ts';
+import { lendProcessors } from './loans.ts';
 import { schedule } from './place.ts';
 import type { Random } from './rank.ts';
 
@@ -25,5 +26,9 @@ export function nextForHosted(
   if (!state.queue.mayHaveClass((jobClass) => accepts(record, jobClass), FEW_CLASSES)) return null;
   const total = boundsOf(record);
   const only = { ...allocation, record: { ...record, total }, free: total === record.total ? free : total };
-  return schedule(state, { limit: 1, random, only })[0] ?? null;
+  return (
+    schedule(state, { limit: 1, random, only })[0] ??
+    lendProcessors(state, { runners: [allocation], assigned: [], reserved: [] })[0] ??
+    null
+  );
 }

@@ -191,6 +191,10 @@ export class Offers {
     if (at !== undefined) this.#kept.set(at, [...(this.#kept.get(at) ?? []), demand]);
   }
 
+  get kept(): readonly Allocation[] {
+    return Array.from(this.#kept.keys(), (at) => this.#allocations[at] as Allocation);
+  }
+
   #draw(search: Search): readonly number[] {
     if (search.candidates === null) {
       const found = this.#allocations.length > COMPARE_ALL_UP_TO ? this.#probe(search) : [];
@@ -268,7 +272,9 @@ export class Offers {
 
   #setFree(at: number, free: Resources, attempts: number): void {
     const first = at * COLUMNS;
-    this.#free[first] = free.cpuMilli;
+    // As in `roomFor`, loans do not keep out jobs without processors.
+    const hasLoans = (this.#allocations[at]?.borrowers ?? 0) > 0;
+    this.#free[first] = hasLoans ? Math.max(0, free.cpuMilli) : free.cpuMilli;
     this.#free[first + 1] = free.memoryBytes;
     this.#free[first + 2] = free.gpu;
     this.#free[first + 3] = free.diskBytes;

@@ -1,6 +1,8 @@
 import { ZERO, fits } from '../resources/resources.ts';
 import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
 import { accepts, hasRoom, takesJobs } from '../matching/feasibility.ts';
+import { lends } from '../state/placement/lending.ts';
+import { Deadlocks } from './deadlocks.ts';
 
 /** Whether every job that uses resources of this runner has unfinished children, and so may be waiting for them. */
 export function isHeldByParents({ jobs, relations }: ClusterState, allocation: Allocation): boolean {
@@ -15,10 +17,11 @@ export function isHeldByParents({ jobs, relations }: ClusterState, allocation: A
 }
 
 /**
- * Whether the cluster may be deadlocked: jobs are queued, the first ones fit nowhere, and all runners are held by
- * parents.
+ * Whether jobs may be deadlocked. In a cluster that does not lend yet: jobs are queued, the first ones fit nowhere, and
+ * all runners are held by parents.
  */
 export function isAllHeldByParents(state: ClusterState): boolean {
+  if (lends(state)) return new Deadlocks(state, 'presumed').stuck.size > 0;
   const ready = state.allocationList.filter(({ record }) => takesJobs(record));
   if (ready.length === 0 || !ready.every((allocation) => isHeldByParents(state, allocation))) return false;
   let waiting = 0;

@@ -8,6 +8,7 @@ import { type Allocation, type ClusterState, settingsOf } from '../state/tables/
 import { roomFor } from '../state/placement/claims.ts';
 import { accepts, hasRoom } from '../matching/feasibility.ts';
 import type { JobClass } from '../queue/lane.ts';
+import { type LendPermit, lendPermits, lendProcessors } from './loans.ts';
 import type { LoadOf } from './measured-load.ts';
 import { MOST_UNPLACED, preempt } from './preemption.ts';
 import { COMPARE_ALL_UP_TO, pickBest, PROBES, type Random } from './rank.ts';
@@ -26,6 +27,7 @@ const SAMPLED_CLASSES = 8;
 
 type Assign = Extract<Command, { kind: 'assign' }>;
 type Preempt = Extract<Command, { kind: 'preempt' }>;
+type Decision = Assign | Preempt | LendPermit;
 
 const NO_LOAD: LoadOf = () => 0;
 
@@ -75,23 +77,29 @@ export function schedule(state: Schedulable, options: ScheduleOptions): Assign[]
  * Like `schedule`, and also chooses attempts of lower priority to preempt for jobs that do not fit: only in queues that
  * allow it, and only if no resources are about to be freed anyway.
  */
-export function scheduleWithPreemption(state: Preemptable, options: ScheduleOptions): (Assign | Preempt)[] {
+export function scheduleWithPreemption(state: ClusterState, options: ScheduleOptions): Decision[] {
   return scheduleRound(state, options).commands;
 }
 
-type Preemptable = Schedulable & Pick<ClusterState, 'jobs' | 'successors'>;
-
 /**
+ * Nested jobs that find no room borrow it, before any job is preempted for them.
  * @returns `rest`: `now` if another round would find more as soon as these commands are applied, without any other
  *   event; `soon` if it might, because not all jobs were considered
  */
 export function scheduleRound(
-  state: Preemptable,
+  state: ClusterState,
   options: ScheduleOptions,
-): { readonly commands: (Assign | Preempt)[]; readonly rest: 'now' | 'soon' | 'later' } {
-  if (state.queue.size === 0) return { commands: [], rest: 'later' };
+): { readonly commands: Decision[]; readonly rest: 'now' | 'soon' | 'later' } {
+  const permits = lendPermits(state);
+  if (state.queue.size === 0) return { commands: permits, rest: permits.length > 0 ? 'now' : 'later' };
   const round = playRound(state, options);
   const { offers, order, unplaced } = round;
+  const loans = lendProcessors(state, {
+    runners: state.allocationList,
+    assigned: round.commands,
+    reserved: offers.kept,
+  });
+  if (loans.length + permits.length > 0) return { commands: [...round.commands, ...loans, ...permits], rest: 'now' };
   const commands = [...round.commands, ...preempt(state, { offers, order, unplaced, random: options.random })];
   if (commands.length >= options.limit || offers.keepsTooMany) return { commands, rest: 'now' };
   return { commands, rest: order.isCutShort ? 'soon' : 'later' };

@@ -22,6 +22,8 @@ export const LEADER_TIMES = {
   retryPauseMs: 100,
   /** Pause before jobs are considered that a round had to leave out, if nothing else happens. */
   leftOutPauseMs: 1000,
+  /** Between two searches for deadlocks of nested jobs. */
+  deadlockReviewMs: 1_000,
   /** Pause before due schedules are tried again while a node has no memory for their jobs. */
   roomPauseMs: 1000,
   /** How long cron lines are evaluated before the event loop may run. */

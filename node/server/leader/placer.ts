@@ -2,6 +2,7 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { Command } from '../../../src/state/proposal.ts';
+import { DeadlockWatch } from '../../../src/scheduling/deadlock-watch.ts';
 import type { LoadOf } from '../../../src/scheduling/measured-load.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -23,6 +24,8 @@ export class Placer {
   #state: 'off' | 'idle' | 'placing' = 'off';
   #changed = false;
   #timer: NodeJS.Timeout | null = null;
+  #deadlocks = new DeadlockWatch();
+  #reviewTimer: NodeJS.Timeout | null = null;
 
   constructor(dependencies: PlacerDependencies) {
     this.#parts = dependencies;
@@ -37,6 +40,9 @@ export class Placer {
     this.#state = 'off';
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
+    if (this.#reviewTimer !== null) clearTimeout(this.#reviewTimer);
+    this.#reviewTimer = null;
+    this.#deadlocks = new DeadlockWatch();
   }
 
   /** Starts a round: capacity became free or a job was queued. */
@@ -56,6 +62,7 @@ export class Placer {
         load: this.#parts.loadOf,
       });
       if (rest === 'soon') this.#wakeSoon();
+      this.#reviewSoon();
       if (commands.length === 0) break;
       this.#changed ||= rest === 'now';
       await this.#propose(commands);
@@ -69,6 +76,19 @@ export class Placer {
       this.#timer = null;
       this.wake();
     }, LEADER_TIMES.leftOutPauseMs).unref();
+  }
+
+  /** Looks for deadlocks at intervals, as long as jobs wait for nested jobs. */
+  #reviewSoon(): void {
+    const { replica } = this.#parts;
+    if (replica.state.nested.lenders.size === 0) return;
+    this.#reviewTimer ??= setTimeout(() => {
+      this.#reviewTimer = null;
+      const commands = this.#deadlocks.review(replica.state, performance.now());
+      if (commands.length > 0) void this.#propose(commands);
+      // Not every job that begins to lend causes a round.
+      this.wake();
+    }, LEADER_TIMES.deadlockReviewMs).unref();
   }
 
   #isOn(): boolean {

@@ -6,6 +6,7 @@ import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
 import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { isTemporary } from '../../client/retry-request.ts';
+import { awaitedHere } from '../../client/waiting-job.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
@@ -25,7 +26,7 @@ const EXPLAIN_EVERY_MS = 5_000;
 /** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site> {
   const { suite, project, workers, poolBy, cleanup, signal, onEvent } = request;
-  const common = templateOf(request);
+  const common = { ...templateOf(request), ...(await awaitedHere(client, request.env)) };
   const runners = await client.runners.list({ signal }).catch(nullIfForbidden);
   const { pools, sets } = layOut(runners, request);
   const compare = comparerOf(client, request);

@@ -46,8 +46,13 @@ const reason = z.union([
 
 const preempted = z.object({ times: count, most: count }).describe('How often the job was preempted, and the maximum.');
 
+const deadlock = z
+  .exactOptional(z.string())
+  .describe('Why it cannot start as long as jobs wait for their nested jobs: they hold something that cannot be lent.');
+
 const queued = z.object({
   state: z.literal('queued'),
+  deadlock,
   ahead: count.describe(
     'Jobs that certainly run before it: those of higher priority, and older ones of its queue and project.',
   ),
@@ -86,6 +91,11 @@ const live = z.object({
   state: z.enum(['assigned', 'running']),
   runner: z.string(),
   attempt: z.int(),
+  lendsTo: z
+    .exactOptional(count)
+    .describe(
+      'Its nested jobs that are not final. While there are any, it lends its processors. Absent below cluster level 3.',
+    ),
   waitsFor: z
     .exactOptional(z.string())
     .describe('What keeps it from starting, such as inputs on nodes that cannot be reached.'),
@@ -98,6 +108,7 @@ const live = z.object({
 
 const waiting = {
   state: z.literal('waiting'),
+  deadlock,
   inside: z.exactOptional(count).describe('Jobs of its group or resource group that are queued or running.'),
   ahead: z.exactOptional(count).describe('Jobs that wait ahead of it.'),
 };

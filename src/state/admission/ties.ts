@@ -1,6 +1,7 @@
 import { jobPrincipalId, type Scope } from '../../access/auth.ts';
 import type { JobId } from '../../base/ids.ts';
-import type { FinalState } from '../../jobs/job.ts';
+import type { FinalState, UnfinishedJob } from '../../jobs/job.ts';
+import { depthOf } from '../../jobs/nesting.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
@@ -39,8 +40,11 @@ export function findTies(
   known: readonly KnownOutcome[] | undefined,
   { by, may, projects }: Submitter,
 ): Ties | Refusal {
-  const depth = depthBelow(state, plan.parent, may);
-  if (typeof depth === 'object') return depth;
+  const belowParent = depthBelow(state, plan.parent, may);
+  if (typeof belowParent === 'object') return belowParent;
+  const belowWaiter = depthBelowWaiter(state, plan, { by, may });
+  if (typeof belowWaiter === 'object') return belowWaiter;
+  const depth = Math.max(belowParent, belowWaiter);
   const closed = checkGroup(state, plan, may);
   if (closed !== null) return closed;
   const asks = plan.parent !== null && by === jobPrincipalId(plan.parent) ? plan.parent : null;
@@ -89,10 +93,51 @@ function depthBelow(state: ClusterState, parent: JobId | null, may: Submitter['m
   if (depth > LIMITS.childDepth) {
     return refuse('childLimit', `parent: jobs submit jobs at most ${LIMITS.childDepth} deep (childDepth)`, 'parent');
   }
-  if (state.relations.countChildrenOf(parent) >= LIMITS.liveChildren) {
+  if (countNested(state, parent) >= LIMITS.liveChildren) {
     return refuse('childLimit', `parent: it has ${LIMITS.liveChildren} children (liveChildren)`, 'parent');
   }
   return depth;
+}
+
+/** A waiting job that has ended is ignored: what it started may continue without it. */
+function depthBelowWaiter(
+  state: ClusterState,
+  plan: JobPlan,
+  { by, may }: Omit<Submitter, 'projects'>,
+): number | Refusal {
+  const waiter = plan.awaitedBy === undefined ? undefined : state.jobs.get(plan.awaitedBy);
+  if (waiter === undefined) return 0;
+  const field = 'awaitedBy';
+  if (plan.parent !== null && by === jobPrincipalId(plan.parent) && waiter.id !== plan.parent)
+    return refuse('forbidden', 'awaitedBy: with its own token, a job can name only itself', field);
+  if (!may('jobs:write', waiter.plan.project))
+    return refuse('forbidden', `awaitedBy: this needs jobs:write in the project of the job ${waiter.id}`, field);
+  const depth = depthOf(waiter) + 1;
+  if (depth > LIMITS.childDepth)
+    return refuse('childLimit', `awaitedBy: jobs can be nested at most ${LIMITS.childDepth} deep (childDepth)`, field);
+  if (countNested(state, waiter.id) >= LIMITS.liveChildren)
+    return refuse('childLimit', `awaitedBy: it waits for ${LIMITS.liveChildren} jobs (liveChildren)`, field);
+  return checkWaiters(state, plan, waiter) ?? depth;
+}
+
+function countNested({ relations, nested }: ClusterState, id: JobId): number {
+  return Math.max(relations.countChildrenOf(id), nested.below(id).size);
+}
+
+/** Refuses a job that could start only after the end of a job that waits for it, directly or through others. */
+function checkWaiters({ jobs }: ClusterState, plan: JobPlan, first: UnfinishedJob): Refusal | null {
+  let waiter: UnfinishedJob | undefined = first;
+  for (let steps = 0; waiter !== undefined && steps < LIMITS.childDepth; steps += 1) {
+    const { id, plan: above }: UnfinishedJob = waiter;
+    if (plan.resourceGroup !== null && above.resourceGroup === plan.resourceGroup && above.project === plan.project) {
+      const what = `the job ${id} holds the resource group ${plan.resourceGroup} while it waits for this one`;
+      return refuse('infeasible', `resourceGroup: ${what}: use another one, or none`, 'resourceGroup');
+    }
+    if (plan.dependsOn.some(({ job }) => job === id))
+      return refuse('infeasible', `dependsOn: the job ${id} waits for this one, so it cannot end first`, 'dependsOn');
+    waiter = above.awaitedBy === undefined ? undefined : jobs.get(above.awaitedBy);
+  }
+  return null;
 }
 
 function checkGroup(state: ClusterState, { group: id, project }: JobPlan, may: Submitter['may']): Refusal | null {

@@ -1,4 +1,5 @@
 import type { JobId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
 import type { Placement } from '../../jobs/job.ts';
 import { assignJob } from '../../jobs/lifecycle.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -6,7 +7,8 @@ import { isId, isPositive, optional } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isPlacement } from '../checks/field-checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
-import { checkPlacement, checkSuccession } from '../placement/placement.ts';
+import { checkLoan, LENDING_LEVEL } from '../placement/lending.ts';
+import { checkPlacement, checkSuccession, currentAllocation } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface AssignCommand {
@@ -16,15 +18,19 @@ export interface AssignCommand {
   readonly placement: Placement;
   /** The job whose attempt on this runner leaves its resources to this one. Until then this attempt has none. */
   readonly takesOverFrom?: JobId;
+  /** It may use what the jobs above this depth lend, and has no predecessor. */
+  readonly borrowsAt?: number;
 }
 
 export const assign: CommandDefinition<AssignCommand> = {
   kind: 'assign',
+  levelOfFields: ({ borrowsAt }) => (borrowsAt === undefined ? 1 : LENDING_LEVEL),
   isValid: fieldsOf<AssignCommand>({
     job: isId,
     attempt: isPositive,
     placement: isPlacement,
     takesOverFrom: optional(isId),
+    borrowsAt: optional(isPositive),
   }),
   scope: null,
   system: 'may',
@@ -34,9 +40,15 @@ export const assign: CommandDefinition<AssignCommand> = {
 function assignAsProposed(changes: ChangeSet, command: AssignCommand): CommandResult {
   const job = findJob(changes, command.job);
   if (!isJob(job)) return job;
-  const { placement, takesOverFrom = null } = command;
+  const { placement, takesOverFrom = null, borrowsAt } = command;
   const next = assignJob(job, command.attempt, { placement, takesOverFrom }, changes.now);
   if (!isJob(next) || job.state !== 'queued') return putStep(changes, job, next);
+  if (borrowsAt !== undefined) {
+    if (takesOverFrom !== null) return refuse('invalidRequest', 'a successor cannot borrow');
+    const allocation = currentAllocation(changes.state, placement);
+    const refusal = 'code' in allocation ? allocation : checkLoan(changes.state, job, allocation, borrowsAt);
+    return refusal ?? putStep(changes, job, { ...next, current: { ...next.current, borrowsAt } });
+  }
   const refusal =
     takesOverFrom === null
       ? checkPlacement(changes.state, job, placement)

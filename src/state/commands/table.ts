@@ -9,6 +9,8 @@ export { retry } from './retry.ts';
 export { assign } from './assign.ts';
 export { handBack } from './hand-back.ts';
 export { preempt } from './preempt.ts';
+export { lendPermit } from './lend-permit.ts';
+export { endDeadlock } from './end-deadlock.ts';
 export { started } from './started.ts';
 export { ended } from './ended.ts';
 export { archiveLogs } from './archive-logs.ts';

@@ -6,7 +6,14 @@ import type { Allocation } from '../tables/state.ts';
 type Claimant = Pick<QueuedJob, 'claim' | 'id' | 'plan' | 'sequence'>;
 
 /** The free resources of a runner, without those that are claimed by jobs that come before this one. */
-export function roomFor(job: Claimant, { record, free, claims }: Allocation): Resources {
+export function roomFor(job: Claimant, allocation: Allocation): Resources {
+  const room = withoutClaims(job, allocation);
+  // Loans take more processors than there are, which does not concern a job that needs none.
+  const isUnaffected = job.plan.demand.cpuMilli === 0 && room.cpuMilli < 0 && (allocation.borrowers ?? 0) > 0;
+  return isUnaffected ? { ...room, cpuMilli: 0 } : room;
+}
+
+function withoutClaims(job: Claimant, { record, free, claims }: Allocation): Resources {
   if (record.hosted?.resources === 'uncounted') return boundsOf(record);
   if (claims === undefined) return free;
   let room = free;

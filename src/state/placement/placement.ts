@@ -107,7 +107,7 @@ function isHeldByProjects(state: ClusterState, lanes: QueueOfLanes['lanes']): bo
     );
 }
 
-function currentAllocation(state: ClusterState, { runner, incarnation }: Placement): Allocation | Refusal {
+export function currentAllocation(state: ClusterState, { runner, incarnation }: Placement): Allocation | Refusal {
   const allocation = state.allocations.get(runner);
   if (allocation === undefined) return unknownRunner(runner);
   const { record } = allocation;

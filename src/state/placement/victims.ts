@@ -29,8 +29,14 @@ export function sparedBecause(state: Pick<ClusterState, 'queues' | 'successors'>
 /** These jobs probably wait for this one, so they are not preempted for it. */
 export function ancestorsOf({ jobs }: Pick<ClusterState, 'jobs'>, job: Pick<Job, 'plan'>): ReadonlySet<JobId> {
   const ancestors = new Set<JobId>();
-  for (let id = job.plan.parent; id !== null && !ancestors.has(id); id = jobs.get(id)?.plan.parent ?? null) {
-    ancestors.add(id);
+  function addAbove({ plan: { parent, awaitedBy } }: Pick<Job, 'plan'>): void {
+    if (parent !== null) ancestors.add(parent);
+    if (awaitedBy !== undefined) ancestors.add(awaitedBy);
+  }
+  addAbove(job);
+  for (const id of ancestors) {
+    const ancestor = jobs.get(id);
+    if (ancestor !== undefined) addAbove(ancestor);
   }
   return ancestors;
 }

@@ -66,6 +66,7 @@ export function deallocate(state: ClusterState, id: NodeId): void {
 export function enterJob(state: ClusterState, job: UnfinishedJob): void {
   state.counts[job.state] += 1;
   state.relations.enter(job);
+  state.nested.enter(job);
   if (job.shared !== undefined) state.shared.set(job.shared.key, job.id);
   switch (job.state) {
     case 'waiting':
@@ -95,6 +96,7 @@ export function enterJob(state: ClusterState, job: UnfinishedJob): void {
 export function leaveJob(state: ClusterState, job: UnfinishedJob): void {
   state.counts[job.state] -= 1;
   state.relations.leave(job);
+  state.nested.leave(job);
   if (job.shared !== undefined) state.shared.delete(job.shared.key);
   switch (job.state) {
     case 'waiting':
@@ -138,6 +140,7 @@ function reserve(state: ClusterState, job: LiveJob): void {
   if (takesOverFrom === undefined) allocation.free = subtract(allocation.free, job.plan.demand);
   else state.successors.set(takesOverFrom.job, job.id);
   allocation.jobs.add(job.id);
+  if (job.current.borrowsAt !== undefined) allocation.borrowers = (allocation.borrowers ?? 0) + 1;
   state.use.open(job.plan);
   state.use.take(job.plan);
   state.projectUse.take(job.plan);
@@ -150,6 +153,7 @@ function release(state: ClusterState, job: LiveJob): void {
   if (takesOverFrom === undefined) allocation.free = add(allocation.free, job.plan.demand);
   else state.successors.delete(takesOverFrom.job);
   allocation.jobs.delete(job.id);
+  if (job.current.borrowsAt !== undefined) allocation.borrowers = (allocation.borrowers ?? 0) - 1;
   state.use.giveBack(job.plan);
   state.projectUse.giveBack(job.plan);
   state.use.close(job.plan);

@@ -101,7 +101,7 @@ export class Relations {
     }
     const keys = this.#keysOf(plan);
     if (keys === NO_KEYS) return;
-    for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).inside += 1;
+    for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).holders.add(id);
     if (job.state === 'waiting') this.semaphoreOf(job)?.wait(job);
   }
 
@@ -116,7 +116,7 @@ export class Relations {
     }
     const keys = this.#keysOf(plan);
     if (keys === NO_KEYS) return;
-    for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).inside -= 1;
+    for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).holders.delete(job.id);
     if (job.state === 'waiting') {
       const semaphore = this.semaphoreOf(job);
       assert(semaphore === null || semaphore.remove(job), 'a job that waits for a semaphore is registered there');

@@ -9,6 +9,7 @@ import { QueueUse } from '../../queue/queue-use.ts';
 import { TurnOrder } from '../../queue/turn-order.ts';
 import { DueTimes } from './due-times.ts';
 import { noHoldings } from './holdings.ts';
+import { NestedJobs } from './nested-jobs.ts';
 import type { ClusterRecord, RunnerRecord } from './records.ts';
 import { Relations } from './relations.ts';
 import { Table } from './table.ts';
@@ -23,10 +24,12 @@ export interface Allocation {
   readonly tieBreaker: number;
   /**
    * The total without the resources of its live attempts; successors have none yet. It is negative if the runner
-   * returned with less.
+   * returned with less, or while jobs borrow processors.
    */
   free: Resources;
   readonly jobs: Set<JobId>;
+  /** The number of its attempts that started on a loan. Absent: 0. */
+  borrowers?: number;
   /** Queued jobs for which room is being made here. Absent: none. */
   claims?: Map<JobId, QueuedJob>;
 }
@@ -52,6 +55,7 @@ export class ClusterState extends Tables {
   readonly turns = new TurnOrder(this);
   readonly due = new DueTimes();
   readonly relations = new Relations(this.groups);
+  readonly nested = new NestedJobs(this.jobs);
   /** From a share key to the unfinished job that was submitted under it. */
   readonly shared = new Map<string, JobId>();
   /** The follow-ups in the order in which they are carried out. */

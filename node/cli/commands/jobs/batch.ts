@@ -7,6 +7,7 @@ import { describeEnd } from '../../../client/job-exit.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { nameOf, openInput } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { awaitedHere } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
@@ -76,7 +77,11 @@ class BatchSubmission {
     signal.addEventListener('abort', () => void input.destroy());
     using progress = new Progress(this.#context, { what: 'submitted', total, quiet });
     try {
-      const lines = rejectJsonArray(readLines(textLines(input, file), LINE_MAX_CHARACTERS, 'ndjson'), file);
+      const given = rejectJsonArray(readLines(textLines(input, file), LINE_MAX_CHARACTERS, 'ndjson'), file);
+      // Under a key, another job may repeat the batch, and must send the same lines.
+      const isAwaited = this.#options.wait && idempotencyKey === undefined;
+      const { awaitedBy } = isAwaited ? await awaitedHere(this.#client, this.#context.env) : {};
+      const lines = awaitedBy === undefined ? given : withAwaitedBy(given, awaitedBy);
       for await (const line of this.#client.jobs.submitLines(lines, { ...omitUndefined({ idempotencyKey }), signal })) {
         await this.#printResponse(line, progress);
         progress.set(this.#answered, { detail: this.#refused === 0 ? '' : `${this.#refused} refused` });
@@ -139,6 +144,11 @@ async function* rejectJsonArray(lines: AsyncIterable<string>, file: string): Asy
     first &&= line.trim() === '';
     yield line;
   }
+}
+
+/** Adds the field as text, so that the node still judges each line. A field of the line itself comes later and counts. */
+async function* withAwaitedBy(lines: AsyncIterable<string>, job: string): AsyncGenerator<string, void> {
+  for await (const line of lines) yield line.replace(/^\s*\{(?=\s*")/, () => `{"awaitedBy":${JSON.stringify(job)},`);
 }
 
 /** @param job its position in the batch, from 1 */

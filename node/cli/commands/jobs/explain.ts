@@ -22,9 +22,10 @@ export function describeExplanation(explanation: ExplanationView): readonly stri
       return [
         `waiting ${describeWait(explanation)}${describeTurn(explanation)}`,
         ...('reason' in explanation ? [`  last attempt: ${explanation.reason}`] : []),
+        ...describeDeadlock(explanation),
       ];
     case 'queued':
-      return describeQueued(explanation);
+      return [...describeQueued(explanation), ...describeDeadlock(explanation)];
     case 'assigned':
     case 'running':
       return describeLive(explanation);
@@ -33,9 +34,21 @@ export function describeExplanation(explanation: ExplanationView): readonly stri
   }
 }
 
+function describeDeadlock({ deadlock }: { readonly deadlock?: string }): readonly string[] {
+  return deadlock === undefined ? [] : [`  deadlock: ${deadlock}`];
+}
+
 type Live = Extract<ExplanationView, { state: 'assigned' | 'running' }>;
 
-function describeLive({ state, attempt, runner, waitsFor, makesRoomFor, preempted }: Live): readonly string[] {
+function describeLive({
+  state,
+  attempt,
+  runner,
+  waitsFor,
+  lendsTo = 0,
+  makesRoomFor,
+  preempted,
+}: Live): readonly string[] {
   const head = `${state}: attempt ${attempt} on runner ${runner}`;
   const preempting =
     makesRoomFor === null
@@ -44,7 +57,9 @@ function describeLive({ state, attempt, runner, waitsFor, makesRoomFor, preempte
           `  being preempted since ${makesRoomFor.since} by job ${makesRoomFor.job} with priority ${makesRoomFor.priority}`,
         ];
   const waiting = waitsFor === undefined ? [] : [`  waits: ${waitsFor}`];
-  return [head, ...waiting, ...preempting, ...describePreempted(preempted)];
+  const lending =
+    lendsTo === 0 ? [] : [`  lends its processors until the end of ${formatCount(lendsTo, 'nested job')}`];
+  return [head, ...waiting, ...lending, ...preempting, ...describePreempted(preempted)];
 }
 
 function describePreempted({ times, most }: Live['preempted']): readonly string[] {

@@ -5,6 +5,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { awaitedHere } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
@@ -30,7 +31,8 @@ export async function runJob(
   }
   const client = connect(context, options);
   const flags = { command: [], ...(await specFromFlags(context, client, command, options)) };
-  const spec = withFiles(flags, await filesFromFlags(context, client, options)) as JobSpec;
+  const awaited = options.detach === true ? {} : await awaitedHere(client, context.env);
+  const spec = withFiles({ ...flags, ...awaited }, await filesFromFlags(context, client, options)) as JobSpec;
   if (options.interactive === true || options.tty === true) {
     const { runInteractive } = await import('./run-interactive.ts');
     const { streamsOf } = await import('./exec.ts');

@@ -104,6 +104,6 @@ function runnerWarnings({ pausedRunners }: MemberPicture): WarningView[] {
 function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {
   if (!isHeldByParents()) return [];
   const detail =
-    'every runner is full of jobs whose children are not final, and no queued job fits: if these jobs wait for their children, they are deadlocked; cancel some, and request no CPU for such jobs';
+    'jobs hold resources that their children need: if these jobs wait for their children, they are deadlocked; run quorate explain for a child, and cancel some or let them request less';
   return [{ code: 'heldByParents', detail, member: null }];
 }

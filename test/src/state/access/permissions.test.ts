@@ -27,6 +27,7 @@ import {
   submit,
   TestReplica,
 } from '../../builders.ts';
+import { createPipeline, setPipelineSettings } from '../../pipeline-builders.ts';
 
 const refused = (code: string) => expect.objectContaining({ ok: false, code });
 const FORBIDDEN = refused('forbidden');
@@ -37,6 +38,8 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   assign: assign(1, 1),
   handBack: { kind: 'handBack', job: jobId(1), index: 1 },
   preempt: { kind: 'preempt', job: jobId(1), attempt: 1, placement: { runner: R1, incarnation: I1 }, victims: [] },
+  lendPermit: { kind: 'lendPermit', job: jobId(1) },
+  endDeadlock: { kind: 'endDeadlock', job: jobId(1), index: 1, reason: 'deadlock' },
   started: started(1, 1),
   ended: ended(1, 1),
   cancel: cancel(1),
@@ -47,6 +50,20 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   closeGroup: { kind: 'closeGroup', id: groupId(1) },
   deleteJob: { kind: 'deleteJob', purged: { job: jobId(9), index: 1, project: 'p' }, readAt: 1 },
   cancelGroup: { kind: 'cancelGroup', id: groupId(1) },
+  createPipeline: createPipeline(1),
+  notePipeline: {
+    kind: 'notePipeline',
+    id: groupId(1),
+    epoch: 0,
+    asOf: 0,
+    status: 'running',
+    counts: {},
+    problem: null,
+  },
+  resumePipeline: { kind: 'resumePipeline', id: groupId(1), ifEnded: 'keep' },
+  cancelPipeline: { kind: 'cancelPipeline', id: groupId(1) },
+  setPipelineSettings: setPipelineSettings('p'),
+  deletePipelineSettings: { kind: 'deletePipelineSettings', project: 'p' },
   createSchedule: createSchedule('nightly'),
   setSchedule: { kind: 'setSchedule', name: 'nightly', change: {} },
   deleteSchedule: { kind: 'deleteSchedule', name: 'nightly' },
@@ -365,6 +382,8 @@ describe('the table', () => {
     const own: CommandKind[] = [
       'assign',
       'handBack',
+      'lendPermit',
+      'endDeadlock',
       'started',
       'ended',
       'registerRunner',

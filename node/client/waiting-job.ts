@@ -1,0 +1,21 @@
+import type { QuorateClient } from '../../src/client/client.ts';
+import { ApiError } from '../../src/client/http/client-error.ts';
+
+/**
+ * The fields for the spec of a job that this program is going to wait for. Inside a job they name that job, which then
+ * lends its processors whichever token is used. They are empty if the job belongs to another cluster, if the token cannot
+ * see it, or if the cluster does not lend yet.
+ */
+export async function awaitedHere(
+  { jobs }: Pick<QuorateClient, 'jobs'>,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<{ readonly awaitedBy?: string }> {
+  const id = env['QUORATE_JOB_ID'];
+  if (id === undefined || id === '') return {};
+  try {
+    return 'lendsTo' in (await jobs.explain(id)) ? { awaitedBy: id } : {};
+  } catch (error) {
+    if (error instanceof ApiError && error.status < 500) return {};
+    throw error;
+  }
+}

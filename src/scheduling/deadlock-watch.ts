@@ -1,0 +1,102 @@
+import type { JobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import type { LiveJob, UnfinishedJob } from '../jobs/job.ts';
+import { BELOW_ALL } from '../jobs/nesting.ts';
+import { lendersAmong } from '../state/placement/lending.ts';
+import type { Command } from '../state/proposal.ts';
+import { type ClusterState, isLive } from '../state/tables/state.ts';
+import { Deadlocks, type Waits } from './deadlocks.ts';
+import { Loans } from './loans.ts';
+
+/** How long a deadlock must last before jobs are ended. A parent that does not wait has this long to end by itself. */
+export const PATIENCE_MS: Readonly<Record<Waits, number>> = { declared: 60_000, presumed: 3_600_000 };
+/** The maximum number of jobs that one review tries to start, and that it ends. */
+const MOST_JOBS = 256;
+
+type Blockers = (job: UnfinishedJob) => Iterable<UnfinishedJob>;
+
+/** Resolves the deadlocks that lending leaves. A new leader begins to count their time again. */
+export class DeadlockWatch {
+  /** Since when each lender has been stuck. */
+  readonly #since: Record<Waits, ReadonlyMap<JobId, number>> = { declared: new Map(), presumed: new Map() };
+
+  /** @param nowMs of a monotonic clock */
+  review(state: ClusterState, nowMs: number): readonly Command[] {
+    const [declared, presumed] = (['declared', 'presumed'] as const).map((waits) => {
+      const deadlocks = new Deadlocks(state, waits);
+      const before = this.#since[waits];
+      const since = new Map([...deadlocks.stuck].map(({ id }) => [id, before.get(id) ?? nowMs]));
+      this.#since[waits] = since;
+      const isDue = ({ id }: UnfinishedJob): boolean => nowMs - (since.get(id) ?? nowMs) >= PATIENCE_MS[waits];
+      return startBlocker(state, deadlocks) ?? endNestedJobs(deadlocks, isDue);
+    });
+    return declared ?? presumed ?? [];
+  }
+}
+
+/**
+ * A nested job may wait for a job that is not nested as deeply, because it depends on it or that job is queued with a
+ * permit. That job then borrows as if it were deeper than all.
+ */
+function startBlocker(state: ClusterState, deadlocks: Deadlocks): readonly Command[] | null {
+  if (deadlocks.stuck.size === 0) return null;
+  const loans = new Loans(state, { runners: state.allocationList, assigned: [], reserved: [] });
+  // Such jobs may wait for others of their kind in turn, and each adds to the load of a runner.
+  const startedSo = Map.groupBy(
+    lendersAmong(state, state.nested.lenders, Infinity).filter(({ current }) => current.borrowsAt === BELOW_ALL),
+    ({ plan }) => plan.project.split('/')[0],
+  );
+  const queued = [...reach(deadlocks.stuck, blockersIn(deadlocks))].filter((job) => job.state === 'queued');
+  for (const job of [...new Map(queued.toReversed().map((one) => [one.plan, one])).values()].slice(0, MOST_JOBS)) {
+    if ((startedSo.get(job.plan.project.split('/')[0])?.length ?? 0) >= LIMITS.childDepth) continue;
+    const command = loans.take(job, BELOW_ALL);
+    if (command !== null) return [command];
+  }
+  return null;
+}
+
+/** Ends what the youngest lender of one cycle waits for. Jobs that only wait behind a cycle are spared. */
+function endNestedJobs(deadlocks: Deadlocks, isDue: (job: UnfinishedJob) => boolean): readonly Command[] | null {
+  const first = deadlocks.stuck.values().find(isDue);
+  if (first === undefined) return null;
+  const unstarted = (lender: LiveJob) => deadlocks.awaitedBy(lender).filter((job) => !isLive(job));
+  const lender = cycleBehind(first, blockersIn(deadlocks))
+    .filter(isLive)
+    .toSorted((a, b) => b.sequence - a.sequence)
+    .find((one) => isDue(one) && unstarted(one).some(() => true));
+  if (lender === undefined) return null;
+  return [...unstarted(lender).take(MOST_JOBS)].map((job) => ({
+    kind: 'endDeadlock',
+    job: job.id,
+    index: job.index,
+    reason: `deadlock: ${deadlocks.describe(job)}`,
+  }));
+}
+
+function blockersIn(deadlocks: Deadlocks): Blockers {
+  // Equal jobs share one list of blockers, so one of them stands for all.
+  return (job) => {
+    const blockers = deadlocks.blockersOf(job);
+    if (!isLive(job)) return blockers;
+    return new Map(blockers.toReversed().map((one) => [one.state === 'queued' ? one.plan : one, one])).values();
+  };
+}
+
+/** Jobs that all wait for each other and for no others, and that this job waits for. */
+function cycleBehind(job: UnfinishedJob, blockersOf: Blockers): readonly UnfinishedJob[] {
+  for (let start = job; ;) {
+    const ahead = [...reach([start], blockersOf)];
+    const edges = ahead.flatMap((from) => Array.from(blockersOf(from), (to) => ({ from, to })));
+    const into = Map.groupBy(edges, ({ to }) => to);
+    const behind = reach([start], (to) => into.get(to)?.map(({ from }) => from) ?? []);
+    const further = ahead.findLast((one) => !behind.has(one));
+    if (further === undefined) return ahead;
+    start = further;
+  }
+}
+
+function reach(from: Iterable<UnfinishedJob>, next: Blockers): ReadonlySet<UnfinishedJob> {
+  const found = new Set(from);
+  for (const job of found) for (const other of next(job)) found.add(other);
+  return found;
+}

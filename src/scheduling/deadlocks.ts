@@ -1,0 +1,162 @@
+import type { JobId } from '../base/ids.ts';
+import type { LiveJob, QueuedJob, UnfinishedJob, WaitingJob } from '../jobs/job.ts';
+import { depthOf } from '../jobs/nesting.ts';
+import type { JobPlan } from '../jobs/plan.ts';
+import { demandsOf } from '../matching/demands.ts';
+import { couldHold } from '../matching/feasibility.ts';
+import { NO_USE, withOneMore } from '../queue/use.ts';
+import { subtract } from '../resources/resources.ts';
+import { findLimit, fitsWithLoan, lendersAmong, lends, withoutLent } from '../state/placement/lending.ts';
+import { type ClusterState, isLive, settingsOf } from '../state/tables/state.ts';
+
+/**
+ * Which jobs count as waiting. `declared`: those that `awaitedBy` names. `presumed`: also parents of children that are
+ * not detached, although a parent may end without waiting for them.
+ */
+export type Waits = 'declared' | 'presumed';
+
+/** What keeps a job from starting or ending, however long it waits. */
+export interface Obstacle {
+  /** What the job needs, for example "the resource group deploy". */
+  readonly needs: string;
+  /** The jobs that have it. */
+  readonly by: readonly UnfinishedJob[];
+}
+
+/** Chains of dependencies are followed this far. Beyond it a job is taken to start some time. */
+const MOST_STEPS = 200;
+const NAMED_HOLDERS = 3;
+const RESOURCE_NAMES: Readonly<Record<string, string>> = {
+  cpuMilli: 'processors',
+  memoryBytes: 'memory',
+  diskBytes: 'disk space',
+  gpu: 'a GPU',
+};
+
+/**
+ * Finds the lenders that wait for ever: none of their nested jobs could start or end even if all other jobs ended. It
+ * begins with all lenders and removes those that can make progress, until none is left to remove.
+ */
+export class Deadlocks {
+  readonly #state: ClusterState;
+  readonly #waits: Waits;
+  readonly #stuck: Set<LiveJob>;
+  #stuckAt: ReadonlyMap<string, readonly LiveJob[]> = new Map();
+  /** Equal queued jobs share an entry, and so do those that wait for one semaphore. */
+  readonly #obstacles = new Map<object, Map<number, Obstacle | null>>();
+
+  constructor(state: ClusterState, waits: Waits) {
+    this.#state = state;
+    this.#waits = waits;
+    this.#stuck = new Set(lends(state) ? lendersAmong(state, state.nested.lenders, Infinity) : []);
+    for (let before = Infinity; this.#stuck.size < before;) {
+      before = this.#stuck.size;
+      this.#obstacles.clear();
+      this.#stuckAt = Map.groupBy(this.#stuck, ({ current }) => current.runner);
+      for (const lender of this.#stuck) if (!this.#waitsInVain(lender)) this.#stuck.delete(lender);
+    }
+  }
+
+  get stuck(): ReadonlySet<LiveJob> {
+    return this.#stuck;
+  }
+
+  /** The nested jobs that a lender waits for. */
+  *awaitedBy({ id }: LiveJob): Generator<UnfinishedJob, undefined> {
+    for (const nested of this.#state.nested.below(id)) {
+      const job = this.#state.jobs.get(nested);
+      if (job === undefined) continue;
+      if (job.plan.awaitedBy === id || (this.#waits === 'presumed' && job.plan.withParent === 'cancelled')) yield job;
+    }
+    return undefined;
+  }
+
+  /** The jobs because of which a job makes no progress. */
+  blockersOf(job: UnfinishedJob): readonly UnfinishedJob[] {
+    return isLive(job) ? [...this.awaitedBy(job)] : (this.#obstacleOf(job, 0)?.by ?? []);
+  }
+
+  /** Why a job cannot start; null: no deadlock keeps it from starting. */
+  describe(job: QueuedJob | WaitingJob): string | null {
+    const obstacle = this.#stuck.size === 0 ? null : this.#obstacleOf(job, 0);
+    if (obstacle === null) return null;
+    const ids: JobId[] = obstacle.by.slice(0, NAMED_HOLDERS).map(({ id }) => id);
+    const more = obstacle.by.length > ids.length ? ` and ${obstacle.by.length - ids.length} more` : '';
+    return `it needs ${obstacle.needs}, but the jobs in the way wait for nested jobs that cannot start: ${ids.join(', ')}${more}`;
+  }
+
+  #waitsInVain(lender: LiveJob): boolean {
+    if (lender.cancel !== null || lender.preempt !== undefined) return false;
+    let isWaiting = false;
+    for (const job of this.awaitedBy(lender)) {
+      if (!this.#isBlocked(job, 0)) return false;
+      isWaiting = true;
+    }
+    return isWaiting;
+  }
+
+  #isBlocked(job: UnfinishedJob, steps: number): boolean {
+    return isLive(job) ? this.#stuck.has(job) : steps < MOST_STEPS && this.#obstacleOf(job, steps + 1) !== null;
+  }
+
+  #obstacleOf(job: QueuedJob | WaitingJob, steps: number): Obstacle | null {
+    const key = job.state === 'queued' ? job.plan : (this.#state.relations.semaphoreOf(job) ?? job);
+    const known = this.#obstacles.get(key) ?? new Map<number, Obstacle | null>();
+    this.#obstacles.set(key, known);
+    const depth = depthOf(job);
+    if (!known.has(depth))
+      known.set(depth, job.state === 'queued' ? this.#ofQueued(job.plan, depth) : this.#ofWaiting(job, steps));
+    return known.get(depth) ?? null;
+  }
+
+  #ofWaiting(job: WaitingJob, steps: number): Obstacle | null {
+    const blocked = (ids: Iterable<JobId>): UnfinishedJob[] =>
+      [...ids].flatMap((id) => this.#state.jobs.get(id) ?? []).filter((other) => this.#isBlocked(other, steps));
+    if (job.why === 'dependencies') {
+      const by = blocked(job.missing);
+      return by.length === 0 ? null : { needs: 'the jobs in its dependsOn to end', by };
+    }
+    const semaphore = this.#state.relations.semaphoreOf(job);
+    if (semaphore === null) return null;
+    const holders = blocked(semaphore.holders);
+    if (job.why === 'resourceGroup')
+      return holders.length === 0 ? null : { needs: `the resource group ${job.plan.resourceGroup}`, by: holders };
+    const by = holders.filter((other) => !isLive(other) || depthOf(other) >= depthOf(job));
+    return by.length < semaphore.capacity ? null : { needs: 'a place within the maxRunning of its group', by };
+  }
+
+  /** What would keep a job from starting in an empty cluster too is no deadlock: an operator can change it. */
+  #ofQueued(plan: JobPlan, depth: number): Obstacle | null {
+    const state = this.#state;
+    if (settingsOf(state, plan.queue).state !== 'open' || findLimit(state, plan, () => NO_USE) !== null) return null;
+    const lent = withoutLent(() => [...this.#stuck].filter((lender) => depthOf(lender) < depth));
+    const coveredBy = (covers: (other: JobPlan) => boolean) => [...this.#stuck].filter((job) => covers(job.plan));
+    const limit = findLimit(state, plan, (_, covers) => {
+      const use = coveredBy(covers).reduce((sum, job) => withOneMore(sum, job.plan.demand), NO_USE);
+      return lent(use, covers);
+    });
+    if (limit === null) return this.#onRunners(plan, depth);
+    const needs = `${RESOURCE_NAMES[limit.limit] ?? 'a place'} within the limit of ${limit.whose}`;
+    return { needs, by: coveredBy(limit.covers) };
+  }
+
+  /** Lost and draining runners count, because they may come back. */
+  #onRunners(plan: JobPlan, depth: number): Obstacle | null {
+    const by: LiveJob[] = [];
+    const needs = new Set<string>();
+    for (const allocation of this.#state.allocations.values()) {
+      const { record } = allocation;
+      if (!couldHold(record, plan)) continue;
+      const held = this.#stuckAt.get(record.id) ?? [];
+      const free = held.reduce((left, job) => subtract(left, job.plan.demand), record.total);
+      const lenders = held.filter((job) => depthOf(job) < depth);
+      if (fitsWithLoan(allocation, { free, attempts: held.length }, lenders, plan)) return null;
+      const missing = demandsOf(plan).filter(({ of, wanted }) => wanted > of(free));
+      const { resource } = missing.find((one) => one.resource !== 'cpuMilli') ?? missing[0] ?? {};
+      const isCounted = resource !== undefined && record.hosted?.resources !== 'uncounted';
+      needs.add(isCounted ? (RESOURCE_NAMES[resource] ?? `the resource ${resource}`) : 'a job slot of a runner');
+      by.push(...held);
+    }
+    return by.length === 0 ? null : { needs: [...needs].join(' or '), by };
+  }
+}

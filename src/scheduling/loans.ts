@@ -1,0 +1,205 @@
+import TinyQueue from 'tinyqueue';
+import type { LiveJob, QueuedJob, WaitingJob } from '../jobs/job.ts';
+import { attemptOf } from '../jobs/lifecycle.ts';
+import { depthOf } from '../jobs/nesting.ts';
+import type { JobPlan } from '../jobs/plan.ts';
+import { accepts, couldHold } from '../matching/feasibility.ts';
+import { orderKey } from '../queue/lane.ts';
+import { pathOfShare } from '../queue/share-account.ts';
+import { dominantShare, NO_USE, type Use, withOneMore } from '../queue/use.ts';
+import { subtract } from '../resources/resources.ts';
+import {
+  acceptsLoan,
+  type Counted,
+  findLimit,
+  fitsWithLoan,
+  lendersAmong,
+  lends,
+  permitsWithLoans,
+  type Room,
+  withoutLent,
+} from '../state/placement/lending.ts';
+import { ancestorsOf } from '../state/placement/victims.ts';
+import type { Command } from '../state/proposal.ts';
+import { type Allocation, type ClusterState, projectSettingsOf, settingsOf } from '../state/tables/state.ts';
+
+type Assign = Extract<Command, { kind: 'assign' }>;
+export type LendPermit = Extract<Command, { kind: 'lendPermit' }>;
+
+/** The maximum number of loans in one call, and of comparisons with runners and lenders. */
+const MOST_LOANS = 128;
+const MAX_CHECKS = 200_000;
+/** More than the processors of two runners differ by, in thousandths. */
+const BETWEEN_RANKS = 2 ** 40;
+
+export interface LoanOptions {
+  /** The runners to consider. */
+  readonly runners: readonly Allocation[];
+  /** The ordinary assignments of the same round. */
+  readonly assigned: readonly Assign[];
+  /** The runners that are reserved for large jobs. */
+  readonly reserved: readonly Allocation[];
+}
+
+/** The first of some equal jobs, with the share of its top-level project when it was last compared. */
+interface Candidate {
+  readonly job: QueuedJob;
+  readonly rest: Iterator<QueuedJob | WaitingJob, undefined>;
+  readonly share: number;
+}
+
+export function hasBorrowers(state: ClusterState): boolean {
+  return state.nested.lenders.size > 0 && state.nested.pending.size > 0 && lends(state);
+}
+
+/** Assigns nested jobs for which a round found no room to what is lent: by priority, then share, then age. */
+export function lendProcessors(state: ClusterState, options: LoanOptions): Assign[] {
+  if (!hasBorrowers(state)) return [];
+  const loans = new Loans(state, options);
+  const assigned = new Set(options.assigned.map(({ job }) => job));
+  const candidates = new TinyQueue<Candidate>([], compareCandidates);
+  function offerNext(rest: Candidate['rest']): void {
+    let job = rest.next().value;
+    while (job !== undefined && assigned.has(job.id)) job = rest.next().value;
+    if (job?.state === 'queued') candidates.push({ job, rest, share: loans.shareOf(job.plan) });
+  }
+  for (const run of state.nested.pending.values()) offerNext(run.values());
+  const commands: Assign[] = [];
+  while (commands.length < MOST_LOANS && loans.checks < MAX_CHECKS) {
+    const first = candidates.pop();
+    if (first === undefined) break;
+    const share = loans.shareOf(first.job.plan);
+    if (share > first.share) {
+      candidates.push({ ...first, share });
+      continue;
+    }
+    const command = loans.take(first.job, depthOf(first.job));
+    if (command === null) continue;
+    commands.push(command);
+    offerNext(first.rest);
+  }
+  return commands;
+}
+
+/** Lets nested jobs into groups whose permits lenders hold. Each group serves one depth in a call. */
+export function lendPermits(state: ClusterState): LendPermit[] {
+  if (!hasBorrowers(state)) return [];
+  const commands: LendPermit[] = [];
+  const served = new Set<JobPlan['group']>();
+  for (const run of state.nested.pending.values()) {
+    const first = run.values().next().value;
+    if (first?.state !== 'waiting' || served.has(first.plan.group)) continue;
+    const permits = Math.min(permitsWithLoans(state, first), MOST_LOANS - commands.length);
+    if (permits <= 0) continue;
+    served.add(first.plan.group);
+    for (const { id } of run.values().take(permits)) commands.push({ kind: 'lendPermit', job: id });
+  }
+  return commands;
+}
+
+function compareCandidates(a: Candidate, b: Candidate): number {
+  return b.job.plan.priority - a.job.plan.priority || a.share - b.share || orderKey(a.job) - orderKey(b.job);
+}
+
+/** What can be borrowed during one call of the scheduler. The state is not changed. */
+export class Loans {
+  readonly #state: ClusterState;
+  readonly #runners: readonly Allocation[];
+  readonly #reserved: ReadonlySet<Allocation>;
+  readonly #lenders: readonly LiveJob[];
+  readonly #lendersAt: ReadonlyMap<string, readonly LiveJob[]>;
+  /** The runners on which a job may find more room than an ordinary round offers it. */
+  readonly #promising: readonly Allocation[];
+  readonly #rooms = new Map<Allocation, Room>();
+  readonly #placed: JobPlan[] = [];
+  /** By top-level project. */
+  readonly #uses = new Map<string, Use>();
+  checks = 0;
+
+  constructor(state: ClusterState, { runners, assigned, reserved }: LoanOptions) {
+    this.#state = state;
+    this.#runners = runners;
+    this.#reserved = new Set(reserved);
+    this.#lenders = lendersAmong(state, state.nested.lenders, Infinity);
+    this.#lendersAt = Map.groupBy(this.#lenders, ({ current }) => current.runner);
+    this.#promising = runners.filter((one) => this.#lendersAt.has(one.record.id) || this.#reserved.has(one));
+    for (const { job, placement } of assigned) {
+      const [plan, allocation] = [state.jobs.get(job)?.plan, state.allocations.get(placement.runner)];
+      if (plan !== undefined && allocation !== undefined) this.#count(plan, allocation);
+    }
+  }
+
+  /** The share of the top-level project for its weight. What its jobs lend and what they borrow both count. */
+  shareOf(plan: JobPlan): number {
+    const project = this.#teamOf(plan);
+    const { weight } = projectSettingsOf(this.#state, project);
+    return dominantShare(this.#useOf(project), this.#state.use.capacity) / weight;
+  }
+
+  /** Places a job with what jobs above this depth lend; null: that is not enough. */
+  take(job: QueuedJob, depth: number): Assign | null {
+    const { plan } = job;
+    if (settingsOf(this.#state, plan.queue).state !== 'open') return null;
+    const withPlaced: Counted = (use, covers) => {
+      this.checks += this.#placed.length + this.#lenders.length;
+      return this.#placed.filter(covers).reduce((sum, { demand }) => withOneMore(sum, demand), use);
+    };
+    const isAtLimit = findLimit(this.#state, plan, withPlaced) !== null;
+    const lent = withoutLent(() => this.#lenders.filter((lender) => depthOf(lender) < depth));
+    const counted: Counted = (use, covers) => lent(withPlaced(use, covers), covers);
+    if (isAtLimit && findLimit(this.#state, plan, counted) !== null) return null;
+    const allocation = this.#choose(isAtLimit ? this.#runners : this.#promising, job, depth);
+    if (allocation === null) return null;
+    this.#count(plan, allocation);
+    const placement = { runner: allocation.record.id, incarnation: allocation.record.incarnation };
+    return { kind: 'assign', job: job.id, attempt: attemptOf(job), placement, borrowsAt: depth };
+  }
+
+  /** Prefers ready runners, then free processors, then the runner of an ancestor, then the least oversubscribed. */
+  #choose(runners: readonly Allocation[], job: QueuedJob, depth: number): Allocation | null {
+    const { plan } = job;
+    const ancestors = ancestorsOf(this.#state, job);
+    let best: { readonly allocation: Allocation; readonly cost: number } | null = null;
+    for (const allocation of runners) {
+      this.checks += 1;
+      const { record } = allocation;
+      const lenders = this.#lendersAt.get(record.id)?.filter((lender) => depthOf(lender) < depth) ?? [];
+      const room = this.#roomAt(allocation);
+      if (!fitsWithLoan(allocation, room, lenders, plan) || !acceptsLoan(allocation, lenders, plan)) continue;
+      // A reservation stands while it frees the runner. It cannot do so if the large job waits for lenders.
+      if (this.#reserved.has(allocation) && lenders.length === 0 && room.free.cpuMilli < record.total.cpuMilli)
+        continue;
+      const isOwn = lenders.some(({ id }) => ancestors.has(id));
+      const isDraining = record.state === 'draining';
+      if (isDraining && !isOwn && this.#hasOtherRunner(plan)) continue;
+      const rank = (isDraining ? 4 : 0) + (room.free.cpuMilli >= plan.demand.cpuMilli ? 0 : 2) + (isOwn ? 0 : 1);
+      const cost = rank * BETWEEN_RANKS - room.free.cpuMilli;
+      if (best === null || cost < best.cost) best = { allocation, cost };
+    }
+    return best?.allocation ?? null;
+  }
+
+  #hasOtherRunner(plan: JobPlan): boolean {
+    return this.#state.allocationList.some(({ record }) => accepts(record, plan) && couldHold(record, plan));
+  }
+
+  #count(plan: JobPlan, allocation: Allocation): void {
+    const { free, attempts } = this.#roomAt(allocation);
+    this.#rooms.set(allocation, { free: subtract(free, plan.demand), attempts: attempts + 1 });
+    this.#placed.push(plan);
+    const project = this.#teamOf(plan);
+    this.#uses.set(project, withOneMore(this.#useOf(project), plan.demand));
+  }
+
+  #roomAt(allocation: Allocation): Room {
+    return this.#rooms.get(allocation) ?? { free: allocation.free, attempts: allocation.jobs.size };
+  }
+
+  #teamOf({ queue, project }: JobPlan): string {
+    return pathOfShare(this.#state, queue, project)[1] ?? project;
+  }
+
+  #useOf(project: string): Use {
+    return this.#uses.get(project) ?? this.#state.projectUse.accounts.get(project)?.use ?? NO_USE;
+  }
+}

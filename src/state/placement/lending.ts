@@ -1,0 +1,131 @@
+import type { JobId } from '../../base/ids.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { LiveJob, QueuedJob, WaitingJob } from '../../jobs/job.ts';
+import { depthOf } from '../../jobs/nesting.ts';
+import type { JobPlan } from '../../jobs/plan.ts';
+import type { QueueLimits } from '../../jobs/queue-settings.ts';
+import { accepts, boundsOf, hasRoom, maxAttemptsOf } from '../../matching/feasibility.ts';
+import { isInProject } from '../../projects/project-settings.ts';
+import { type LimitInTheWay, limitInTheWay, NO_USE, subtractUse, type Use, useOfOne } from '../../queue/use.ts';
+import { type Resources, ZERO } from '../../resources/resources.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
+import { countingOf, findAbove, ownLimitInTheWay } from './project-limits.ts';
+
+/**
+ * One rule for runners, limits and groups: a nested job does not count the processors, or the place among the running
+ * jobs, of lenders that are nested less deeply than itself. So the deepest jobs can always start, and the jobs of each
+ * depth together stay within what there is (docs/internals/scheduling.md#lending).
+ */
+export const LENDING_LEVEL = 3;
+
+export function lends(state: Pick<ClusterState, 'cluster'>): boolean {
+  return levelOf(state) >= LENDING_LEVEL;
+}
+
+/** Those of these jobs that lend to a job of this depth. */
+export function lendersAmong({ jobs, nested }: ClusterState, ids: Iterable<JobId>, depth: number): LiveJob[] {
+  const lenders: LiveJob[] = [];
+  for (const id of ids) {
+    const job = nested.lenders.has(id) ? jobs.get(id) : undefined;
+    if (job !== undefined && isLive(job) && depthOf(job) < depth) lenders.push(job);
+  }
+  return lenders;
+}
+
+/** What a runner holds, or will hold after the decisions of a round. */
+export interface Room {
+  readonly free: Resources;
+  readonly attempts: number;
+}
+
+/** Whether a job fits on a runner with the processors of these lenders there. */
+export function fitsWithLoan(
+  { record }: Pick<Allocation, 'record'>,
+  { free, attempts }: Room,
+  lenders: readonly LiveJob[],
+  plan: JobPlan,
+): boolean {
+  if (attempts >= maxAttemptsOf(record)) return false;
+  if (boundsOf(record) !== record.total) return true;
+  let { cpuMilli } = free;
+  for (const { current, plan: own } of lenders)
+    if (current.takesOverFrom === undefined) cpuMilli += own.demand.cpuMilli;
+  return hasRoom({ free: { ...free, cpuMilli: Math.max(0, cpuMilli) }, attempts }, plan);
+}
+
+/** A drain waits for the lenders on its runner, so it must not keep out the jobs that they wait for. */
+export function acceptsLoan({ record, claims }: Allocation, lenders: readonly LiveJob[], plan: JobPlan): boolean {
+  // Attempts were preempted for the room that is claimed, and claims do not last long.
+  if (claims !== undefined) return false;
+  return accepts(record.state === 'draining' && lenders.length > 0 ? { ...record, state: 'ready' } : record, plan);
+}
+
+/** What counts against a limit. @param covers whether the limit is for such a job */
+export type Counted = (use: Use, covers: (plan: JobPlan) => boolean) => Use;
+
+/** Leaves out what these lenders lend. They keep their memory. */
+export function withoutLent(lenders: () => readonly LiveJob[]): Counted {
+  return (use, covers) =>
+    lenders().reduce((left, { plan }) => {
+      if (!covers(plan)) return left;
+      return subtractUse(left, { ...useOfOne(plan.demand), taken: { ...ZERO, cpuMilli: plan.demand.cpuMilli } });
+    }, use);
+}
+
+export interface HeldByLimit extends LimitInTheWay {
+  /** For example "the queue ci". */
+  readonly whose: string;
+  readonly covers: (plan: JobPlan) => boolean;
+}
+
+/** The first limit of a queue or project that one more job would exceed; null: none. */
+export function findLimit(state: ClusterState, plan: JobPlan, counted: Counted): HeldByLimit | null {
+  const { queue, project, demand } = plan;
+  const settings = settingsOf(state, queue);
+  function inQueue(whose: string, use: Use, limits: QueueLimits, covers: HeldByLimit['covers']): HeldByLimit | null {
+    if (limits.running === null && limits.cpuMilli === null && limits.memoryBytes === null) return null;
+    const found = limitInTheWay(counted(use, covers), limits, demand, countingOf(state));
+    return found && { ...found, whose, covers };
+  }
+  return (
+    inQueue(`the queue ${queue}`, state.use.useOf(queue), settings.limits, (other) => other.queue === queue) ??
+    inQueue(
+      `the project ${project} in the queue ${queue}`,
+      state.use.useOfProject(plan),
+      settings.projectLimits,
+      (other) => other.queue === queue && other.project === project,
+    ) ??
+    findAbove(state, project, (name, limits) => {
+      const covers = (other: JobPlan): boolean => isInProject(other.project, name);
+      const use = counted(state.projectUse.accounts.get(name)?.use ?? NO_USE, covers);
+      const found = ownLimitInTheWay(state, use, limits, demand);
+      return found && { ...found, whose: `the project ${name}`, covers };
+    })
+  );
+}
+
+/** Whether a job may be assigned there now with what jobs above this depth lend. */
+export function checkLoan(
+  state: ClusterState,
+  { plan }: QueuedJob,
+  allocation: Allocation,
+  depth: number,
+): Refusal | null {
+  const there = lendersAmong(state, allocation.jobs, depth);
+  if (!acceptsLoan(allocation, there, plan)) return refuse('conflict', 'the runner does not accept the job');
+  if (!fitsWithLoan(allocation, { free: allocation.free, attempts: allocation.jobs.size }, there, plan))
+    return refuse('conflict', 'the runner does not have enough free and lent resources');
+  if (settingsOf(state, plan.queue).state === 'paused')
+    return refuse('wrongState', `the queue ${plan.queue} is paused`);
+  const counted = withoutLent(() => lendersAmong(state, state.nested.lenders, depth));
+  const limit = findLimit(state, plan, counted);
+  return limit && refuse('conflict', `it would exceed a limit of ${limit.whose}`);
+}
+
+/** How many more jobs of this depth its group lets in with the permits of lenders. */
+export function permitsWithLoans(state: ClusterState, job: WaitingJob): number {
+  const semaphore = job.why === 'group' ? state.relations.semaphoreOf(job) : null;
+  if (semaphore === null) return 0;
+  return semaphore.capacity - semaphore.inside + lendersAmong(state, semaphore.holders, depthOf(job)).length;
+}

@@ -1,0 +1,76 @@
+import type { JobId } from '../../base/ids.ts';
+import type { QueuedJob, UnfinishedJob, WaitingJob } from '../../jobs/job.ts';
+import { depthOf, waitersOf } from '../../jobs/nesting.ts';
+import { classKey, orderKey } from '../../queue/lane.ts';
+import { SortedRun } from '../../queue/sorted-run.ts';
+
+const NONE: ReadonlySet<JobId> = new Set();
+
+/** Which jobs wait for nested jobs, and which nested jobs could borrow from them; derived from the jobs. */
+export class NestedJobs {
+  readonly #jobs: ReadonlyMap<JobId, UnfinishedJob>;
+  readonly #byWaiter = new Map<JobId, Set<JobId>>();
+  readonly #lenders = new Set<JobId>();
+  readonly #pending = new Map<string, SortedRun<QueuedJob | WaitingJob>>();
+
+  constructor(jobs: ReadonlyMap<JobId, UnfinishedJob>) {
+    this.#jobs = jobs;
+  }
+
+  /** Jobs with a live attempt and with nested jobs that are not final. Their order differs between replicas. */
+  get lenders(): ReadonlySet<JobId> {
+    return this.#lenders;
+  }
+
+  /** Nested jobs that are queued or wait for a permit of their group. If one of a run cannot borrow, none can. */
+  get pending(): ReadonlyMap<string, Pick<SortedRun<QueuedJob | WaitingJob>, 'values'>> {
+    return this.#pending;
+  }
+
+  /** The nested jobs that are not final. */
+  below(waiter: JobId): ReadonlySet<JobId> {
+    return this.#byWaiter.get(waiter) ?? NONE;
+  }
+
+  enter(job: UnfinishedJob): void {
+    if (this.#byWaiter.size > 0 && 'current' in job && this.#byWaiter.has(job.id)) this.#lenders.add(job.id);
+    if (depthOf(job) === 0) return;
+    for (const id of waitersOf(job)) {
+      this.#byWaiter.set(id, (this.#byWaiter.get(id) ?? new Set()).add(job.id));
+      const waiter = this.#jobs.get(id);
+      if (waiter !== undefined && 'current' in waiter) this.#lenders.add(id);
+    }
+    if (!isPending(job)) return;
+    const key = keyOf(job);
+    const run = this.#pending.get(key) ?? new SortedRun();
+    run.insert(orderKey(job), job);
+    this.#pending.set(key, run);
+  }
+
+  /** The reverse of `enter`. */
+  leave(job: UnfinishedJob): void {
+    if (this.#lenders.size > 0) this.#lenders.delete(job.id);
+    if (depthOf(job) === 0) return;
+    for (const id of waitersOf(job)) {
+      const nested = this.#byWaiter.get(id);
+      nested?.delete(job.id);
+      if (nested?.size !== 0) continue;
+      this.#byWaiter.delete(id);
+      this.#lenders.delete(id);
+    }
+    if (!isPending(job)) return;
+    const key = keyOf(job);
+    const run = this.#pending.get(key);
+    run?.delete(orderKey(job));
+    if (run?.size === 0) this.#pending.delete(key);
+  }
+}
+
+function isPending(job: UnfinishedJob): job is QueuedJob | WaitingJob {
+  return job.state === 'queued' || (job.state === 'waiting' && job.why === 'group');
+}
+
+function keyOf(job: QueuedJob | WaitingJob): string {
+  const { group, queue, project } = job.plan;
+  return `${depthOf(job)} ${job.state === 'waiting' ? group : `${queue} ${project} ${classKey(job.plan)}`}`;
+}
