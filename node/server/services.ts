@@ -34,6 +34,7 @@ import { ClusterService } from './service/cluster/cluster-service.ts';
 import { EventFeed } from './service/jobs/event-feed.ts';
 import { ExecService } from './service/jobs/exec-service.ts';
 import { GroupService } from './service/jobs/group-service.ts';
+import { registerPipelineMetrics } from './service/jobs/pipeline-metrics.ts';
 import { registerScheduleMetrics } from './service/jobs/schedule-metrics.ts';
 import { ScheduleService } from './service/jobs/schedule-service.ts';
 import { pictureOf } from './service/cluster/cluster-view.ts';
@@ -67,6 +68,7 @@ import { archiveHostedLogs, mirrorLogs } from './open-archivers.ts';
 export interface Services {
   readonly jobs: JobStore;
   readonly jobTokens: JobTokens;
+  readonly tokens: TokenService;
   readonly sealer: SecretSealer;
   readonly core: Core;
   readonly blobs: BlobClient;
@@ -92,6 +94,7 @@ export async function createServices(
   running: {
     readonly blobThread: URL;
     readonly readiness: () => Readiness;
+    readonly pipelines: Core['pipelines'];
     readonly runnerLevel: () => number;
     readonly supervisor: ExecHereDependencies['supervisor'];
   },
@@ -131,6 +134,7 @@ export async function createServices(
   const duties: LeaderDuties = new LeaderDuties(leading, config.timing);
   const metrics = new JobMetrics(registry, () => replica.state);
   registerScheduleMetrics(registry, () => replica.state);
+  registerPipelineMetrics(registry, () => replica.state);
   const jobTokens = new JobTokens(founding);
   const jobTokenAccess = new JobTokenAccess({ replica, jobs });
   const sealer = new SecretSealer(founding);
@@ -176,6 +180,7 @@ export async function createServices(
     schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
     exec: new ExecService({ self, replica, jobs, network, here: execHere, access, jobTokenAccess }),
+    pipelines: running.pipelines,
     events: feed,
     cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),
     audit,
@@ -211,7 +216,7 @@ export async function createServices(
   shutdown.defer(() => access.stop());
   const settling = { removed: removed.promise, wrong: wrong.promise };
   const others = { execHere, reader, membership, duties, upgrades, waits, comparison };
-  return { core, jobs, jobTokens, sealer, blobs, mirror, ...others, ...settling };
+  return { core, jobs, jobTokens, tokens, sealer, blobs, mirror, ...others, ...settling };
 }
 
 function trimCaches(

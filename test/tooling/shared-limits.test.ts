@@ -56,7 +56,10 @@ describe.each(REFUSING)('%s', (name) => {
   });
 });
 
-describe.each(STATE_CONTESTS)('%s, used up at level 2,', (name) => {
+/** The lower levels have no pipelines. */
+const OF_LEVEL_2 = STATE_CONTESTS.filter((name) => name !== 'runningPipelines');
+
+describe.each(OF_LEVEL_2)('%s, used up at level 2,', (name) => {
   it('has no reserve until the level is raised', async () => {
     lower(name);
     const teams = new Teams(2);

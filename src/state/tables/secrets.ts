@@ -40,8 +40,14 @@ export function refuseChange(secret: Secret | undefined): Refusal | null {
   if (secret?.partOf === undefined) return null;
   const whose =
     secret.partOf === 'pipeline' ? 'a pipeline, and is removed with it' : 'the pipeline settings: change those';
-  return refuse('conflict', `the secret ${secret.name} belongs to ${whose}`, 'name');
+  return refuse('forbidden', `the secret ${secret.name} belongs to ${whose}`, 'name');
 }
+
+const REMEDIES = {
+  project: 'set it first, or name the project that has it',
+  pipeline: 'start a new pipeline',
+  settings: 'set the variable again in the pipeline settings',
+} as const;
 
 /** Refuses a job that names a secret which its project does not have. */
 export function checkSecrets({ secrets }: ClusterState, project: string, spec: JobSpec): Refusal | null {
@@ -49,7 +55,7 @@ export function checkSecrets({ secrets }: ClusterState, project: string, spec: J
     const secret = secrets.get(secretKey({ project, name }));
     if (typeof secret?.sealed === 'string') continue;
     const why = secret === undefined ? 'has no secret' : 'has no value any more, since a backup was restored, for';
-    const next = 'set it first, or name the project that has it';
+    const next = REMEDIES[secret?.partOf ?? 'project'];
     return refuse('unknownSecret', `secrets: the project ${project} ${why} ${name}: ${next}`, field);
   }
   return null;

@@ -13,6 +13,7 @@ import type { TokenId } from '../../../src/base/ids.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { tempFolder } from '../../node/server/storage/temp-folder.ts';
 import { cancel, createGroup, noteInvocation, submit } from '../../src/builders.ts';
+import { createPipeline, notePipeline, ownSecret } from '../../src/pipeline-builders.ts';
 import { type Flood, LIMIT, lower } from './contest.ts';
 import { setSecret, Teams, tokenFor } from './state-contests.ts';
 
@@ -53,6 +54,25 @@ async function invocations(): Promise<Flood> {
     async kept(prefix) {
       teams.replica.reload();
       return [...teams.replica.state.invocations.values()].filter(({ project }) => project.startsWith(prefix)).length;
+    },
+  };
+}
+
+/** Each has one byte of secrets. */
+async function pipelines(): Promise<Flood> {
+  const teams = new Teams();
+  const { replica } = teams;
+  return {
+    async add(project) {
+      const n = teams.next();
+      replica.at += 1;
+      const command = { ...createPipeline(n, { project }), secrets: [{ name: ownSecret(n), sealed: 'x' }] };
+      expect(teams.as(project, command)).toMatchObject({ ok: true });
+      replica.system(notePipeline(replica, n));
+    },
+    async kept(prefix) {
+      replica.reload();
+      return [...replica.state.pipelines.values()].filter(({ project }) => project.startsWith(prefix)).length;
     },
   };
 }
@@ -144,6 +164,8 @@ async function auditChain(chain: AuditChain): Promise<Flood> {
 
 export const FLOODS = {
   invocations,
+  pipelines,
+  pipelineSecretBytes: pipelines,
   finalJobs,
   auditSettings: () => auditChain('settings'),
   auditAccess: () => auditChain('access'),

@@ -20,6 +20,7 @@ export const REFUSING = [
   'groups',
   'schedules',
   'secrets',
+  'runningPipelines',
   'contentNames',
   'allContentParts',
   'tokens',
@@ -39,6 +40,8 @@ export const REFUSING = [
 export const REMOVING = [
   'finalJobs',
   'invocations',
+  'pipelines',
+  'pipelineSecretBytes',
   'recordedTestRuns',
   'auditSettings',
   'auditAccess',
@@ -59,6 +62,8 @@ const SEPARATE = [
   'invocationTtlMs', 'invocationBytes', 'gitlabTokenLength', 'gitlabJobs', 'gitlabJobBytes', 'gitlabVariablesBytes',
   'gitlabArtifactBytes', 'pipelineFileBytes', 'pipelineValues', 'pipelineNesting', 'pipelineIncludes',
   'pipelineFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
+  'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
+  'pipelineSettingsLength',
   'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRunCaseEntries', 'testJunitBytes',
@@ -97,6 +102,8 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
     ['batchUnreadBytes'],
     'Each batch has 2 MiB of its own, which is enough for a client that reads its responses.',
   ),
+  // test/src/state/commands/pipelines.test.ts exhausts it.
+  ...explained(['allPipelineSettingsLength'], 'It has a reserve for projects that hold less, like `secrets`.'),
   ...explained(
     ['auditReserve'],
     'It is the reserve of the audit log, and the projects with most entries lose theirs first.',
@@ -109,6 +116,10 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
   ...explained(
     ['blobSpaceBytes'],
     'A project, with those below it, can keep at most half of it from eviction. Outputs are evicted from the project that has most.',
+  ),
+  ...explained(
+    ['pipelineMemoryBytes', 'pipelineStallMs'],
+    'The thread is replaced. The pipeline that has caused it stops with a problem, and the others continue.',
   ),
   ...explained(['inputFilesBytes'], 'It is a cache. A file that was removed is written again from its blob.'),
   ...explained(

@@ -4,6 +4,7 @@ import type { TokenId } from '../../../src/base/ids.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { bearer, changeNames, createGroup, createSchedule, jobId, submit, TestReplica } from '../../src/builders.ts';
+import { createPipeline } from '../../src/pipeline-builders.ts';
 import type { Contest } from './contest.ts';
 
 /** A cluster in which each project has a token. */
@@ -80,6 +81,7 @@ const ASKS = {
   groups: byTeam((project, n) => createGroup(n, { project })),
   schedules: byTeam((project, n) => createSchedule(`s${n}`, { spec: { command: ['true'], project } })),
   secrets: byTeam(setSecret),
+  runningPipelines: byTeam((project, n) => createPipeline(n, { project })),
   contentNames: byTeam((project, n) => changeNames(['files', project, `n${n}`])),
   allContentParts: byTeam((project, n) => changeNames(['files', project, `n${n}`], { parts: [`sha256:${n}`] })),
   tokens: ({ replica }, project, n) => only(replica.local(tokenFor(project, `t${n}`))),

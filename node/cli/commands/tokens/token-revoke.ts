@@ -28,7 +28,12 @@ export const revokeToken: Action<typeof TOKEN>['revoke'] = async (context, { id 
   };
 };
 
-function describeUses({ schedules = [], gitlabConnections = [], runners = [] }: Partial<TokenUsesView> = {}) {
+function describeUses({
+  schedules = [],
+  gitlabConnections = [],
+  pipelines = [],
+  runners = [],
+}: Partial<TokenUsesView> = {}) {
   return [
     ...schedules.map(({ project, name }) => ({
       what: `the schedule ${name} of project ${project}`,
@@ -37,6 +42,10 @@ function describeUses({ schedules = [], gitlabConnections = [], runners = [] }: 
     ...gitlabConnections.map((name) => ({
       what: `the connection ${name} to GitLab`,
       next: 'connect it again: quorate gitlab connect',
+    })),
+    ...pipelines.map((id) => ({
+      what: `the pipeline ${id}`,
+      next: `continue it with another token: quorate pipeline resume ${id}`,
     })),
     ...runners.map((id) => ({ what: `the runner ${plain(id)}`, next: 'give it another token' })),
   ];
