@@ -154,6 +154,14 @@ export const LIMITS = {
   pipelineVariableLength: 100_000,
   /** One dotenv report of a job of a pipeline. */
   pipelineDotenvBytes: 64 * 1024,
+  /** The heap and buffers of the thread in which a node evaluates all pipelines. */
+  pipelineMemoryBytes: 1024 * 1024 * 1024,
+  /** How long one pipeline may keep that thread busy without a pause. */
+  pipelineStallMs: 30 * 1000,
+  /** How long a command watches a pipeline that runs no job because its project is over a quota. */
+  pipelineRoomWaitMs: 5 * 60 * 1000,
+  /** How long `pipeline check` and a dry run wait for the stored settings of the project. */
+  pipelineSettingsWaitMs: 5 * 1000,
   /** How long a pipeline can be continued, and how long its jobs are kept. */
   pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
   /** Pipelines that the cluster keeps. The oldest that do not run give way, in the projects that have most. */

@@ -64,6 +64,7 @@ const SEPARATE = [
   'pipelineFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
   'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
   'pipelineSettingsLength',
+  'pipelineRoomWaitMs', 'pipelineSettingsWaitMs',
   'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRunCaseEntries', 'testJunitBytes',
