@@ -1,7 +1,15 @@
-import { describe, expect, it } from 'vitest';
+import { execFile } from 'node:child_process';
+import { cp, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { QuorateClient } from '../../../src/client/client.ts';
 import type { MapOptions } from '../../../src/client/resources/map-jobs.ts';
+import { startHere } from '../../support/command-line/command-here.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+
+const run = promisify(execFile);
+const ROOT = join(import.meta.dirname, '../../..');
 
 const cluster = useCluster({ size: 3 });
 const ITEMS = Array.from({ length: 40 }, (_, item) => item);
@@ -32,6 +40,61 @@ async function jobsOf(name: string): Promise<number> {
 }
 
 const inOrder = ITEMS.map((item) => [item, item % 2]);
+
+describe('the example of a scheduler', () => {
+  let folder: string;
+  let env: Record<string, string>;
+
+  beforeAll(async () => {
+    folder = join(cluster().folder, 'scheduler');
+    await cp(join(ROOT, 'examples/scheduler'), folder, { recursive: true });
+    await run(process.execPath, [join(ROOT, 'scripts/packages/client.ts'), 'quorate-client', folder]);
+    const { api } = cluster().node(0);
+    env = { QUORATE_URL: api.http.url, QUORATE_TOKEN: await api.teamToken('tools') };
+  });
+
+  const quorate = (...args: readonly string[]) => startHere(args, env).ended;
+
+  async function runPipeline(name: string, ...flags: readonly string[]) {
+    const artifacts = join(cluster().folder, name);
+    const ended = await quorate('pipeline', 'run', '-C', folder, '--no-images', '--artifacts', artifacts, ...flags);
+    const read = (path: string) => readFile(join(artifacts, 'tasks/results', path), 'utf8');
+    const runners = [...ended.stdout.matchAll(/try \d: \w+ on (\w+): .*(?:TRY|exit)/g)].map(([, runner]) => runner);
+    return { ...ended, read, runners };
+  }
+
+  it('runs in a pipeline job, repeats a failed task on another machine and collects the files', async () => {
+    const { code, stdout, stderr, read, runners } = await runPipeline('passed');
+    expect(code, stdout + stderr).toBe(0);
+    expect(await read('1/try-1/files/lines')).toMatch(/^ *\d+ scheduler.ts\n$/);
+    expect([await read('3/try-1/log'), await read('3/try-2/log')]).toEqual(['this is try 1\n', 'this is try 2\n']);
+    expect(new Set(runners).size).toBe(2);
+
+    const id = /pipeline ([0-9a-f-]{36})/.exec(stdout)![1]!;
+    const tree = (await quorate('status', id.slice(0, -2), '--tree')).stdout;
+    expect(tree).toMatch(/^pipeline .* success .*\n└─ stage test +success .*\n {3}└─ job tasks +success /m);
+    expect(tree).toMatch(/└─ group tasks +finished .* 3 succeeded, 1 failed\n/);
+    expect(tree).toMatch(/─ job task 3, try 1 +failed .* exit code 1/);
+    expect(JSON.parse((await quorate('status', id, '--tree', '--json')).stdout)).toMatchObject({
+      kind: 'pipeline',
+      id,
+    });
+  });
+
+  it('fails when a task has failed on all machines', async () => {
+    const { code, stdout, runners } = await runPipeline('failed', '--variable', 'TASKS=echo true; echo exit 7');
+    expect([code, new Set(runners).size]).toEqual([1, 3]);
+    expect(stdout).toContain('task 2 has failed: exit 7');
+  });
+
+  it('fails when the discovery fails or finds nothing', async () => {
+    await run('sh', ['-c', 'npm install --no-save --offline --no-audit ./quorate-client-*.tgz'], { cwd: folder });
+    const schedule = (tasks: string) =>
+      run(process.execPath, ['scheduler.ts', tasks], { cwd: folder, env: { ...process.env, ...env } });
+    await expect(schedule('echo true; exit 3')).rejects.toThrow('the discovery of tasks failed with 3');
+    await expect(schedule('true')).rejects.toThrow('no tasks were discovered');
+  });
+});
 
 describe('a map over items', () => {
   it('resumes when its program crashes and restarts with the same key', async () => {

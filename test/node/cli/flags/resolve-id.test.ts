@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { answerJson, answerProblem, JOB_ID, jobView } from '../../../support/command-line/fake-api.ts';
+import {
+  answerJson,
+  answerProblem,
+  type FakeHandler,
+  JOB_ID,
+  jobView,
+} from '../../../support/command-line/fake-api.ts';
 import { useCommandLine } from '../use-command-line.ts';
 
 const cli = useCommandLine();
@@ -16,8 +22,8 @@ const GROUPS = [
 ];
 
 /** Lists as a node does: newest first, below the cursor, by name. */
-function answerLists(): void {
-  cli.api.handler = ({ path, query }, response) => {
+function answerLists(): FakeHandler {
+  const handler: FakeHandler = ({ path, query }, response) => {
     const cursor = query.get('cursor') ?? 'g';
     const name = query.get('name');
     const id = path.split('/')[3];
@@ -29,6 +35,8 @@ function answerLists(): void {
     const found = all.find((one) => one.id === id);
     return found === undefined ? answerProblem(response, 404, 'notFound') : answerJson(response, found);
   };
+  cli.api.handler = handler;
+  return handler;
 }
 
 describe('a job on the command line', () => {
@@ -102,8 +110,7 @@ describe('the root of a tree', () => {
   };
 
   async function statusOf(text: string) {
-    answerLists();
-    const others = cli.api.handler;
+    const others = answerLists();
     cli.api.handler = (request, response) => {
       const [, , list = '', id] = request.path.split('/');
       const isBelow = ['job', 'parent', 'awaitedBy', 'group', 'label'].some((name) => request.query.has(name));
