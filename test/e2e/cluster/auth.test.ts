@@ -1,10 +1,13 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
+import type { NodeApi } from '../../support/nodes/node-api.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 
 const GUARDED = [
   ['GET', '/v1/jobs'],
@@ -19,6 +22,16 @@ const GUARDED = [
   ['POST', '/v1/tokens'],
   ['GET', '/metrics'],
 ] as const;
+
+/** Uploads an input, runs a child with it and with a secret, and reads what the child has produced. */
+const DISTRIBUTE = `
+echo "$QUORATE_ACCESS"
+mkdir in; echo input > in/file; cd in
+id=$(quorate submit --cpu 0 --input . --secret KEY --output copy -- sh -c 'test -n "$KEY" && cp file copy')
+quorate wait "$id" >&2
+quorate get "$id" copy`;
+/** The spaces keep the token from being masked. */
+const LEAK = `echo "$QUORATE_TOKEN" | sed 's/./& /g'; exec sleep 600`;
 
 describe('a node started with up', () => {
   const cluster = useCluster({ size: 1 });
@@ -67,6 +80,69 @@ describe('a node started with up', () => {
     for (const name of ['admin.token', 'join.token']) {
       expect((await stat(join(cluster().node(0).dataDir, name))).mode & 0o777).toBe(0o600);
     }
+  });
+
+  async function connect(token: string): Promise<NodeApi> {
+    const api = await cluster().node(0).withToken(token);
+    onTestFinished(() => api.close());
+    return api;
+  }
+
+  async function teamOf(project: string): Promise<NodeApi> {
+    return await connect(await cluster().node(0).api.teamToken(project));
+  }
+
+  async function leak(submitter: NodeApi, spec: object) {
+    const { id } = await submitter.submit({ command: ['sh', '-c', LEAK], resources: { cpu: 0 }, ...spec });
+    const log = await waitUntil('the token', async () => /.+\n/.exec(await submitter.logs(id))?.[0] ?? null);
+    const token = log.replaceAll(/\s/g, '');
+    return { id, token, api: await connect(token) };
+  }
+
+  it('lets a job of a team hand files to a child, if it has asked for access', async () => {
+    const isolation = whyNoContainers() === null ? 'sandbox' : 'process';
+    const team = await teamOf('team-a');
+    await team.http.post('/v1/secrets', { name: 'KEY', value: 'a long value' });
+    const spec = { command: ['sh', '-ec', DISTRIBUTE], commandLine: true, isolation, resources: { cpu: 0 } };
+    const [plain, asking] = [await team.submit(spec), await team.submit({ ...spec, access: 'project' })];
+    expect((await team.waitFinal(asking.id)).state, await team.logs(asking.id, 'stream=stderr')).toBe('succeeded');
+    expect(await team.logs(asking.id, 'stream=stdout')).toBe('project\ninput\n');
+    expect((await team.waitFinal(plain.id)).state).toBe('failed');
+    expect(await team.logs(plain.id, 'stream=stderr')).toContain('"access": "project"');
+  });
+
+  it('limits the leaked token of a job to its descendants, its project and its attempt', async () => {
+    const { api: admin } = cluster().node(0);
+    const [team, strangers] = [await teamOf('team-b'), await teamOf('team-c')];
+    const job = await leak(admin, { project: 'team-b', access: 'project' });
+    const [neighbour, stranger] = [await leak(team, { env: { HIDDEN: 'x' } }), await leak(strangers, {})];
+    const child = await leak(job.api, {});
+    const grandchild = await leak(child.api, {});
+    const adopted = await leak(admin, { project: 'team-b', parent: job.id });
+    const statuses = (...paths: string[]) =>
+      Promise.all(paths.map(async (path) => (await job.api.http.get(path)).status));
+    const partsOf = (id: string) => [`/v1/jobs/${id}`, `/v1/jobs/${id}/logs`, `/v1/jobs?parent=${id}`];
+
+    expect(await statuses(...partsOf(grandchild.id), '/v1/secrets', '/v1/groups')).toEqual(Array(5).fill(200));
+    const closed = ['/v1/tokens', '/v1/schedules', '/v1/runners', '/v1/stats', '/v1/queues', '/v1/audit'];
+    expect(await statuses(...partsOf(neighbour.id), ...partsOf(stranger.id), ...closed)).toEqual(Array(12).fill(403));
+    expect((await job.api.jobs('')).items.map(({ id }) => id).toSorted()).toEqual([child.id, adopted.id].toSorted());
+    const elsewhere = await child.api.http.post('/v1/jobs', { command: ['true'], project: 'team-c' });
+    expect(elsewhere.status).toBe(403);
+
+    const { http } = await cluster().node(0).requireFile();
+    const env = { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: job.token };
+    const execs = await Promise.all(
+      [grandchild, neighbour, adopted].map(({ id }) => runQuorate(['exec', id, '--', 'echo', 'inside'], { env })),
+    );
+    expect(
+      execs.map(({ stdout }) => stdout),
+      execs[0]?.stderr,
+    ).toEqual(['inside\n', '', '']);
+
+    for (const { id } of [job, neighbour, stranger]) await admin.cancel(id);
+    await admin.waitFinal(job.id);
+    expect(await statuses('/v1/secrets')).toEqual([401]);
   });
 });
 
