@@ -3,6 +3,7 @@ import type { NodeConfig } from '../server/config/config.ts';
 import { type RunningNode, startNode } from '../server/node.ts';
 import { openGrpcEdge } from './grpc/open-edge.ts';
 import { layerRoutes, startLayerWork } from './layers.ts';
+import { startPipelines } from './pipelines/start-pipelines.ts';
 
 /** @throws as `startNode` */
 export function startNodeWithLayers(config: NodeConfig, logger: Logger): Promise<RunningNode> {
@@ -11,5 +12,6 @@ export function startNodeWithLayers(config: NodeConfig, logger: Logger): Promise
     httpRoutes: layerRoutes,
     serveGrpc: openGrpcEdge,
     startWork: startLayerWork,
+    startPipelines,
   });
 }

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import type { NodeId } from '../../src/base/ids.ts';
+import type { ChangeEvent } from '../../src/state/apply.ts';
 import type { BlobStore } from '../blobs/api/blob-store.ts';
 import type { GrpcEdgeOptions } from '../blobs/thread-messages.ts';
 import type { Address } from '../platform/net/address.ts';
@@ -7,9 +8,11 @@ import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
 import type { MirroredImages } from './blobs/mirrored-images.ts';
 import type { Route } from './http/requests/route.ts';
+import type { TokenService } from './identity/token-service.ts';
 import type { Replica } from './replica/replica.ts';
 import type { SecretSealer } from './secrets/sealer.ts';
 import type { Core } from './service/core.ts';
+import type { PipelineEvaluation } from './service/jobs/pipeline-evaluation.ts';
 
 /** How a node starts the layers, the APIs of other systems, without knowing any of them. */
 export interface LayerPort {
@@ -20,6 +23,26 @@ export interface LayerPort {
   serveGrpc(dependencies: GrpcEdgeDependencies, options: GrpcOptions): Promise<Address>;
   /** Starts what the layers do without a request. @returns a function that stops it */
   startWork(context: WorkContext): Promise<() => void>;
+  startPipelines(context: PipelineContext): PipelineLayer;
+}
+
+export interface PipelineContext {
+  readonly replica: Pick<Replica, 'isLeader' | 'state' | 'propose' | 'barrier'> & {
+    readonly applier: { readonly applied: number };
+  };
+  readonly tokens: Pick<TokenService, 'lend'>;
+  readonly sealer: Pick<SecretSealer, 'open'>;
+  readonly logger: Logger;
+  /** Of this node's HTTP API, for programs of this machine. */
+  readonly url: string;
+}
+
+/** The layer that advances pipelines. It follows the log directly, because each delay postpones a job. */
+export interface PipelineLayer {
+  readonly evaluation: PipelineEvaluation;
+  changed(changes: readonly ChangeEvent[], index: number): void;
+  roleChanged(): void;
+  stop(): void;
 }
 
 /** The context of a layer's HTTP routes, which the node itself serves next to the job API. */

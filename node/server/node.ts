@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
+import { Fault } from '../../src/base/errors.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import { answerDispatch } from './answer-dispatch.ts';
@@ -8,7 +9,7 @@ import { formatAddress } from '../platform/net/address.ts';
 import { sharedSettingsOf } from './cluster/setting-comparison.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
-import type { LayerPort } from './layer-port.ts';
+import type { LayerPort, PipelineLayer } from './layer-port.ts';
 import { decodeDispatchRequest, encodeDispatchAnswer } from './p2p/dispatch-messages.ts';
 import { createCluster, type CreatedTokens } from './cluster/founding.ts';
 import { handOver } from './cluster/hand-over.ts';
@@ -65,10 +66,15 @@ async function compose(
   const foundation = await openFoundation(config, logger, shutdown, (error) => ended.reject(error));
   const replica = await openReplica(foundation, shutdown);
   const readiness = { runner: null as RunnerHost | null };
+  let pipelines: PipelineLayer | null = null;
   const services = await createServices(foundation, replica, shutdown, {
     blobThread: layers.blobThread,
     readiness: () => readinessOf(foundation, replica, readiness.runner),
     supervisor: () => readiness.runner?.supervisor ?? null,
+    pipelines() {
+      if (pipelines === null) throw new Fault('noLeader', 'this node is still starting');
+      return pipelines.evaluation;
+    },
     runnerLevel: () => (config.runner === null ? LATEST_LEVEL : (readiness.runner?.level ?? 0)),
   });
   answerPeers(foundation, replica, services);
@@ -81,6 +87,8 @@ async function compose(
   replica.start();
   services.membership.refresh();
   const created = await foundIfNew(foundation, replica);
+  pipelines = layers.startPipelines({ ...services, replica, logger, url: http.localUrl });
+  foundation.reactions.connectPipelines(shutdown.adopt(pipelines, (layer) => layer.stop()));
   const runner = await startRunner(foundation, replica, services, http.localUrl, shutdown);
   readiness.runner = runner?.host ?? null;
   shutdown.defer(

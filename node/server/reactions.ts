@@ -11,6 +11,7 @@ import type { RemovalWatch } from './cluster/removal-watch.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { HostedLogs } from './hosted/hosted-logs.ts';
 import type { HostedRunners } from './hosted/hosted-runners.ts';
+import type { PipelineLayer } from './layer-port.ts';
 import type { LeaderDuties } from './leader/duties.ts';
 import type { LogArchiver } from './logs/log-archiver.ts';
 import type { Replica, ReplicaListener } from './replica/replica.ts';
@@ -54,6 +55,7 @@ export class Reactions implements ReplicaListener {
   readonly fatal: (error: unknown) => void;
   #parts: ReactingParts | null = null;
   #running: RunningParts | null = null;
+  #pipelines: PipelineLayer | null = null;
   /** The level of the cluster for which the data folder was last prepared. */
   #level = 0;
 
@@ -70,6 +72,11 @@ export class Reactions implements ReplicaListener {
     this.#running = parts;
   }
 
+  connectPipelines(layer: PipelineLayer): void {
+    this.#pipelines = layer;
+    layer.roleChanged();
+  }
+
   /** An entry was applied and changed something. */
   changed(changes: readonly ChangeEvent[], index: number): void {
     if (this.#parts === null) return;
@@ -82,6 +89,8 @@ export class Reactions implements ReplicaListener {
     neededBlobs.changed(changes);
     // As the leader: place jobs, fire schedules, expire and purge.
     duties.changed(changes);
+    // As the leader: advance pipelines.
+    this.#pipelines?.changed(changes, index);
     // Publish events to their followers.
     feed.changed(changes, index, replica.state.cluster?.clock ?? 0);
     audit.changed();
@@ -131,6 +140,7 @@ export class Reactions implements ReplicaListener {
     const { logger, duties } = this.#parts;
     logger.info({ role: change.role, term: change.term, leader: change.leader }, 'the role of this node changed');
     void duties.roleChanged(change);
+    this.#pipelines?.roleChanged();
   }
 
   /** A snapshot replaced the whole state: what was derived from the changes is derived again. */

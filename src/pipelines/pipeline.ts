@@ -19,6 +19,9 @@ export type PipelineCounts = Readonly<Partial<Record<PipelineJobStatus, number>>
 /** The labels of the group of a pipeline. */
 export const GROUP_LABELS = { record: 'pipeline', origin: 'pipeline.origin', decisions: 'pipeline.decisions' } as const;
 
+/** Of a trigger job: the digest of the record of its child. */
+export const CHILD_LABEL = 'pipeline.child';
+
 /** The name of a secret with private variables of one pipeline. */
 export const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 

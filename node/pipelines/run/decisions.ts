@@ -17,7 +17,7 @@ import type { StoredRun } from './stored-run.ts';
 
 /** Playing and retrying submit nothing. They yield new `Decisions`, under which the jobs are due. */
 
-type Run = Pick<StoredRun, 'decisions' | 'state'>;
+type Run = Pick<StoredRun, 'decisions' | 'group' | 'state'>;
 
 export interface Decided {
   readonly decisions: Decisions;
@@ -48,6 +48,9 @@ export function decidePlay({ decisions }: Run, jobs: readonly JobState[], variab
  * @throws UsageError if there is no such job, Rejection `wrongState` if none would run
  */
 export function decideRetry(run: Run, given: readonly string[] | null): Decided {
+  // Jobs that are still stopping would end as cancelled afterwards.
+  if (run.group.state === 'closed' && run.group.cancelledBy !== null)
+    throw new Rejection('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
   const state = run.state();
   const selected = new Set(given === null ? failedJobs(state) : given.flatMap((name) => retryableJobs(state, name)));
   for (const { child } of selected) if (child !== null) for (const inner of allJobs(child)) selected.delete(inner);

@@ -5,6 +5,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
+import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
@@ -23,13 +24,13 @@ export const LABELS = {
   /** Of a group: equal for the pipelines of one ref from one working copy. */
   origin: 'pipeline.origin',
   /** Of a group: the digest of its `Decisions`. Absent: there are none. */
-  decisions: 'pipeline.decisions',
+  decisions: GROUP_LABELS.decisions,
   /** Of a job: which job of which plan it is. */
   job: 'pipeline.job',
   /** Of a job: its generation. Absent: 0. */
   generation: 'pipeline.generation',
   /** Of a trigger job: the digest of the `PipelineRecord` of its child. */
-  child: 'pipeline.child',
+  child: CHILD_LABEL,
 } as const;
 
 /** One pipeline, which may be a child. */

@@ -65,7 +65,7 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...jobRoutes(core),
     ...batchRoutes(dependencies),
     ...groupRoutes(core),
-    ...pipelineRoutes(),
+    ...pipelineRoutes(core),
     ...logRoutes(core, followers.logs),
     ...execRoutes(core),
     ...eventRoutes(core, followers.events),

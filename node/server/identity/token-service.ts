@@ -1,7 +1,15 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Grant } from '../../../src/access/grants.ts';
 import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
-import { type Identity, type JobAttempt, jobPrincipal, LOCAL, type Scope, SCOPES } from '../../../src/access/auth.ts';
+import {
+  type Identity,
+  type JobAttempt,
+  jobPrincipal,
+  LOCAL,
+  type Principal,
+  type Scope,
+  SCOPES,
+} from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
@@ -26,6 +34,8 @@ export interface TokenRequest {
 
 /** `qt_` ID `_` SECRET. The state holds the SHA-256 of the secret only. */
 const TOKEN = /^qt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/;
+
+const LENT_START = 'qlent_';
 
 /** Requests with an unknown token that wait until this node has the newest state. */
 const UNKNOWN_TOKENS_IN_FLIGHT = 16;
@@ -84,6 +94,8 @@ export class TokenService {
   readonly #replica: Replica;
   readonly #jobTokens: JobTokens;
   readonly #formatJoinToken: JoinTokenFormat;
+  /** By the hash of the token. */
+  readonly #lent = new Map<string, Principal>();
   #catchingUp = 0;
 
   constructor(
@@ -97,8 +109,29 @@ export class TokenService {
 
   /** @param bearer the token as sent, or null. @throws Rejection `unauthenticated` */
   async authenticate(bearer: string | null): Promise<Identity> {
+    if (bearer?.startsWith(LENT_START) === true) return this.#authenticateLent(bearer);
     const attempt = bearer === null ? null : this.#jobTokens.parse(bearer);
     return attempt === null ? this.#authenticateClient(bearer) : this.#authenticateJob(attempt);
+  }
+
+  /**
+   * A token for a thread of this process, with the rights that the principal has at each request. It is only in the
+   * memory of this node, and valid until it is disposed.
+   */
+  lend(principal: Principal): Disposable & { readonly token: string } {
+    const token = `${LENT_START}${makeToken().secret}`;
+    const hash = hashSecret(token);
+    this.#lent.set(hash, principal);
+    return { token, [Symbol.dispose]: () => void this.#lent.delete(hash) };
+  }
+
+  async #authenticateLent(bearer: string): Promise<Identity> {
+    const principal = this.#lent.get(hashSecret(bearer));
+    if (principal?.job !== undefined) return this.#authenticateJob(principal.job);
+    if (principal?.kind === 'local') return this.#authenticateClient(null);
+    const record = principal?.token ? this.#replica.state.tokens.get(principal.token) : undefined;
+    if (record === undefined) throw new Rejection('unauthenticated', 'the token is not known to this cluster');
+    return identityOf(record);
   }
 
   async #authenticateJob(attempt: JobAttempt): Promise<Identity> {
@@ -124,10 +157,9 @@ export class TokenService {
     if (token === null || record === undefined || !isSame(token.hash, record.hash)) {
       throw new Rejection('unauthenticated', 'the token is not known to this cluster');
     }
-    if (hasExpired(record)) throw new Rejection('tokenExpired', 'the token has expired');
+    const identity = identityOf(record);
     this.#replica.principals.remember(token);
-    const { name, id, scopes, grants = [] } = record;
-    return { principal: { id: `token:${name}`, token: id, kind: 'token' }, scopes, grants };
+    return identity;
   }
 
   /**
@@ -189,6 +221,13 @@ export class TokenService {
     );
     return { token: this.#formatJoinToken(token, expiresAt), uses, expiresAt: new Date(expiresAt).toISOString() };
   }
+}
+
+/** @throws Rejection `tokenExpired` */
+function identityOf(record: TokenRecord): Identity {
+  if (hasExpired(record)) throw new Rejection('tokenExpired', 'the token has expired');
+  const { name, id, scopes, grants = [] } = record;
+  return { principal: { id: `token:${name}`, token: id, kind: 'token' }, scopes, grants };
 }
 
 function createdView(record: TokenRecord, token: NewToken): CreatedToken {

@@ -17,6 +17,7 @@ import type { EventFeed } from './jobs/event-feed.ts';
 import type { ExecService } from './jobs/exec-service.ts';
 import type { GroupService } from './jobs/group-service.ts';
 import type { JobService } from './jobs/job-service.ts';
+import type { PipelineEvaluation } from './jobs/pipeline-evaluation.ts';
 import type { ScheduleService } from './jobs/schedule-service.ts';
 import type { LogService } from './logs/log-service.ts';
 
@@ -32,6 +33,8 @@ export interface Core {
   readonly jobs: Methods<JobService>;
   readonly groups: Methods<GroupService>;
   readonly schedules: Methods<ScheduleService>;
+  /** A layer provides it once the node has started. */
+  readonly pipelines: () => PipelineEvaluation;
   readonly logs: Pick<LogService, 'read'>;
   readonly exec: Methods<ExecService>;
   readonly events: Pick<EventFeed, 'follow'>;

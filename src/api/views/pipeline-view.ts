@@ -72,8 +72,8 @@ export type PipelineJobsView = Wire<typeof pipelineJobsView>;
 export const startedJobsView = z.object({
   pipeline: pipelineView,
   jobs: z
-    .array(z.object({ name: z.string(), job: z.string() }))
-    .describe('The jobs that were started, with their ids.'),
+    .array(z.object({ name: z.string() }))
+    .describe('The jobs that will run. The list of jobs has their ids once they are submitted.'),
 });
 export type StartedJobsView = Wire<typeof startedJobsView>;
 

@@ -1,10 +1,18 @@
 import { listPipelineJobs, playPipeline, retryPipeline } from '../../../../src/api/endpoints/pipelines.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
-import { handle, type Route } from '../requests/route.ts';
+import type { Core } from '../../service/core.ts';
+import { handle, json, type Route } from '../requests/route.ts';
 
-/** The endpoints of pipelines that need the plan, which only the driver's thread reads. */
-export function pipelineRoutes(): readonly Route[] {
-  const refuse = (): Promise<never> =>
-    Promise.reject(new Rejection('notSupported', 'this node has no pipeline driver'));
-  return [handle(listPipelineJobs, refuse), handle(playPipeline, refuse), handle(retryPipeline, refuse)];
+/** The endpoints of pipelines that need the plan, which only the pipeline thread reads. */
+export function pipelineRoutes(core: Core): readonly Route[] {
+  return [
+    handle(listPipelineJobs, async ({ identity, params, query, signal }) =>
+      json(await core.pipelines().listJobs(identity, params.id, query, signal())),
+    ),
+    handle(playPipeline, async ({ identity, params, body: { job, variables = {} }, signal }) =>
+      json(await core.pipelines().decide(identity, params.id, { kind: 'play', job, variables }, signal())),
+    ),
+    handle(retryPipeline, async ({ identity, params, body: { jobs = null }, signal }) =>
+      json(await core.pipelines().decide(identity, params.id, { kind: 'retry', jobs }, signal())),
+    ),
+  ];
 }

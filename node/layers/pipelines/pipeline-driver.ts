@@ -1,0 +1,192 @@
+import { addAbortListener } from 'node:events';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
+import { backoffMs } from '../../../src/base/backoff.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { isFinal } from '../../../src/jobs/job.ts';
+import { CHILD_LABEL, type Pipeline } from '../../../src/pipelines/pipeline.ts';
+import { identify } from '../../../src/state/access/permissions.ts';
+import type { ChangeEvent } from '../../../src/state/apply.ts';
+import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
+import type { PipelineContext } from '../../server/layer-port.ts';
+import { type Activity, type PipelineThreads, Unevaluable } from './pipeline-threads.ts';
+import type { Progress, ThreadCalls } from './thread/calls.ts';
+
+/** After an error, which may have been temporary. */
+const RETRY = { minMs: 1000, maxMs: 5 * 60_000 };
+
+export interface DriverDependencies extends PipelineContext {
+  readonly threads: Pick<PipelineThreads, 'run'>;
+  /** Gives a number to one run in a thread, under which the thread finds the driver. */
+  register(driver: PipelineDriver): Disposable & { readonly number: number };
+}
+
+/** The main thread's side of one running pipeline, for one epoch and owner. */
+export class PipelineDriver {
+  readonly pipeline: Pipeline;
+  readonly #parts: DriverDependencies;
+  readonly #stop = new AbortController();
+  readonly #activity: Activity = { isWaiting: false, onWaiting() {} };
+  /** Null while no thread works on it. */
+  #task: { readonly calls: ThreadCalls; readonly number: number; readonly end: AbortController } | null = null;
+  /** The log index of the last change that the thread must know. */
+  #changedAt = 0;
+  #isOpen: boolean;
+  /** What the thread has reported, if it is not stored yet. */
+  #unwritten: Progress | null = null;
+
+  constructor(parts: DriverDependencies, pipeline: Pipeline) {
+    this.#parts = parts;
+    this.pipeline = pipeline;
+    this.#isOpen = parts.replica.state.groups.get(pipeline.id)?.state === 'open';
+  }
+
+  start(): void {
+    void this.#driveUntilStopped();
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  /** Passes on what can make a job due. It must return quickly: consensus waits for it. */
+  changed(change: Extract<ChangeEvent, { readonly kind: 'job' | 'group' }>, index: number): void {
+    if (change.kind === 'group') {
+      const isOpen = change.group?.state === 'open';
+      if (isOpen === this.#isOpen) return;
+      this.#isOpen = isOpen;
+    } else {
+      const { job, before } = change;
+      const isOnItsWay =
+        !isFinal(job) && before !== null && ['waiting', 'queued', 'assigned', 'running'].includes(before);
+      if (job.plan.parent !== null || (isOnItsWay && job.spec.labels?.[CHILD_LABEL] === undefined)) return;
+    }
+    this.#changedAt = index;
+    void this.#task?.calls.changed(this.#task.number, change.kind === 'job' ? change.job.id : null, index);
+  }
+
+  /** A pipeline that waits for its jobs makes no request by which it would notice that its token has ended. */
+  checkOwner(): void {
+    if (this.#task !== null && this.#ownerProblem() !== null) this.#task.end.abort();
+  }
+
+  setActivity(activity: 'working' | 'waiting'): void {
+    this.#activity.isWaiting = activity === 'waiting';
+    if (activity === 'waiting') this.#activity.onWaiting();
+  }
+
+  /** Only another problem is written at once. */
+  report(progress: Progress): void {
+    this.#unwritten = progress;
+    if (progress.problem === this.#stored().problem) return;
+    const command = this.takeSummary();
+    if (command !== null) void this.#write(command);
+  }
+
+  /** Null: the stored one is the same. */
+  takeSummary(): NotePipelineCommand | null {
+    const progress = this.#unwritten;
+    this.#unwritten = null;
+    if (progress === null) return null;
+    const [command, stored] = [this.#noteOf({ ...progress, status: 'running' }), this.#stored()];
+    const keys = Object.keys({ ...command.counts, ...stored.counts }) as (keyof Pipeline['counts'])[];
+    const isSame =
+      command.problem === stored.problem && keys.every((key) => command.counts[key] === stored.counts[key]);
+    return isSame ? null : command;
+  }
+
+  async #driveUntilStopped(): Promise<void> {
+    const { signal } = this.#stop;
+    for (let failures = 0; !signal.aborted;) {
+      const ownerProblem = this.#ownerProblem();
+      if (ownerProblem !== null) return await this.#giveUp(ownerProblem);
+      try {
+        await this.#driveToEnd();
+        failures = 0;
+      } catch (error) {
+        if (signal.aborted || this.#ownerProblem() !== null) continue;
+        const { message } = error as Error;
+        if (error instanceof Unevaluable) return await this.#giveUp(`${message}; ${this.#advice()}`);
+        if (!(error instanceof Rejection || error instanceof Fault))
+          this.#parts.logger.warn({ err: error, pipeline: this.pipeline.id }, 'a pipeline could not be evaluated');
+        await this.#write(this.#noteOf({ ...this.#stored(), problem: `${message}; ${this.#advice()}` }));
+        await sleepOrAbort(backoffMs(failures, RETRY), { signal });
+        failures += 1;
+      }
+    }
+  }
+
+  /** If the result is stored, the driver is stopped. Otherwise a job has changed meanwhile. */
+  async #driveToEnd(): Promise<void> {
+    const { threads, replica } = this.#parts;
+    const work = { pipeline: this.pipeline.id, activity: this.#activity, run: this.#runIn.bind(this) };
+    const last = await threads.run(work, this.#stop.signal);
+    this.#unwritten = null;
+    if (this.#changedAt > last.asOf) return;
+    const written = await this.#write(this.#noteOf({ ...last, asOf: replica.applier.applied }));
+    if (written === 'failed') await sleepOrAbort(RETRY.minMs, { signal: this.#stop.signal });
+  }
+
+  async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<Progress> {
+    const { id: pipeline, owner, job } = this.pipeline;
+    using registered = this.#parts.register(this);
+    using lent = this.#parts.tokens.lend(owner);
+    const task = { calls, number: registered.number, end: new AbortController() };
+    const ended = AbortSignal.any([signal, task.end.signal]);
+    // Requests that are under way or being repeated end with the token.
+    using _ = addAbortListener(ended, () => lent[Symbol.dispose]());
+    this.#task = task;
+    try {
+      const driving = { number: task.number, job, index: this.#parts.replica.applier.applied };
+      return await calls.drive({ pipeline, token: lent.token }, driving, ended);
+    } finally {
+      if (this.#task === task) this.#task = null;
+    }
+  }
+
+  /** It stays like this until it is resumed, or until there is another leader. */
+  async #giveUp(problem: string): Promise<void> {
+    const { signal } = this.#stop;
+    const summary = this.#noteOf({ ...this.#stored(), ...this.#unwritten, status: 'running', problem });
+    this.#unwritten = null;
+    while (!signal.aborted && (await this.#write(summary)) === 'failed') await sleepOrAbort(RETRY.minMs, { signal });
+  }
+
+  #ownerProblem(): string | null {
+    const { state } = this.#parts.replica;
+    const { owner } = this.pipeline;
+    // The clock of the state stands still while nothing happens.
+    const caller = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
+    if (!('code' in caller)) return null;
+    return `its owner ${owner.id} ${caller.code === 'tokenExpired' ? 'has expired' : 'was revoked'}; ${this.#advice()}`;
+  }
+
+  #advice(): string {
+    return `continue it with: quorate pipeline resume ${this.pipeline.id}`;
+  }
+
+  #stored(): Pipeline {
+    return this.#parts.replica.state.pipelines.get(this.pipeline.id) ?? this.pipeline;
+  }
+
+  #noteOf({ status, counts, problem, asOf }: Progress): NotePipelineCommand {
+    const { id, epoch } = this.pipeline;
+    return { kind: 'notePipeline', id, epoch, status, counts, asOf, problem: problem && clip(problem) };
+  }
+
+  /** A summary that is refused is outdated, which does no harm. */
+  async #write(command: NotePipelineCommand): Promise<'answered' | 'failed'> {
+    return await this.#parts.replica.propose(SYSTEM, [command]).then(
+      () => 'answered',
+      () => 'failed',
+    );
+  }
+}
+
+/** The end says what to do, so the middle is left out. */
+function clip(problem: string): string {
+  const half = Math.floor((LIMITS.pipelineProblemLength - 1) / 2);
+  const clipped = problem.length <= 2 * half ? problem : `${problem.slice(0, half)}…${problem.slice(-half)}`;
+  return clipped.replaceAll('\0', '').toWellFormed();
+}

@@ -1,0 +1,129 @@
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { GroupId } from '../../../src/base/ids.ts';
+import type { ChangeEvent } from '../../../src/state/apply.ts';
+import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
+import type { PipelineContext } from '../../server/layer-port.ts';
+import { revealSecret } from '../../server/secrets/reveal-secret.ts';
+import { type DriverDependencies, PipelineDriver } from './pipeline-driver.ts';
+import type { ChildSources, NodeCalls } from './thread/calls.ts';
+
+const REVIEW_MS = 1000;
+/** The counts of running pipelines are written in turn, at most this many at each review. */
+const SUMMARIES_PER_REVIEW = 20;
+
+/** While this node leads, it has a driver for each pipeline with the status `running`. */
+export class PipelineDrivers {
+  /** What the thread may ask for. A run that has ended gets nothing. */
+  readonly calls: NodeCalls = {
+    activity: async (task, activity) => this.#tasks.get(task)?.setActivity(activity),
+    progress: async (task, progress) => this.#tasks.get(task)?.report(progress),
+    childSources: async (task) => this.#childSources(task),
+    warn: async (task, job, reason) => {
+      const pipeline = this.#tasks.get(task)?.pipeline.id;
+      this.#parts.logger.warn({ pipeline, job, reason }, 'a JUnit report could not be recorded');
+    },
+  };
+  readonly #parts: DriverDependencies;
+  /** Those whose summary was written longest ago come first. */
+  readonly #drivers = new Map<GroupId, PipelineDriver>();
+  readonly #tasks = new Map<number, PipelineDriver>();
+  readonly #timer: NodeJS.Timeout;
+  #role: 'follows' | 'catchesUp' | 'leads' | 'stopped' = 'follows';
+  #lastTask = 0;
+
+  constructor(context: PipelineContext & Pick<DriverDependencies, 'threads'>) {
+    this.#parts = { ...context, register: (driver) => this.#register(driver) };
+    this.#timer = setInterval(() => this.#review(), REVIEW_MS);
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#stopDriving('stopped');
+  }
+
+  roleChanged(): void {
+    if (this.#role === 'stopped') return;
+    if (!this.#parts.replica.isLeader) this.#stopDriving('follows');
+    else if (this.#role === 'follows') void this.#takeOver();
+  }
+
+  /** It must return quickly: consensus waits for it. */
+  changed(changes: readonly ChangeEvent[], index: number): void {
+    if (this.#role !== 'leads') return;
+    for (const change of changes) {
+      if (change.kind === 'pipeline') this.#follow(change.id);
+      else if (change.kind === 'group') this.#drivers.get(change.id)?.changed(change, index);
+      else if (change.kind === 'job' && change.job.plan.group !== null)
+        this.#drivers.get(change.job.plan.group)?.changed(change, index);
+    }
+  }
+
+  async #takeOver(): Promise<void> {
+    const { replica } = this.#parts;
+    this.#role = 'catchesUp';
+    // A new leader may not have applied yet what its predecessor has written. The next review tries again.
+    const hasCaughtUp = await replica.barrier().then(
+      () => true,
+      () => false,
+    );
+    if (this.#role !== 'catchesUp') return;
+    this.#role = hasCaughtUp && replica.isLeader ? 'leads' : 'follows';
+    if (this.#role === 'leads') for (const id of replica.state.pipelines.keys()) this.#follow(id);
+  }
+
+  #stopDriving(role: 'follows' | 'stopped'): void {
+    this.#role = role;
+    for (const driver of this.#drivers.values()) driver.stop();
+    this.#drivers.clear();
+  }
+
+  #follow(id: GroupId): void {
+    const pipeline = this.#parts.replica.state.pipelines.get(id);
+    const known = this.#drivers.get(id);
+    const isRunning = pipeline?.status === 'running';
+    if (isRunning && known?.pipeline.epoch === pipeline.epoch && known.pipeline.owner.token === pipeline.owner.token)
+      return;
+    known?.stop();
+    this.#drivers.delete(id);
+    if (!isRunning) return;
+    const driver = new PipelineDriver(this.#parts, pipeline);
+    this.#drivers.set(id, driver);
+    // Starting a thread takes too long for the application of an entry.
+    setImmediate(() => driver.start());
+  }
+
+  #review(): void {
+    this.roleChanged();
+    const summaries: NotePipelineCommand[] = [];
+    for (const [id, driver] of Array.from(this.#drivers)) {
+      driver.checkOwner();
+      const summary = summaries.length < SUMMARIES_PER_REVIEW ? driver.takeSummary() : null;
+      if (summary === null) continue;
+      summaries.push(summary);
+      this.#drivers.delete(id);
+      this.#drivers.set(id, driver);
+    }
+    // The next change of a pipeline makes up for a summary that is lost.
+    if (summaries.length > 0) this.#parts.replica.propose(SYSTEM, summaries).catch(() => undefined);
+  }
+
+  #register(driver: PipelineDriver): ReturnType<DriverDependencies['register']> {
+    const number = (this.#lastTask += 1);
+    this.#tasks.set(number, driver);
+    return { number, [Symbol.dispose]: () => void this.#tasks.delete(number) };
+  }
+
+  /** Only the secrets that the state lists for the pipeline: its record could name any. */
+  #childSources(task: number): ChildSources {
+    const pipeline = this.#tasks.get(task)?.pipeline;
+    if (pipeline === undefined) throw new Rejection('notFound', 'the pipeline is no longer driven here');
+    const { replica, sealer } = this.#parts;
+    const { project } = pipeline;
+    const secrets = pipeline.secrets.flatMap((name) => {
+      const secret = revealSecret({ state: replica.state, sealer }, { project, name });
+      return secret.kind === 'ready' ? [[name, secret.value] as const] : [];
+    });
+    return { secrets: new Map(secrets), hosts: replica.state.pipelineSettings.get(project)?.allowIncludes ?? [] };
+  }
+}

@@ -1,0 +1,140 @@
+import { addAbortListener } from 'node:events';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { retryRequest } from '../../../client/retry-request.ts';
+import { NotRecorded } from '../../../pipelines/recorded-sources.ts';
+import { advance } from '../../../pipelines/run/advance.ts';
+import { JobStarter } from '../../../pipelines/run/job-starter.ts';
+import { allJobs, fullName, type LocatedJob, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
+import type { Status } from '../../../pipelines/run/status.ts';
+import { StoredRun } from '../../../pipelines/run/stored-run.ts';
+import type { Driving, NodeCalls, Progress } from './calls.ts';
+import { clusterSources } from './cluster-sources.ts';
+import { JUnitReports } from './junit-reports.ts';
+
+/** How long a job that its project has no room for waits until it is submitted again. */
+const QUOTA_PAUSE_MS = 2_000;
+
+interface DriveDependencies {
+  readonly node: NodeCalls;
+  readonly client: QuorateClient;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+type DriveOptions = Driving & { readonly id: string; readonly signal: AbortSignal };
+
+/** Advances one pipeline. It follows no events: the main thread names the jobs that have changed. */
+export class Drive {
+  readonly #parts: DriveDependencies;
+  readonly #options: DriveOptions;
+  readonly #reports: JUnitReports;
+  /** The log index of the last change by the id of the job; null stands for the group. */
+  #changed = new Map<string | null, number>();
+  #wake = Promise.withResolvers<void>();
+  #asOf: number;
+  /** Why its project accepts no job, until the next try. */
+  #overQuota: string | null = null;
+  /** By the full name of a trigger job: why only the user's machine can start it. */
+  readonly #needsUser = new Map<string, string>();
+
+  constructor(parts: DriveDependencies, options: DriveOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#asOf = options.index;
+    this.#reports = new JUnitReports(parts.client, {
+      signal: options.signal,
+      onFailure: (job, reason) => void parts.node.warn(options.number, job, reason),
+    });
+  }
+
+  changed(job: string | null, index: number): void {
+    this.#changed.set(job, index);
+    this.#wake.resolve();
+  }
+
+  async run(): Promise<Progress> {
+    const { id, signal } = this.#options;
+    using _ = addAbortListener(signal, () => this.#wake.resolve());
+    const run = await retryRequest(() => StoredRun.open(this.#parts.client, id), signal);
+    const starter = await this.#starterFor(run);
+    const last = await advance({
+      run,
+      start: (due) => this.#start(starter, due),
+      changes: (state) => this.#nextChanges(state),
+    });
+    this.#reports.record(last);
+    await this.#reports.finished();
+    return this.#progressOf(last);
+  }
+
+  async #starterFor(run: StoredRun): Promise<JobStarter> {
+    const { node, env } = this.#parts;
+    const { number, job, signal } = this.#options;
+    const hasChildren = run.record.plan.jobs.some(({ kind }) => kind === 'trigger');
+    const sources = hasChildren ? await node.childSources(number) : { secrets: new Map(), hosts: [] };
+    return new JobStarter(
+      run,
+      clusterSources(run.record, sources, { env, signal }),
+      job === null ? {} : { awaitedBy: job },
+    );
+  }
+
+  async #start(starter: JobStarter, { pipeline, job }: LocatedJob): Promise<'postponed' | void> {
+    this.#options.signal.throwIfAborted();
+    const name = fullName(job);
+    if (this.#overQuota !== null || this.#needsUser.has(name)) return 'postponed';
+    try {
+      return await starter.start(pipeline, job);
+    } catch (error) {
+      const resume = `quorate pipeline resume ${this.#options.id}`;
+      if (error instanceof NotRecorded)
+        this.#needsUser.set(name, `${name}: ${error.message}; run ${resume} with the flags that provide it`);
+      else if (isOverQuota(error)) this.#overQuota ??= `it waits until its project has room: ${error.message}`;
+      else throw error;
+      return 'postponed';
+    }
+  }
+
+  async #nextChanges(state: PipelineState): Promise<readonly string[] | 'all'> {
+    const { node } = this.#parts;
+    const { number, signal } = this.#options;
+    // Only now that the successors are submitted.
+    this.#reports.record(state);
+    void node.progress(number, this.#progressOf(state));
+    void node.activity(number, 'waiting');
+    const timer = this.#overQuota === null ? undefined : setTimeout(this.#wake.resolve, QUOTA_PAUSE_MS);
+    if (!signal.aborted) await this.#wake.promise;
+    clearTimeout(timer);
+    signal.throwIfAborted();
+    void node.activity(number, 'working');
+    const changed = this.#changed;
+    this.#changed = new Map();
+    this.#wake = Promise.withResolvers();
+    this.#overQuota = null;
+    for (const index of changed.values()) this.#asOf = Math.max(this.#asOf, index);
+    if (changed.has(null)) return 'all';
+    const known = new Map(
+      allJobs(state).flatMap(({ view }) => (view === null ? [] : [[view.id, view.index] as const])),
+    );
+    return [...changed].flatMap(([id, index]) => (id !== null && index > (known.get(id) ?? 0) ? [id] : []));
+  }
+
+  #progressOf(state: PipelineState): Progress {
+    const jobs = allJobs(state);
+    const counts: Partial<Record<Status, number>> = {};
+    for (const { status } of jobs) counts[status] = (counts[status] ?? 0) + 1;
+    const [needsUser = null] = jobs.flatMap((job) =>
+      job.view === null && job.status !== 'canceled' ? (this.#needsUser.get(fullName(job)) ?? []) : [],
+    );
+    const problem = this.#overQuota ?? needsUser;
+    // The status of the pipeline leaves out children that no trigger job waits for.
+    const isActive = problem !== null || counts.running !== undefined || counts.ready !== undefined;
+    const status =
+      isActive || state.status === 'ready' ? 'running' : state.status === 'blocked' ? 'manual' : state.status;
+    return { status, counts, problem, asOf: this.#asOf };
+  }
+}
+
+function isOverQuota(error: unknown): error is ApiError {
+  return error instanceof ApiError && (error.code === 'queueFull' || error.code === 'storageFull');
+}

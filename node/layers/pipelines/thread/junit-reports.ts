@@ -1,0 +1,74 @@
+import { posix } from 'node:path';
+import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { FOLDERS } from '../../../../src/gitlab/job/ci-job.ts';
+import { Variables } from '../../../../src/gitlab/job/variables.ts';
+import { retryRequest } from '../../../client/retry-request.ts';
+import { outputFolder } from '../../../pipelines/run/job-outputs.ts';
+import { allJobs, fullName, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
+import { recordJUnit } from '../../../test-runs/record/record-junit.ts';
+
+interface ReportOptions {
+  readonly signal: AbortSignal;
+  /** A report that cannot be recorded does not change the result of the pipeline. It remains an output of its job. */
+  readonly onFailure: (job: string, reason: string) => void;
+}
+
+/** Records `artifacts:reports:junit` of the jobs of one pipeline as test runs, one after the other. */
+export class JUnitReports {
+  readonly #client: QuorateClient;
+  readonly #options: ReportOptions;
+  readonly #seen = new Set<string>();
+  #queue: Promise<void> = Promise.resolve();
+  #failure: Error | null = null;
+
+  constructor(client: QuorateClient, options: ReportOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  /** Begins with the jobs that have ended since the last call. */
+  record(state: PipelineState): void {
+    for (const job of allJobs(state)) {
+      const { planned, view } = job;
+      if (planned.kind !== 'script' || planned.reports['junit'] === undefined) continue;
+      if (view === null || !isFinalView(view) || this.#seen.has(attemptOf(view))) continue;
+      this.#seen.add(attemptOf(view));
+      const branch = new Variables(state.variables.predefined).expand('$CI_COMMIT_REF_NAME') || undefined;
+      const step = (): Promise<void> => this.#record(view, fullName(job), branch);
+      this.#queue = this.#queue
+        .then(() => retryRequest(step, this.#options.signal))
+        .catch((error: Error) => this.#fail(view.id, error));
+    }
+  }
+
+  /** @throws an error that may not occur with another token or at another time */
+  async finished(): Promise<void> {
+    await this.#queue;
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  async #record(view: JobView, name: string, branch: string | undefined): Promise<void> {
+    const { signal } = this.#options;
+    signal.throwIfAborted();
+    const folder = await outputFolder(this.#client, view, posix.join(FOLDERS.reports, 'junit'));
+    const entries = folder === null ? [] : await Array.fromAsync(folder.entries());
+    const files = entries.flatMap((entry) =>
+      entry.kind === 'file' ? [{ path: entry.path, hash: entry.digest.hash, size: entry.digest.size }] : [],
+    );
+    const attempt = view.attempts.at(-1)?.attempt;
+    await recordJUnit(this.#client, { project: view.project, job: view.id, attempt, name, branch, files, signal });
+  }
+
+  #fail(job: string, error: Error): void {
+    const isRefusal = error instanceof ApiError && error.status !== 401 && !error.retryable;
+    if (isRefusal || error instanceof Rejection) this.#options.onFailure(job, error.message);
+    else this.#failure ??= error;
+  }
+}
+
+function attemptOf({ id, attempts }: JobView): string {
+  return `${id} ${attempts.length}`;
+}
