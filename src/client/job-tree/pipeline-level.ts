@@ -41,7 +41,10 @@ export function pipelineLevel(
     const below = kind === 'script' && job.job !== null ? null : NO_CHILDREN;
     return {
       ...BLANK,
-      ...{ id: job.job, project, startedAt, finishedAt },
+      id: job.job,
+      project,
+      startedAt,
+      finishedAt,
       kind: kind === 'script' ? 'job' : 'trigger',
       name: path.at(-1) ?? job.name,
       state: kind === 'script' && status === 'running' && startedAt === null ? 'pending' : status,

@@ -49,7 +49,11 @@ export function jobNode(job: JobView): TreeNode {
   const end = finalAt === null ? [] : [signal ?? describeExit(exitCode), reason];
   return {
     ...BLANK,
-    ...{ kind: 'job', id, project, state, group },
+    kind: 'job',
+    id,
+    project,
+    state,
+    group,
     name: spec.name ?? spec.command.join(' ').slice(0, COMMAND_LENGTH),
     detail: joinDetails([...end, describeAttempts(attempts.length)]),
     startedAt: attempts.findLast(({ startedAt }) => startedAt !== null)?.startedAt ?? null,
@@ -72,7 +76,12 @@ export function groupNode({
 }: GroupView): TreeNode {
   return {
     ...BLANK,
-    ...{ kind: 'group', id, project, name, state, finishedAt },
+    kind: 'group',
+    id,
+    project,
+    name,
+    state,
+    finishedAt,
     detail: cancelledBy === null ? null : `cancelled by ${cancelledBy}`,
     startedAt: createdAt,
     counts: withoutZeros(counts),
@@ -83,7 +92,10 @@ export function pipelineNode(pipeline: PipelineView): TreeNode {
   const { id, project, name, ref, status, problem, counts, createdAt, finishedAt } = pipeline;
   return {
     ...BLANK,
-    ...{ kind: 'pipeline', id, project, finishedAt },
+    kind: 'pipeline',
+    id,
+    project,
+    finishedAt,
     name: name ?? ref,
     state: status,
     detail: problem,
@@ -96,7 +108,13 @@ export function testRunNode(run: TestRunView): TreeNode {
   const { id, project, suite, state, problem, counts, openTests, group, startedAt, finishedAt } = run;
   return {
     ...BLANK,
-    ...{ kind: 'testRun', id, project, state, group, startedAt, finishedAt },
+    kind: 'testRun',
+    id,
+    project,
+    state,
+    group,
+    startedAt,
+    finishedAt,
     name: suite,
     detail: problem,
     counts: withoutZeros({ ...counts, open: openTests ?? 0 }),
@@ -107,7 +125,12 @@ export function buildNode(build: InvocationView): TreeNode {
   const { id, project, command, state, exitCode, actions, cacheHits, startedAt, finishedAt } = build;
   return {
     ...BLANK,
-    ...{ kind: 'build', id, project, state, startedAt, finishedAt },
+    kind: 'build',
+    id,
+    project,
+    state,
+    startedAt,
+    finishedAt,
     name: command,
     detail: describeExit(exitCode),
     counts: withoutZeros({ actions: actions ?? 0, cached: cacheHits ?? 0 }),

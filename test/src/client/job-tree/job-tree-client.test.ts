@@ -72,9 +72,22 @@ const range = (from: number, length: number) => Array.from({ length }, (_, at) =
 
 function pipelineJob(path: string[], changes: Partial<PipelineJobView> = {}): PipelineJobView {
   return {
-    ...{ name: path.join(' > '), path, kind: 'script', stage: 'test', needs: null, when: 'on_success' },
-    ...{ status: 'success', allowFailure: false, environment: null, job: null, attempts: 0, exitCode: null },
-    ...{ submittedAt: null, startedAt: null, finishedAt: null, child: null },
+    name: path.join(' > '),
+    path,
+    kind: 'script',
+    stage: 'test',
+    needs: null,
+    when: 'on_success',
+    status: 'success',
+    allowFailure: false,
+    environment: null,
+    job: null,
+    attempts: 0,
+    exitCode: null,
+    submittedAt: null,
+    startedAt: null,
+    finishedAt: null,
+    child: null,
     ...changes,
   };
 }
