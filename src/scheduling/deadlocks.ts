@@ -4,6 +4,7 @@ import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { couldHold } from '../matching/feasibility.ts';
+import { classKey } from '../queue/lane.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
 import { findLimit, fitsWithLoan, lendersAmong, lends, withoutLent } from '../state/placement/lending.ts';
@@ -43,7 +44,8 @@ export class Deadlocks {
   readonly #stuck: Set<LiveJob>;
   #stuckAt: ReadonlyMap<string, readonly LiveJob[]> = new Map();
   /** Equal queued jobs share an entry, and so do those that wait for one semaphore. */
-  readonly #obstacles = new Map<object, Map<number, Obstacle | null>>();
+  readonly #obstacles = new Map<object | string, Map<number, Obstacle | null>>();
+  readonly #classes = new Map<JobPlan, string>();
 
   constructor(state: ClusterState, waits: Waits) {
     this.#state = state;
@@ -100,13 +102,19 @@ export class Deadlocks {
   }
 
   #obstacleOf(job: QueuedJob | WaitingJob, steps: number): Obstacle | null {
-    const key = job.state === 'queued' ? job.plan : (this.#state.relations.semaphoreOf(job) ?? job);
+    const key = job.state === 'queued' ? this.#classOf(job.plan) : (this.#state.relations.semaphoreOf(job) ?? job);
     const known = this.#obstacles.get(key) ?? new Map<number, Obstacle | null>();
     this.#obstacles.set(key, known);
     const depth = depthOf(job);
     if (!known.has(depth))
       known.set(depth, job.state === 'queued' ? this.#ofQueued(job.plan, depth) : this.#ofWaiting(job, steps));
     return known.get(depth) ?? null;
+  }
+
+  #classOf(plan: JobPlan): string {
+    const key = this.#classes.get(plan) ?? `${plan.queue} ${plan.project} ${classKey(plan)}`;
+    this.#classes.set(plan, key);
+    return key;
   }
 
   #ofWaiting(job: WaitingJob, steps: number): Obstacle | null {

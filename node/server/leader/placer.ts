@@ -8,6 +8,9 @@ import { scheduleRound } from '../../../src/scheduling/place.ts';
 import type { Replica } from '../replica/replica.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 
+/** After a search for deadlocks, the next one waits at least this many times as long as it took. */
+const PAUSE_PER_REVIEW = 100;
+
 export interface PlacerDependencies {
   readonly replica: Pick<Replica, 'propose' | 'state'>;
   readonly logger: Logger;
@@ -26,6 +29,7 @@ export class Placer {
   #timer: NodeJS.Timeout | null = null;
   #deadlocks = new DeadlockWatch();
   #reviewTimer: NodeJS.Timeout | null = null;
+  #lastReviewMs = 0;
 
   constructor(dependencies: PlacerDependencies) {
     this.#parts = dependencies;
@@ -82,13 +86,16 @@ export class Placer {
   #reviewSoon(): void {
     const { replica } = this.#parts;
     if (replica.state.nested.lenders.size === 0) return;
+    const pauseMs = Math.max(LEADER_TIMES.deadlockReviewMs, this.#lastReviewMs * PAUSE_PER_REVIEW);
     this.#reviewTimer ??= setTimeout(() => {
       this.#reviewTimer = null;
-      const commands = this.#deadlocks.review(replica.state, performance.now());
+      const began = performance.now();
+      const commands = this.#deadlocks.review(replica.state, began);
+      this.#lastReviewMs = performance.now() - began;
       if (commands.length > 0) void this.#propose(commands);
       // Not every job that begins to lend causes a round.
       this.wake();
-    }, LEADER_TIMES.deadlockReviewMs).unref();
+    }, pauseMs).unref();
   }
 
   #isOn(): boolean {

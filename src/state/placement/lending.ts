@@ -66,11 +66,18 @@ export type Counted = (use: Use, covers: (plan: JobPlan) => boolean) => Use;
 
 /** Leaves out what these lenders lend. They keep their memory. */
 export function withoutLent(lenders: () => readonly LiveJob[]): Counted {
-  return (use, covers) =>
-    lenders().reduce((left, { plan }) => {
-      if (!covers(plan)) return left;
-      return subtractUse(left, { ...useOfOne(plan.demand), taken: { ...ZERO, cpuMilli: plan.demand.cpuMilli } });
-    }, use);
+  return (use, covers) => {
+    const lent = { ...NO_USE, taken: { ...ZERO } };
+    for (const { plan } of lenders()) {
+      if (!covers(plan)) continue;
+      const { extraCpuMilli, extraMemoryBytes } = useOfOne(plan.demand);
+      lent.running += 1;
+      lent.taken.cpuMilli += plan.demand.cpuMilli;
+      lent.extraCpuMilli += extraCpuMilli;
+      lent.extraMemoryBytes += extraMemoryBytes;
+    }
+    return subtractUse(use, lent);
+  };
 }
 
 export interface HeldByLimit extends LimitInTheWay {

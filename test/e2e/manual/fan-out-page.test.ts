@@ -59,22 +59,22 @@ describe('the page about jobs that submit jobs', () => {
   });
 
   it('shows how a job continues after its parent has ended', async () => {
-    const { id, stdout } = await runAsJob(await example('A parent that waits holds its room'), { cpu: 0.1 });
+    const { id, stdout } = await runAsJob(await example('A parent that waits lends its processors'), { cpu: 0.1 });
     const { api } = cluster().node(0);
     const last = await api.waitFinal(stdout.trim());
     expect([last.state, last.parent, await api.logs(last.id)]).toEqual(['succeeded', id, 'all parts have ended\n']);
     expect(await statesOfChildren(id)).toEqual({ succeeded: 4 });
   });
 
-  it('is right that parents without a processor leave all of them to their children', async () => {
+  it('is right that parents that fill the cluster lend their processors to their children', async () => {
     const { api } = cluster().node(0);
     const [runner] = await api.runners();
-    const parents = 3 * (runner?.total.cpu ?? 1);
+    const parents = 3;
     const script = 'quorate run -- true';
     const ids = (
       await Promise.all(
         Array.from({ length: parents }, () =>
-          api.submit({ command: ['sh', '-c', script], env: { PATH }, resources: { cpu: 0 } }),
+          api.submit({ command: ['sh', '-c', script], env: { PATH }, resources: { cpu: runner?.total.cpu ?? 1 } }),
         ),
       )
     ).map(({ id }) => id);

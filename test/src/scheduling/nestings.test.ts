@@ -106,7 +106,8 @@ class Run {
         this.replica.pass(job === undefined ? PATIENCE_MS.presumed : 40_000);
       const commands = this.#watch.review(this.replica.state, this.replica.at);
       if (commands.length === 0) continue;
-      expectAccepted(this.replica.system(...commands));
+      // The end of the first job may release the others, which are then spared.
+      expectAccepted(this.replica.system(...commands).slice(0, 1));
       this.deadlocks += commands.filter(({ kind }) => kind === 'endDeadlock').length;
       idle = 0;
     }
