@@ -24,11 +24,15 @@ export function tokenIdentity(role: string): Identity {
   return { principal: { id: `token:${role}`, token: role as TokenId, kind: 'token' }, ...rights };
 }
 
-export const ALL_ROLES: readonly string[] = [...Object.keys(TOKENS), 'job'];
+/** The roles of the token of a job, by its field `access`. */
+export const JOB_ROLES: Readonly<Record<string, 'own' | 'project'>> = { job: 'own', projectJob: 'project' };
+
+export const ALL_ROLES: readonly string[] = [...Object.keys(TOKENS), ...Object.keys(JOB_ROLES)];
 
 /** What a role may do by its definition alone: this must not use the functions that it tests. */
 export function hasScope(role: string, scope: Scope, where: Project | 'cluster'): boolean {
-  const { scopes = [], grants = [] } = role === 'job' ? inOwn(JOB_SCOPES) : (TOKENS[role] ?? {});
+  const ofJob = inOwn(role === 'job' ? JOB_SCOPES : ROLES.submitter);
+  const { scopes = [], grants = [] } = role in JOB_ROLES ? ofJob : (TOKENS[role] ?? {});
   const granted = where === 'own' ? grants.flatMap((grant): readonly Scope[] => grant.scopes) : [];
   return allows([...scopes, ...granted], scope);
 }

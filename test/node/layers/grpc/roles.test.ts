@@ -8,7 +8,7 @@ import { limitToProjects } from '../../../../node/layers/grpc/projects.ts';
 import type { ServiceRegistration } from '../../../../node/layers/grpc/service-registration.ts';
 import { layerServices } from '../../../../node/layers/layers.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { ALL_ROLES, hasScope, type Project, PROJECTS } from '../../../support/roles.ts';
+import { ALL_ROLES, hasScope, JOB_ROLES, type Project, PROJECTS } from '../../../support/roles.ts';
 import { jobIn, RoleCore } from '../../server/http/role-core.ts';
 
 const core = new RoleCore();
@@ -62,6 +62,7 @@ function requestFor({ input, name }: DescMethod, project: Project | ''): Message
 }
 
 async function call(registration: ServiceRegistration, method: DescMethod, role: string, project: Project | '') {
+  core.prepareFor(role);
   const metadata = new Metadata();
   metadata.set('authorization', `Bearer ${role}`);
   reached.length = 0;
@@ -95,7 +96,8 @@ it('every method authorises each role by its scope, in its own project and in an
           () => 'allowed',
           (error: unknown) => {
             if (!(error instanceof Rejection) || !['forbidden', 'notFound'].includes(error.code)) throw error;
-            if (error.code === 'forbidden' && role !== 'job') expect(error.message, key).toContain(`scope ${scope}`);
+            if (error.code === 'forbidden' && !(role in JOB_ROLES))
+              expect(error.message, key).toContain(`scope ${scope}`);
             return 'refused';
           },
         );

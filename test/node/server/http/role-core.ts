@@ -8,7 +8,7 @@ import { type Identity, jobPrincipal, type Scope } from '../../../../src/access/
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { PROJECTS, type Project, tokenIdentity, TOKENS } from '../../../support/roles.ts';
+import { JOB_ROLES, PROJECTS, type Project, tokenIdentity, TOKENS } from '../../../support/roles.ts';
 import {
   assign,
   bearer,
@@ -35,6 +35,7 @@ const IMAGE = 'image';
 export class RoleCore extends FakeCore {
   /** The index of the state that `reset` makes. */
   filledAt = 0;
+  #access: 'own' | 'project' = 'own';
 
   constructor() {
     super();
@@ -45,11 +46,20 @@ export class RoleCore extends FakeCore {
     this.reset();
   }
 
+  /** Gives the running job the access that this role stands for. */
+  prepareFor(role: string): void {
+    const access = JOB_ROLES[role] ?? this.#access;
+    if (access === this.#access) return;
+    this.#access = access;
+    this.reset();
+  }
+
   /** Forgets what requests have changed. */
   reset(): void {
-    this.replica = filledReplica();
+    this.replica = filledReplica(this.#access);
     this.filledAt = this.replica.index;
-    this.tokensByText.set('job', jobIdentity(this.replica.state, OWN_ATTEMPT, this.replica.job(1)));
+    const job = jobIdentity(this.replica.state, OWN_ATTEMPT, this.replica.job(1));
+    for (const role of Object.keys(JOB_ROLES)) this.tokensByText.set(role, job);
     this.stored.clear();
     for (const { id, plan } of this.replica.state.jobs.values()) {
       this.stored.set(id, { ...jobView(id, { command: ['true'] }, 'running'), project: plan.project });
@@ -94,10 +104,10 @@ export function groupIn(project: Project): GroupId {
   return groupId(1 + PROJECTS.indexOf(project));
 }
 
-function filledReplica(): TestReplica {
+function filledReplica(access: 'own' | 'project'): TestReplica {
   const replica = new TestReplica();
   const ofProject = (project: Project): readonly Command[] => [
-    submit(1 + PROJECTS.indexOf(project), { spec: { project, resources: { cpu: 0.1 } } }),
+    submit(1 + PROJECTS.indexOf(project), { spec: { project, access, resources: { cpu: 0.1 } } }),
     createSchedule(project, { spec: { command: ['true'], project } }),
     { kind: 'setSecret', project, name: 'TOKEN', sealed: 'x' },
     { ...noteInvocation(project, 0, 1), project } as Command,
@@ -107,6 +117,7 @@ function filledReplica(): TestReplica {
   replica.system(
     { kind: 'createCluster', clusterId: 'cluster', auth: 'required' },
     { kind: 'raiseLevel', level: 2 },
+    { kind: 'raiseLevel', level: 3 },
     ...Object.entries(TOKENS).map(([name, { scopes, grants }]): Command => ({
       ...createToken(name, scopes),
       ...(grants && { grants }),

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { httpRoutes } from '../../../../node/layers/registry/http-routes.ts';
 import type { Route } from '../../../../node/server/http/requests/route.ts';
 import { R1 } from '../../../src/builders.ts';
-import { ALL_ROLES, hasScope, isLimited, type Project, PROJECTS } from '../../../support/roles.ts';
+import { ALL_ROLES, hasScope, isLimited, JOB_ROLES, type Project, PROJECTS } from '../../../support/roles.ts';
 import { IMAGE, imageOf, NO_MIRROR } from '../../layers/registry/serve-registry.ts';
 import { FakeBlobs } from './fake-blobs.ts';
 import { groupIn, jobIn, RoleCore } from './role-core.ts';
@@ -22,6 +22,7 @@ const routes = [...(await routesOfApp()), ...layerRoutes].filter((route) => name
 const PARAMETERS: Readonly<Record<string, (project: Project) => string>> = {
   'jobs/:id': jobIn,
   'groups/:id': groupIn,
+  'pipelines/:id': groupIn,
   'schedules/:name': (project) => project,
   'invocations/:id': (project) => project,
   'secrets/:name': () => 'TOKEN',
@@ -52,6 +53,13 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   }),
   'POST /v1/groups': (project) => ({ json: { project } }),
   'POST /v1/groups/:id/jobs': (project) => ({ json: { command: ['true'], project } }),
+  'POST /v1/pipelines': (project) => ({ json: { project, record: `sha256:${HASH}` } }),
+  'POST /v1/pipelines/:id/play': () => ({ json: { job: 'deploy' } }),
+  'POST /v1/pipelines/:id/retry': () => ({ json: {} }),
+  'POST /v1/pipelines/:id/resume': () => ({ json: {} }),
+  'GET /v1/pipeline-settings': (project) => ({ query: `project=${project}` }),
+  'PATCH /v1/pipeline-settings': (project) => ({ json: { project, defaultImage: 'debian' } }),
+  'DELETE /v1/pipeline-settings': (project) => ({ query: `project=${project}` }),
   'POST /v1/schedules': (project) => ({ json: { name: 'x', cron: '* * * * *', spec: { command: ['true'], project } } }),
   'PUT /v1/schedules/:name': () => ({ json: { cron: '1 * * * *' } }),
   'POST /v1/secrets': (project) => ({ json: { project, name: 'X', value: 'a long value' } }),
@@ -86,6 +94,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
 const LISTS = ['GET /v1/jobs', 'GET /v1/events', 'GET /v1/names'];
 
 async function ask(served: Served, route: Route, project: Project, role: string): Promise<Reply> {
+  core.prepareFor(role);
   if (core.replica.index > core.filledAt) core.reset();
   const { query, ...given } = INPUTS[nameOf(route)]?.(project) ?? {};
   const path = pathOf(route, project);
@@ -107,7 +116,7 @@ function nameOf({ method, path }: Pick<Route, 'method' | 'path'>): string {
 
 /** Lists leave out what the caller may not see, and blobs have no project. */
 function isForAnyProject(route: Route): boolean {
-  if (route.project !== 'each') return false;
+  if ((route.project ?? (route.own === 'project' ? 'each' : null)) !== 'each') return false;
   const [own, another] = PROJECTS.map((project) =>
     JSON.stringify([INPUTS[nameOf(route)]?.(project), pathOf(route, project)]),
   );
@@ -118,7 +127,10 @@ function isForAnyProject(route: Route): boolean {
 function isAllowed(route: Route, role: string, project: Project): boolean {
   const { scope, own, project: rule } = route;
   if (scope === 'public' || scope === 'anyToken') return true;
-  if (role === 'job') return own !== undefined && hasScope(role, scope, project);
+  if (role === 'job') return own !== undefined && own !== 'project' && hasScope(role, scope, project);
+  if (role === 'projectJob' && own === undefined) return false;
+  // It names the job whose children it wants.
+  if (role === 'projectJob' && nameOf(route) === 'GET /v1/jobs') return project === 'own';
   if (hasScope(role, scope, 'cluster')) return true;
   if (rule === undefined && own === undefined) return false;
   return hasScope(role, scope, isForAnyProject(route) ? 'own' : project);
@@ -156,7 +168,8 @@ it('every route allows each role what its definition says, in its own project an
         actual.set(key, outcomeOf(answer, reference));
         // The answer to HEAD has no text.
         const isRefused = answer.status === 403 && answer.text !== '';
-        if (isRefused && role !== 'job') expect(answer.text, key).toContain(`scope ${route.scope}`);
+        if (isRefused && role === 'job' && route.own === 'project') expect(answer.text, key).toContain('access: ');
+        if (isRefused && !(role in JOB_ROLES)) expect(answer.text, key).toContain(`scope ${route.scope}`);
         if (isLimited(role) && project === 'own') expect(answer.text, key).not.toContain('"another"');
       }
     }

@@ -15,7 +15,7 @@ import { jobId, R1, TestReplica } from '../../../../src/builders.ts';
 const ID = jobId(1);
 const NEVER = new AbortController().signal;
 const HOSTED = 'hosted' as NodeId;
-const JOB = { id: ID, plan: { project: 'default' } };
+const JOB = { id: ID, spec: {}, plan: { project: 'default' } };
 const RUNNING = { ...JOB, state: 'running', current: { attempt: 2, runner: R1 } };
 const EXITED: FromProcess = { kind: 'exited', exitCode: 0, signal: null };
 
@@ -54,6 +54,7 @@ function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
     },
     here,
     access: { record: async (...noted) => void recorded.push(noted) },
+    jobTokenAccess: { expectDescendant: async () => {} },
   });
   const principal = { id: 'token:ann', token: null, kind: 'token' } as const;
   const exec = async (rights: Rights = { scopes: ['jobs:write'] }) => {
@@ -109,5 +110,11 @@ describe('a command in a running job', () => {
     const started = exec({ scopes: [], grants: [{ projects: ['team'], scopes: ['jobs:write'], ...own }] });
     if (isAllowed) expect(await started).toEqual([EXITED]);
     else await expect(started).rejects.toMatchObject({ code: 'forbidden' });
+  });
+
+  it('needs the scopes of a job that has access to its project', async () => {
+    const { exec } = setUp({ ...RUNNING, spec: { access: 'project' } });
+    await expect(exec({ scopes: ['jobs:write'] })).rejects.toMatchObject({ code: 'forbidden' });
+    expect(await exec({ scopes: ['jobs:read', 'jobs:write', 'blobs:read', 'blobs:write'] })).toEqual([EXITED]);
   });
 });
