@@ -100,7 +100,7 @@ export interface Endpoint<
    * group that `own` names; otherwise the scope is needed in the whole cluster. `each`: the scope in any project admits
    * the request, because the command, the answer or the handler is limited to the projects of the token.
    */
-  readonly project?: 'job' | 'each';
+  readonly project?: 'job' | 'group' | 'each';
   readonly summary: string;
   readonly params?: Params;
   readonly query?: Query;

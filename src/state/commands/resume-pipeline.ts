@@ -96,10 +96,12 @@ function adopt(changes: ChangeSet, command: ResumePipelineCommand, caller: Calle
   const group = state.groups.get(id);
   const record = group?.labels[GROUP_LABELS.record];
   if (group === undefined || record === undefined) return refuse('notFound', `no pipeline has the id ${id}`);
+  // It would start a pipeline that is not counted as one of its own.
+  if (caller.kind === 'job') return refuse('forbidden', 'a job cannot make a pipeline of a group');
   if (expiryOfPipeline(group) <= now.at) return refuse('gone', 'the pipeline has expired (pipelineTtlMs)');
   const { project, name, createdBy, createdAt, labels } = group;
   // They are removed with the pipeline, so the caller must be allowed to delete them.
-  const secrets = (mayIn(caller, 'secrets:write', project) && caller.kind !== 'job' ? [...new Set(names)] : [])
+  const secrets = (mayIn(caller, 'secrets:write', project) ? [...new Set(names)] : [])
     .flatMap((own) => state.secrets.get(secretKey({ project, name: own })) ?? [])
     .filter(({ partOf }) => partOf === undefined);
   const secretBytes = secrets.reduce((sum, { sealed }) => sum + (sealed?.length ?? 0), 0);

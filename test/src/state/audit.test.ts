@@ -66,6 +66,7 @@ describe('the audit log', () => {
         "noteGitlabLog",
         "noteGitlabProblem",
         "noteInvocation",
+        "notePipeline",
         "planSchedule",
         "preempt",
         "purge",

@@ -106,6 +106,7 @@ export function groupIn(project: Project): GroupId {
 
 function filledReplica(access: 'own' | 'project'): TestReplica {
   const replica = new TestReplica();
+  const labels = { pipeline: 'record' };
   const ofProject = (project: Project): readonly Command[] => [
     submit(1 + PROJECTS.indexOf(project), { spec: { project, access, resources: { cpu: 0.1 } } }),
     createSchedule(project, { spec: { command: ['true'], project } }),
@@ -126,9 +127,11 @@ function filledReplica(access: 'own' | 'project'): TestReplica {
   replica.system(register(R1, I1, undefined, { 'isolation.sandbox': 'yes' }));
   // The job of the role `job` has the limits of its submitter.
   expectDone(replica, 'maintainer', ofProject('own'));
-  expectDone(replica, 'admin', [...ofProject('another'), createGroup(2, { project: 'another' })]);
+  expectDone(replica, 'admin', [...ofProject('another'), createGroup(2, { project: 'another', labels })]);
   replica.system(assign(1, 1), assign(2, 1));
-  replica.propose(jobPrincipal(OWN_ATTEMPT), [createGroup(1, { project: 'own' })]);
+  replica.propose(jobPrincipal(OWN_ATTEMPT), [createGroup(1, { project: 'own', labels })]);
+  const resume = (project: Project): Command => ({ kind: 'resumePipeline', id: groupIn(project), ifEnded: 'keep' });
+  expectDone(replica, 'admin', PROJECTS.map(resume));
   return replica;
 }
 

@@ -143,6 +143,12 @@ describe('a job', () => {
     for (const command of [resume(), CANCEL]) expect(replica.propose(job, [command])).toEqual(refused('forbidden'));
   });
 
+  it('cannot avoid the limits by making a pipeline of its own group', () => {
+    const replica = cluster();
+    const commands = [createGroup(1, { project: 'a', labels: { pipeline: RECORD } }), resume()];
+    expect(replica.propose(run(replica, 1, { access: 'project' }), commands)).toEqual([...OK, ...refused('forbidden')]);
+  });
+
   it('can be named by a token of its project, and is ignored once it has ended', () => {
     const replica = cluster();
     run(replica, 1, {});
