@@ -1,14 +1,17 @@
-import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { UsageError } from '../client/usage-error.ts';
+import { nullIfNeedsUpgrade } from './needs-upgrade.ts';
 import { Checkout, findProject } from './project/checkout.ts';
 import { otherSourcesOf, type SourceSettings } from './project/open-project.ts';
+import { recordedOr } from './recorded-sources.ts';
+import { dueJobs } from './run/advance.ts';
+import { playableJobs } from './run/decisions.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
-import { allJobs, fullName, isNamed, isPlayable, type LocatedJob, locateJobs } from './run/pipeline-state.ts';
+import { allJobs, locateJobs } from './run/pipeline-state.ts';
 import { LABELS } from './run/record.ts';
 import { StoredRun } from './run/stored-run.ts';
-import { originOf } from './start-pipeline.ts';
+import { type Driver, originOf, stopPipeline, subjectOf } from './start-pipeline.ts';
 import type { Variable } from '../../src/gitlab/job/variables.ts';
 
 /** The most recent pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
@@ -20,11 +23,11 @@ export async function findLastPipeline(client: QuorateClient, directory: string)
 }
 
 /**
- * Makes a stored pipeline ready for `followPipeline` and `playJobs`. The caller decides what its children may include,
+ * Lets this process start jobs of a stored pipeline. The caller decides what else its children may include,
  * because another user may have started it.
  * @param settings `directory` is a working copy, which only child pipelines need
  */
-export async function resumePipeline(
+export async function activatePipeline(
   run: StoredRun,
   settings: SourceSettings & { readonly directory: string },
   env: NodeJS.ProcessEnv,
@@ -32,41 +35,58 @@ export async function resumePipeline(
   await using cleanup = new AsyncDisposableStack();
   const checkout = cleanup.use(await Checkout.open(await findProject(settings.directory), null));
   const others = cleanup.use(otherSourcesOf(await checkout.remote(), settings, env));
-  const changesSince = async (ref: string): Promise<readonly string[]> => {
+  const changes = async (ref: string | null): Promise<readonly string[] | null> => {
+    if (ref === null) return run.record.changes;
     const commit = run.record.variables.predefined.find(({ key }) => key === 'CI_COMMIT_SHA')?.value;
     if (checkout.commit === commit) return checkout.changesSince(ref);
     throw new UsageError(`a child pipeline has compare_to, which needs a working copy of the commit ${commit}`);
   };
   const variables = (settings.variablesFiles ?? []).flatMap((file) => file.variables);
-  const starter = new JobStarter(run, { others, changesSince, variables });
+  const sources = recordedOr(run.record, { others, changes });
+  const starter = new JobStarter(run, { others: sources.others, changesSince: sources.changes, variables });
   const owned = cleanup.move();
   return { run, starter, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }
 
-/** The manual jobs of this name that can start now. @throws UsageError or Rejection `wrongState` if there are none */
-export function findPlayable(run: StoredRun, name: string): readonly LocatedJob[] {
-  const state = run.state();
-  const named = locateJobs(state).filter(({ job }) => isNamed(job, name));
-  const playable = named.filter(({ job }) => isPlayable(job));
-  if (playable.length > 0) return playable;
-  const manual = allJobs(state).filter(isPlayable).map(fullName).join(', ');
-  const hint = manual === '' ? 'the pipeline has no manual job to start' : `manual jobs that can be started: ${manual}`;
-  if (named[0] === undefined) throw new UsageError(`the pipeline has no job ${name}; ${hint}`);
-  throw new Rejection('wrongState', `the status of ${name} is ${named[0].job.status}; ${hint}`);
+/**
+ * Lets the cluster continue a pipeline with the rights of the caller, also one that a command has driven so far.
+ * @returns `command` if the cluster cannot do that
+ */
+export async function handOver(run: StoredRun): Promise<Driver> {
+  const adopt = { ...subjectOf(run.record), secrets: [...run.record.secrets] };
+  const resumed = await run.client.pipelines
+    .resume(run.group.id, { adopt, reopen: hasNewWork(run) })
+    .catch(nullIfNeedsUpgrade);
+  return resumed === null ? 'command' : 'cluster';
 }
 
-/** Submits manual jobs. The jobs after them start only while the pipeline is followed. */
+/** It has ended by itself, and then `quorate retry` has run one of its jobs again. */
+function hasNewWork(run: StoredRun): boolean {
+  if (run.group.state === 'open' || run.group.cancelledBy !== null) return false;
+  return allJobs(run.state(run.decisions)).some(({ status }) => ['ready', 'running', 'manual'].includes(status));
+}
+
+/** Submits manual jobs without the cluster's help. The jobs after them start only while the pipeline is followed. */
 export async function playJobs(
-  { starter }: ActivePipeline,
-  jobs: readonly LocatedJob[],
+  { run, starter }: ActivePipeline,
+  name: string,
   variables: readonly Variable[],
 ): Promise<void> {
-  for (const { pipeline, job } of jobs) await starter.start(pipeline, job, variables);
+  const state = run.state();
+  const playable = playableJobs(state, name);
+  for (const { pipeline, job } of locateJobs(state))
+    if (playable.includes(job)) await starter.start(pipeline, job, variables);
+}
+
+/** Starts the trigger jobs that are due, so that their child pipelines get the sources of this machine. */
+export async function startDueChildren({ run, starter }: ActivePipeline): Promise<void> {
+  for (const { pipeline, job } of dueJobs(run.state(), run.record.played))
+    if (job.planned.kind === 'trigger') await starter.start(pipeline, job);
 }
 
 /** Cancels a pipeline, and waits until all its jobs have ended. */
 export async function cancelPipeline(run: StoredRun): Promise<void> {
-  await run.end('cancel');
+  await stopPipeline(run);
   await run.client.groups.wait(run.group.id);
   await run.reload();
 }

@@ -27,7 +27,11 @@ export async function followPipeline(
  * Whether a pipeline counts as passed. Its status is not enough, because that is `manual` even if a job has failed.
  * @param required the jobs that must have succeeded, even if they are allowed to fail
  */
-export function hasPassed({ run }: ActivePipeline, state: PipelineState, required: readonly string[]): boolean {
+export function hasPassed(
+  { run }: Pick<ActivePipeline, 'run'>,
+  state: PipelineState,
+  required: readonly string[],
+): boolean {
   const hasFailed = state.jobs.some(
     ({ status, optional }) => !optional && (status === 'failed' || status === 'canceled'),
   );

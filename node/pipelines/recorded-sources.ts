@@ -14,10 +14,12 @@ export type RecordedSources = Readonly<Record<string, unknown>>;
 /** Only the user's machine has what a child pipeline needs. It is no `Rejection`: the trigger job must not fail. */
 export class NotRecorded extends Error {
   override readonly name = 'NotRecorded';
+  /** Such as "the project group/templates". */
+  readonly what: string;
 
-  /** @param what such as "the project group/templates" */
   constructor(what: string) {
     super(`the child pipeline needs ${what}, which was not uploaded with the pipeline`);
+    this.what = what;
   }
 }
 
@@ -52,6 +54,14 @@ export function recordedSourcesOf({ recorded = {}, secrets }: Pick<RunRecord, 'r
     if (secrets.includes(placeOf(variable).secret)) throw new NotRecorded(`the value of ${variable.key}`);
   };
   return { others, changesSince: changes, variables: [], onUnknownValue };
+}
+
+/** What was recorded, so that all children see the same files, and `real` for everything else. */
+export function recordedOr({ recorded = {} }: Pick<RunRecord, 'recorded'>, real: Sources): Sources {
+  return sourcesOf(async (question, _, read) => {
+    const answer = recorded[JSON.stringify(question)];
+    return answer === undefined ? read(real) : (answer as Awaited<ReturnType<typeof read>>);
+  });
 }
 
 function sourcesOf(ask: Ask): Sources {

@@ -1,8 +1,13 @@
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
+import type { PipelineView } from '../../src/api/views/pipeline-view.ts';
 import { assert } from '../../src/base/errors.ts';
 import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { ApiError } from '../../src/client/http/client-error.ts';
+import type { PipelineRequest } from '../../src/client/resources/pipelines-client.ts';
+import { retryRequest } from '../client/retry-request.ts';
+import { nullIfNeedsUpgrade } from './needs-upgrade.ts';
 import type { Plan } from './plan/plan.ts';
 import type { Project } from './project/open-project.ts';
 import { FOLDERS } from '../../src/gitlab/job/ci-job.ts';
@@ -12,13 +17,31 @@ import { keep, LABELS, type RunRecord, storeRecord } from './run/record.ts';
 import { StoredRun } from './run/stored-run.ts';
 import { cancelSuperseded } from './run/supersede.ts';
 import { uploadSources } from './upload-sources.ts';
-import { deleteSecrets, packPrivate, storeSecrets } from './variables/private-variables.ts';
+import { deleteSecrets, type Packed, packPrivate, storeSecrets } from './variables/private-variables.ts';
 
-export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings'>;
+export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings'> & {
+  /** The running job that will wait for the pipeline. */
+  readonly job?: string | undefined;
+};
+
+/** `command`: the cluster is below level 3, so jobs start only while `followPipeline` runs. */
+export type Driver = 'cluster' | 'command';
+
+interface Created {
+  readonly run: StoredRun;
+  readonly driver: Driver;
+}
+
+interface Uploaded {
+  readonly record: RunRecord;
+  readonly digest: string;
+  readonly project: string;
+  readonly packed: Packed;
+}
 
 /**
- * Uploads a project, stores its pipeline, and cancels the pipelines that it supersedes. No job starts until
- * `followPipeline` is called. The project must stay open until that returns.
+ * Uploads a project, creates its pipeline, and cancels the pipelines that it supersedes. The project must stay open
+ * while the starter is used.
  * @throws the reason of the signal, after cancelling the pipeline if it already exists
  */
 export async function startPipeline(
@@ -26,22 +49,47 @@ export async function startPipeline(
   source: Project,
   request: RunRequest,
   { signal, onEvent }: PipelineOptions,
-): Promise<ActivePipeline> {
-  const run = await createRun(client, source, request, { signal, onEvent });
+): Promise<ActivePipeline & Created> {
+  const uploaded = await upload(client, source, request, { signal, onEvent });
+  signal.throwIfAborted();
+  const { run, driver } = await create(client, source, uploaded, request.job);
   await cancelSuperseded(run, onEvent);
-  if (signal.aborted) await run.end('cancel');
+  if (signal.aborted) await stopPipeline(run);
   signal.throwIfAborted();
   const { others, changes: changesSince } = source.request;
-  return { run, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };
+  return { run, driver, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };
 }
 
-/** The group is created last, so that a pipeline is never incomplete. */
-async function createRun(
+/** Cancels a pipeline, whichever version has started it. Its jobs may take their grace period to end. */
+export async function stopPipeline(run: StoredRun): Promise<void> {
+  if ((await findSummary(run)) === null) await run.end('cancel');
+  else await run.client.pipelines.cancel(run.group.id);
+}
+
+/** What the cluster says about a pipeline. Null: a command has started it, and the cluster has not taken it over. */
+export async function findSummary({ client, group }: StoredRun): Promise<PipelineView | null> {
+  return await client.pipelines.get(group.id).catch((error: unknown) => {
+    return error instanceof ApiError && error.code === 'notFound' ? null : nullIfNeedsUpgrade(error);
+  });
+}
+
+/** What a pipeline runs for. */
+export function subjectOf({ variables }: RunRecord): Pick<PipelineRequest, 'commit' | 'ref' | 'source'> {
+  const valueOf = (name: string): string | undefined =>
+    shorten(variables.predefined.findLast(({ key }) => key === name)?.value ?? '') || undefined;
+  return {
+    commit: valueOf('CI_COMMIT_SHA'),
+    ref: valueOf('CI_COMMIT_REF_NAME'),
+    source: valueOf('CI_PIPELINE_SOURCE'),
+  };
+}
+
+async function upload(
   client: QuorateClient,
   source: Project,
   { plan, played, settings }: RunRequest,
   options: PipelineOptions,
-): Promise<StoredRun> {
+): Promise<Uploaded> {
   const uploaded = await uploadSources(client, source, { plan, at: FOLDERS.project }, options);
   const { submodules, variants, content, recorded } = uploaded;
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
@@ -65,14 +113,30 @@ async function createRun(
     keep(client, settings.template.project, record.sources, 'tree'),
   ]);
   for (const root of otherRoots) await keep(client, project, root, 'tree');
-  options.signal.throwIfAborted();
+  return { record, digest, project, packed };
+}
+
+async function create(
+  client: QuorateClient,
+  source: Project,
+  { record, digest, project, packed }: Uploaded,
+  job: string | undefined,
+): Promise<Created> {
+  const { name, origin } = describe(source, record.plan);
+  const secrets = packed.secrets.size === 0 ? undefined : Object.fromEntries(packed.secrets);
+  const created = await client.pipelines
+    .create({ project, name, origin, record: digest, ...subjectOf(record), job, secrets })
+    .catch(nullIfNeedsUpgrade);
+  if (created !== null) {
+    const group = await retryRequest(() => client.groups.get(created.id));
+    return { run: new StoredRun(client, group, record), driver: 'cluster' };
+  }
   try {
     await storeSecrets(client, project, packed);
-    return new StoredRun(
-      client,
-      await client.groups.create({ project, ...describeGroup(source, plan, digest) }),
-      record,
-    );
+    // The group is created last, so that a pipeline is never incomplete.
+    const labels = { [LABELS.record]: digest, [LABELS.origin]: origin };
+    const group = await client.groups.create({ project, name, labels });
+    return { run: new StoredRun(client, group, record), driver: 'command' };
   } catch (error) {
     // The first error is the one to report. Secrets that remain are deleted when they have expired.
     await deleteSecrets(client, project, record.secrets).catch(() => undefined);
@@ -80,12 +144,7 @@ async function createRun(
   }
 }
 
-/** @param digest the digest of the record */
-function describeGroup(
-  source: Project,
-  plan: Plan,
-  digest: string,
-): { readonly name: string; readonly labels: Record<string, string> } {
+function describe(source: Project, plan: Plan): { readonly name: string; readonly origin: string } {
   const {
     CI_PROJECT_PATH: path,
     CI_COMMIT_REF_NAME: ref,
@@ -94,10 +153,7 @@ function describeGroup(
   } = source.event;
   return {
     name: shorten(plan.name || `${path} ${ref}`),
-    labels: {
-      [LABELS.record]: digest,
-      [LABELS.origin]: `${originOf(source.checkout.folder)}/${shortHash([ref, event, file])}`,
-    },
+    origin: `${originOf(source.checkout.folder)}/${shortHash([ref, event, file])}`,
   };
 }
 

@@ -1,4 +1,4 @@
-import { QuorateClient } from '../../../src/client/client.ts';
+import { type ClientOptions, QuorateClient } from '../../../src/client/client.ts';
 import { findCluster, splitAddresses } from '../../../src/client/http/find-cluster.ts';
 import { plainValue } from '../../../src/base/plain-value.ts';
 import { shownAddress } from '../../../src/client/http/transport.ts';
@@ -15,7 +15,11 @@ export function addressesOf({ env }: Pick<CommandContext, 'env'>, { url = [] }: 
 }
 
 /** @throws UsageError if an address or the token is malformed */
-export function connect({ env, stderr }: CommandContext, options: ConnectionOptions): QuorateClient {
+export function connect(
+  { env, stderr }: CommandContext,
+  options: ConnectionOptions,
+  waiting: Pick<ClientOptions, 'unreachableMs'> = {},
+): QuorateClient {
   const urls = addressesOf({ env }, options);
   const onWarning = (message: string): void => {
     // With --json, standard error contains nothing but an error in JSON. A failure is found when the stream is flushed.
@@ -25,7 +29,13 @@ export function connect({ env, stderr }: CommandContext, options: ConnectionOpti
     const given = options.token === undefined ? findCluster({ process: { env } }).token : plainValue(options.token);
     const token = given ?? findLogin(env, urls) ?? '';
     if (!/^[\x21-\x7e]*$/.test(token)) throw new UsageError('the token contains invalid characters');
-    return new QuorateClient({ urls, token: token === '' ? null : token, onWarning, fetch: createLightFetch(env) });
+    return new QuorateClient({
+      ...waiting,
+      urls,
+      token: token === '' ? null : token,
+      onWarning,
+      fetch: createLightFetch(env),
+    });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     throw new UsageError(

@@ -5,7 +5,7 @@ import { UsageError } from '../../client/usage-error.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
-import type { VariablesFile } from '../variables/variables-file.ts';
+import type { ProjectVariable, VariablesFile } from '../variables/variables-file.ts';
 import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
 import { asksToSkip, changesOf, eventVariables, EVENT_VARIABLE, type Values } from './event-variables.ts';
@@ -21,6 +21,8 @@ export interface SourceSettings {
 }
 
 export interface ProjectSettings extends SourceSettings {
+  /** The variables that the cluster stores for the project. Those of files override them. */
+  readonly storedVariables?: readonly ProjectVariable[];
   /** The folder with the configuration, or any folder of a repository whose root has it. */
   readonly directory: string;
   /** The configuration, relative to the project. Absent: `.gitlab-ci.yml`. */
@@ -47,7 +49,7 @@ export interface Project extends AsyncDisposable {
   /** The message of the commit asks for no pipeline. */
   readonly isSkipped: boolean;
   readonly request: PlanRequest;
-  /** The variables of the project: from files, and those that stand for secrets of the cluster. */
+  /** The variables of the project: from its settings and from files, and those that stand for secrets of the cluster. */
   readonly variables: { readonly files: readonly Variable[]; readonly secrets: readonly Variable[] };
   /** The names of protected variables that this ref does not get. */
   readonly withheld: readonly string[];
@@ -57,11 +59,12 @@ export interface Project extends AsyncDisposable {
 
 /** @param env provides TMPDIR and the proxy variables for includes @throws UsageError */
 export async function openProject(settings: ProjectSettings, env: NodeJS.ProcessEnv): Promise<Project> {
-  const { variablesFiles = [], variables: given = [], inputs = {} } = settings;
+  const { storedVariables = [], variablesFiles = [], variables: given = [], inputs = {} } = settings;
   await using cleanup = new AsyncDisposableStack();
   const { checkout, path, repository } = await openCheckout(cleanup, settings);
   const remote = await checkout.remote();
-  const read = variablesFiles.flatMap(({ variables }) => variables);
+  const ofFiles = variablesFiles.flatMap(({ variables }) => variables);
+  const read = [...storedVariables, ...ofFiles];
   const described = { CI_CONFIG_PATH: path, ...givenEvent([...read, ...given], settings) };
   const event = await eventVariables(checkout, remote, described);
   // Uncommitted changes would get another message.
@@ -85,7 +88,7 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
     changes: async (ref) =>
       ref === null ? (changes ??= changesOf(checkout, event, changed)) : (changed ?? checkout.changesSince(ref)),
   };
-  const hasPrivate = withheld.length > 0 || files.some((one) => one.private);
+  const hasPrivate = ofFiles.some((one) => one.private || withheld.includes(one));
   const owned = cleanup.move();
   return {
     checkout,

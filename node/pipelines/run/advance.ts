@@ -68,7 +68,8 @@ function obsoleteJobs(state: PipelineState): readonly string[] {
   return jobs.flatMap(({ view }) => (view === null || isFinalView(view) ? [] : [view.id]));
 }
 
-async function forEach<Item>(items: readonly Item[], step: (item: Item) => Promise<void>): Promise<void> {
+/** Repeats a step that fails temporarily. */
+export async function forEach<Item>(items: readonly Item[], step: (item: Item) => Promise<void>): Promise<void> {
   if (items.length === 0) return;
   await Readable.from(items).forEach((item: Item) => retryRequest(() => step(item)), {
     concurrency: MAX_CONCURRENT_REQUESTS,

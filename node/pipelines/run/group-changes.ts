@@ -1,3 +1,4 @@
+import type { EventKind } from '../../../src/api/views/event-view.ts';
 import type { GroupView } from '../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { isTemporary, retryRequest } from '../../client/retry-request.ts';
@@ -6,13 +7,16 @@ import { LABELS } from './record.ts';
 /** Collects which jobs of a group have changed after the given view of it, without the children of these jobs. */
 export class GroupChanges implements Disposable {
   readonly #stop = new AbortController();
+  readonly #kinds: readonly EventKind[];
   #changed: Set<string> | 'all' = new Set();
   #failure: Error | null = null;
   #wake = Promise.withResolvers<void>();
   #after: string;
   #phase: string;
 
-  constructor(client: QuorateClient, group: GroupView) {
+  /** @param also further kinds of events that end the wait of `next` */
+  constructor(client: QuorateClient, group: GroupView, also: readonly 'pipeline'[] = []) {
+    this.#kinds = ['job', 'group', ...also];
     const { id, index } = group;
     this.#after = String(index);
     this.#phase = phaseOf(group);
@@ -49,7 +53,7 @@ export class GroupChanges implements Disposable {
   }
 
   async #read(client: QuorateClient, group: string, signal: AbortSignal): Promise<void> {
-    for await (const item of client.events.follow({ group, kinds: ['job', 'group'], after: this.#after, signal })) {
+    for await (const item of client.events.follow({ group, kinds: [...this.#kinds], after: this.#after, signal })) {
       if (item.kind === 'gap') {
         this.#note('all');
         continue;
@@ -57,6 +61,7 @@ export class GroupChanges implements Disposable {
       const { event } = item;
       this.#after = event.id;
       if (event.kind === 'job' && event.job?.parent === null) this.#note(event.job);
+      if (event.kind === 'pipeline') this.#wake.resolve();
       if (event.kind !== 'group' || phaseOf(event.group) === this.#phase) continue;
       this.#phase = phaseOf(event.group);
       this.#note('all');

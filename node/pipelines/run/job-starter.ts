@@ -95,7 +95,7 @@ export class JobStarter {
   async #startChild(start: Due<TriggerJob>, jobs: ReadonlyMap<string, JobState>): Promise<void> {
     const { client, record, group } = this.#run;
     const { plan, variables } = await planChild(start, {
-      repository: await this.#repository(),
+      repository: await uploadedRepository(this.#run),
       others: this.#local.others,
       known: this.#local.variables,
       onUnknownValue: this.#local.onUnknownValue,
@@ -106,17 +106,6 @@ export class JobStarter {
       },
     });
     await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, { plan, variables })));
-  }
-
-  /** The files as they were uploaded: the working copy may have changed since. */
-  async #repository(): Promise<Repository> {
-    const folder = await StoredFolder.open(this.#run.client, parseName(this.#run.record.sources), FOLDERS.project);
-    assert(folder !== null, 'the sources have the folder of the project');
-    let paths: readonly string[] | undefined;
-    return {
-      paths: async () => (paths ??= (await folder.paths()).filter((path) => !path.startsWith('.git/'))),
-      read: (path) => folder.read(path, 'blobBytes'),
-    };
   }
 
   #fromOtherPipelines({ pipelineNeeds }: ScriptJob, variables: Variables): readonly JobState[] {
@@ -145,6 +134,17 @@ export class JobStarter {
     }
     return { artifactsFrom: [...artifactsFrom], dotenv };
   }
+}
+
+/** The files as they were uploaded: the working copy may have changed since. */
+export async function uploadedRepository({ client, record }: StoredRun): Promise<Repository> {
+  const folder = await StoredFolder.open(client, parseName(record.sources), FOLDERS.project);
+  assert(folder !== null, 'the sources have the folder of the project');
+  let paths: readonly string[] | undefined;
+  return {
+    paths: async () => (paths ??= (await folder.paths()).filter((path) => !path.startsWith('.git/'))),
+    read: (path) => folder.read(path, 'blobBytes'),
+  };
 }
 
 /** With the sources that a job with these variables gets. @throws Rejection */

@@ -10,6 +10,8 @@ export type PipelineEvent =
   | { readonly kind: 'supersedeFailed'; readonly pipeline: string | null; readonly reason: string }
   /** The state of all jobs: first when following begins, then after changes. It may repeat the previous one. */
   | { readonly kind: 'state'; readonly state: PipelineState }
+  /** The cluster cannot advance it, at least for now. */
+  | { readonly kind: 'problem'; readonly message: string }
   /** The signal has aborted. Further states follow until all jobs have ended. */
   | { readonly kind: 'cancelling' };
 

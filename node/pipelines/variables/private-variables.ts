@@ -22,7 +22,7 @@ export function packPrivate(given: readonly Variable[]): Packed {
   const secrets = new Map<string, string>();
   const lastOfScope = new Map<string | undefined, string>();
   const variables = given.map((variable): Variable => {
-    if (!variable.private) return variable;
+    if (!variable.private || variable.stored) return variable;
     const { key, value, scope } = variable;
     const fits = (before = HEADING): boolean => Buffer.byteLength(`${before}\n${value}`) <= LIMITS.secretBytes;
     if (!fits()) throw new Rejection('tooLarge', `${key} does not fit into ${LIMITS.secretBytes} bytes (secretBytes)`);

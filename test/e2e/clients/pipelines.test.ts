@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { findPlayable, playJobs, resumePipeline } from '../../../node/pipelines/existing-pipeline.ts';
+import { activatePipeline, handOver, playJobs } from '../../../node/pipelines/existing-pipeline.ts';
 import { followPipeline, hasPassed } from '../../../node/pipelines/follow-pipeline.ts';
 import { planRun } from '../../../node/pipelines/plan-run.ts';
 import { openProject } from '../../../node/pipelines/project/open-project.ts';
@@ -11,7 +11,7 @@ import { flatten, type PipelineView } from '../../../node/pipelines/results/pipe
 import type { PipelineEvent } from '../../../node/pipelines/run/pipeline-event.ts';
 import { StoredRun } from '../../../node/pipelines/run/stored-run.ts';
 import { startPipeline } from '../../../node/pipelines/start-pipeline.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
+import { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES, type ExpectedJob } from '../../support/workloads/example-pipelines.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -34,6 +34,9 @@ const pipeline = (...args: readonly string[]) => startHere(['pipeline', ...args]
 const idIn = (text: string) => /pipeline ([0-9a-f-]{36})/.exec(text)![1]!;
 const untilPrinted = (command: ReturnType<typeof pipeline>, line: string) =>
   waitUntil(line, () => command.written.stdout.includes(`| ${line}\n`) || null);
+const detached = async (command: ReturnType<typeof pipeline>) => (await command.ended).stdout.trim();
+const untilStatus = (id: string, status: string) =>
+  waitUntil(`the status ${status}`, async () => (await client.pipelines.get(id)).status === status || null);
 const waitFor = (file: string) => `until [ -e $HERE/${file} ]; do sleep 0.05; done`;
 
 async function project(config: string, files: Record<string, string> = {}) {
@@ -137,11 +140,11 @@ describe('a pipeline', () => {
     expect(await statusOf(idIn((await run().ended).stdout))).toMatchObject({ 't > a': 'success', 't > b': 'failed' });
   });
 
-  it('leaves no secrets if its group cannot be created', async () => {
+  it('leaves no secrets if it cannot be created', async () => {
     const { args, path } = await project('a: {script: echo}', { 'v.yml': 'A: {value: long s3cret, masked: true}' });
     const { token } = await client.tokens.create({
       name: 'no-jobs',
-      scopes: ['blobs:read', 'blobs:write', 'secrets:write'],
+      scopes: ['blobs:read', 'blobs:write', 'secrets:write', 'jobs:read'],
     });
     const { stderr } = await pipeline(...args, '--token', token, '--variables-file', join(path, 'v.yml')).ended;
     expect([stderr, await client.secrets.list()]).toEqual([expect.stringContaining('jobs:write'), []]);
@@ -186,7 +189,7 @@ describe('a pipeline', () => {
     expect((await run().ended).stdout).toMatch(/b \| -rw-.* 3000000 /);
   });
 
-  it('passes private variables as secrets, and deletes these at its end', async () => {
+  it('passes private variables as secrets that no list shows', async () => {
     const variables = [
       { key: 'TOKEN', value: "s3cret 'to$ken'", masked: true },
       { key: 'KEY', value: 'first s3cret\nsecond\n', variable_type: 'file' },
@@ -206,7 +209,7 @@ describe('a pipeline', () => {
     expect(await client.secrets.list()).toEqual([]);
   });
 
-  it('compares private variables in the rules of child pipelines, or fails without their values', async () => {
+  it('compares private variables in the rules of child pipelines', async () => {
     const trigger = '{include: child.yml}';
     const { run, path } = await project(
       `t: {trigger: ${trigger}}\nm: {trigger: ${trigger}, when: manual}\nn: {trigger: ${trigger}, when: manual}`,
@@ -218,13 +221,14 @@ describe('a pipeline', () => {
     const file = ['--variables-file', join(path, 'v.yml')];
     const id = idIn((await run(...file).ended).stdout);
     await pipeline('play', 'm', id, ...file).ended;
-    expect((await pipeline('play', 'n', id).ended).stdout).toContain('needs the value of SITE');
+    await pipeline('play', 'n', id).ended;
     expect(await statusOf(id)).toEqual({
       t: 'success',
       't > a': 'success',
       m: 'success',
       'm > a': 'success',
-      n: 'failed',
+      n: 'success',
+      'n > a': 'success',
     });
   });
 
@@ -335,19 +339,125 @@ describe('a pipeline', () => {
     expect(await statusOf(id)).toEqual({ a: end });
   });
 
-  it('is resumed with the uploaded files after its command was killed', async () => {
+  it('continues with the uploaded files after its command got SIGHUP and was killed', async () => {
     const { args, path, write } = await project(
-      `a: {script: [echo ran >> $HERE/runs, '${waitFor('go')}']}\nt: {stage: deploy, trigger: {include: child.yml}}`,
-      { 'child.yml': 'b: {script: echo uploaded}' },
+      `a: {script: [echo ran >> $HERE/runs, '${waitFor('go')}', echo after, '${waitFor('end')}']}
+t: {stage: deploy, trigger: {include: child.yml}}`,
     );
-    const command = spawn(QUORATE, ['pipeline', ...args], { env: cleanEnvironment(env), stdio: 'ignore' });
+    write({ 'child.yml': `b: {script: echo uploaded > ${path}/child}` });
+    const command = spawn(QUORATE, ['pipeline', ...args], { env: cleanEnvironment(env) });
     onTestFinished(() => void command.kill('SIGKILL'));
+    let output = '';
+    for (const stream of [command.stdout, command.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
     await waitUntil('the job', () => existsSync(join(path, 'runs')) || null);
-    command.kill('SIGKILL');
+    command.kill('SIGHUP');
     write({ go: '', 'child.yml': 'broken' });
-    const { code, stdout } = await pipeline('resume', (await client.groups.list()).items[0]!.id).ended;
-    expect([code, stdout]).toEqual([0, expect.stringContaining('t > b | uploaded\n')]);
-    expect(readFileSync(join(path, 'runs'), 'utf8')).toBe('ran\n');
+    await waitUntil('more output', () => output.includes('| after\n') || null);
+    command.kill('SIGKILL');
+    write({ end: '' });
+    await untilStatus(idIn(output), 'success');
+    expect(['runs', 'child'].map((file) => readFileSync(join(path, file), 'utf8'))).toEqual(['ran\n', 'uploaded\n']);
+  });
+
+  it('is listed, and retried with its later stages', async () => {
+    const { run, commit, git, write } = await project(`
+      a: {script: test -e $HERE/a}
+      b: {script: test -e $HERE/b}
+      ship: {stage: deploy, script: echo shipped}`);
+    const sha = commit();
+    git('switch', '--create', 'listed');
+    const id = await detached(run('--detach'));
+    await untilStatus(id, 'failed');
+    expect((await pipeline('list', '--ref', 'listed').ended).stdout).toMatch(
+      new RegExp(`^ID .*\\n${id} +${sha.slice(0, 8)} +listed +failed +\\S+ +\\d\\S*s .*\\n$`),
+    );
+    expect((await pipeline('list', '--ref', 'listed', '--status', 'success', '--json').ended).stdout).toBe('');
+    expect((await pipeline('retry', 'absent', id).ended).code).toBe(2);
+    expect((await pipeline('retry', 'ship', id).ended).code).toBe(4);
+    write({ a: '' });
+    expect((await pipeline('retry', 'a', id).ended).code).toBe(1);
+    expect(await statusOf(id)).toEqual({ a: 'success', b: 'failed', ship: 'skipped' });
+    write({ b: '' });
+    expect(await pipeline('retry', id).ended).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('| shipped\n'),
+    });
+  });
+
+  it('starts known children without its command, and waits for one if a generated child needs more', async () => {
+    const templates = await projectFolder({ 'a.yml': 'a: {script: echo}', 'b.yml': 'b: {script: echo from b}' });
+    const { run } = await project(
+      `known: {stage: build, trigger: {include: child.yml, strategy: depend}}
+write: {stage: build, script: cp generated g.yml, artifacts: {paths: [g.yml]}}
+generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend}}`,
+      { 'child.yml': 'include: {project: t/t, file: a.yml}', generated: 'include: {project: t/t, file: b.yml}' },
+    );
+    const flags = ['--include-project', `t/t=${templates.path}`];
+    const { stdout, stderr } = await run('--detach', ...flags).ended;
+    expect(stderr).toMatch(/^quorate: warning: generated has a generated child pipeline.*\n$/);
+    const id = stdout.trim();
+    await waitUntil('the problem', async () => (await client.pipelines.get(id)).problem);
+    const status = await pipeline('status', id, '--json').ended;
+    expect([status.code, JSON.parse(status.stdout).pipeline.problem]).toEqual([1, expect.stringContaining('b.yml')]);
+    expect(await statusOf(id)).toMatchObject({ 'known > a': 'success', generated: 'ready' });
+    expect(await pipeline('resume', id, ...flags).ended).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('| from b\n'),
+    });
+  });
+
+  it('reports that the token of its owner was revoked, and continues with another one', async () => {
+    const { run, write } = await project(
+      `a: {script: [echo begun, '${waitFor('go')}']}\nb: {stage: deploy, script: echo}`,
+    );
+    const owner = await client.tokens.create({ name: 'leaver', scopes: ['admin'] });
+    const id = await detached(run('--detach'));
+    const watching = pipeline('resume', id);
+    await untilPrinted(watching, 'begun');
+    await pipeline('resume', id, '--detach', '--token', owner.token).ended;
+    await client.tokens.revoke(owner.id);
+    write({ go: '' });
+    expect(await watching.ended).toMatchObject({ code: 1, stdout: expect.stringMatching(/cannot advance: .*token/) });
+    expect((await pipeline('resume', id).ended).code).toBe(0);
+  });
+
+  it('gets the stored settings of its project, also when a schedule starts it', async () => {
+    const script = 'echo $CI_PIPELINE_SOURCE $REGION $TOKEN ${#TOKEN} $(wc -c < $KEY) $(env | grep -c ^PIPELINE_)';
+    const { args, path, commit } = await project(`a: {script: '${script}', rules: [if: $REGION]}`);
+    commit();
+    const variables = await projectFolder({
+      'v.yml': 'TOKEN: {value: long s3cret, masked: true}\nKEY: {value: "a long key\\n", type: file}\nOLD: x',
+    });
+    const token = await startHere(
+      ['token', 'create', '--name', 'night', '--project', 'night', '--role', 'maintainer'],
+      env,
+    ).ended;
+    const asTeam = (...words: string[]) => startHere(words, { ...env, QUORATE_TOKEN: token.stdout.trim() }).ended;
+    const settings = (...flags: string[]) => asTeam('pipeline', 'settings', ...flags);
+    await settings('--variables-file', join(variables.path, 'v.yml'), '--variable', 'REGION=north');
+    expect((await settings('--unset-variable', 'OLD')).stdout).toMatch(
+      /\nKEY +all +file +\(private\)\nREGION +all +north\nTOKEN +all +\(private\)\n$/,
+    );
+    expect((await settings('--unset-variable', 'OLD')).code).toBe(2);
+    const dryRun = async (...flags: string[]) => (await asTeam('pipeline', ...args, '--dry-run', ...flags)).stdout;
+    expect(await dryRun()).toContain('matches (if: $REGION)');
+    expect(await dryRun('--no-settings')).toContain('no pipeline');
+
+    const nightly = `git clone -q ${path} app && quorate pipeline run -C app --cpu 0.1 --variable CI_PIPELINE_SOURCE=schedule`;
+    const flags = ['--cron', '0 2 1 1 *', '--access', 'project', '--command-line'];
+    await asTeam('schedule', 'create', 'nightly', ...flags, '--', 'sh', '-c', nightly);
+    const job = (await asTeam('schedule', 'trigger', 'nightly')).stdout.trim();
+    const { state } = await client.jobs.wait(job);
+    expect([state, await cluster().node(0).api.logs(job)]).toEqual([
+      'succeeded',
+      expect.stringContaining('a | schedule north *** 11 11 0\n'),
+    ]);
+    expect(JSON.parse((await asTeam('pipeline', 'list', '--started-by', job, '--json')).stdout)).toMatchObject({
+      project: 'night',
+      source: 'schedule',
+      status: 'success',
+    });
+    expect(JSON.parse((await settings('--clear', '--json')).stdout).variables).toEqual([]);
   });
 
   it('finishes although the machine dies that is the leader, serves the command and runs jobs', async () => {
@@ -372,7 +482,21 @@ describe('a pipeline', () => {
   });
 });
 
-describe('the library', () => {
+describe('with nodes that do not run pipelines, the library', () => {
+  let old: QuorateClient;
+
+  beforeAll(() => {
+    const problem = { type: 'about:blank', title: 'Not Found', status: 404, code: 'notFound' };
+    const body = JSON.stringify({ ...problem, detail: 'there is no such path' });
+    const headers = { 'content-type': 'application/problem+json' };
+    old = new QuorateClient({
+      urls: env['QUORATE_URL']!.split(','),
+      token: env['QUORATE_TOKEN']!,
+      fetch: async (url, init) =>
+        String(url).includes('/v1/pipeline') ? new Response(body, { status: 404, headers }) : fetch(url, init),
+    });
+  });
+
   const settings = {
     template: { resources: { cpu: 0.1 } },
     images: 'use',
@@ -398,7 +522,7 @@ describe('the library', () => {
     const source = await openProject({ directory }, {});
     onTestFinished(() => source[Symbol.asyncDispose]());
     const { plan, played } = await planRun(source);
-    return startPipeline(client, source, { plan: plan!, played, settings }, options);
+    return startPipeline(old, source, { plan: plan!, played, settings }, options);
   }
 
   it('reports each state until a manual job, and continues after it is played', async () => {
@@ -409,11 +533,23 @@ describe('the library', () => {
     expect(first.states()).toEqual(['ready blocked', 'running blocked', 'success manual']);
 
     const second = listener();
-    const run = await StoredRun.open(client, started.run.group.id);
-    await using resumed = await resumePipeline(run, { directory: path }, {});
-    await playJobs(resumed, findPlayable(run, 'b'), [{ key: 'GO', value: 'yes' }]);
+    const run = await StoredRun.open(old, started.run.group.id);
+    expect([started.driver, await handOver(run)]).toEqual(['command', 'command']);
+    await using resumed = await activatePipeline(run, { directory: path }, {});
+    await playJobs(resumed, 'b', [{ key: 'GO', value: 'yes' }]);
     expect(hasPassed(resumed, await followPipeline(resumed, second), ['b'])).toBe(true);
     expect(second.states().at(-1)).toBe('success success');
+  });
+
+  it('starts a pipeline that the cluster can take over', async () => {
+    const { path } = await project('a: {script: echo first}\nb: {stage: deploy, script: echo second, when: manual}');
+    const [resumed, played] = [await start(path, listener()), await start(path, listener())];
+    expect((await pipeline('status', resumed.run.group.id).ended).stdout).toContain('next: quorate pipeline resume');
+    expect((await pipeline('resume', resumed.run.group.id).ended).stdout).toContain('| first\n');
+    await followPipeline(played, listener());
+    expect((await pipeline('play', 'b', played.run.group.id).ended).stdout).toContain('| second\n');
+    for (const { run } of [resumed, played])
+      expect(await client.pipelines.get(run.group.id)).toMatchObject({ status: 'success', ref: 'main' });
   });
 
   it('reports a superseded pipeline, and cancels when the signal aborts', async () => {

@@ -31,7 +31,9 @@ describe('the commands', () => {
   it('are those of the contract', () => {
     expect(leaves.map(([path]) => path).sort()).toEqual(
       [
-        ['run', 'check', 'play', 'resume', 'status', 'cancel'].map((name) => `pipeline ${name}`),
+        ['run', 'check', 'play', 'retry', 'resume', 'list', 'status', 'cancel', 'settings'].map(
+          (name) => `pipeline ${name}`,
+        ),
         ['test', 'tests flaky', 'tests slowest', 'tests history', 'tests import'],
         [
           'dev',

@@ -1,43 +1,84 @@
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { plain } from '../../terminal/plain-text.ts';
+import { retryRequest } from '../../../client/retry-request.ts';
 import { followPipeline, hasPassed } from '../../../pipelines/follow-pipeline.ts';
 import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
-import type { PipelineEvent, PipelineOptions } from '../../../pipelines/run/pipeline-event.ts';
+import type { PipelineEvent, PipelineListener, PipelineOptions } from '../../../pipelines/run/pipeline-event.ts';
 import type { PipelineState } from '../../../pipelines/run/pipeline-state.ts';
+import type { Driver } from '../../../pipelines/start-pipeline.ts';
+import { unattendedWarnings } from '../../../pipelines/unattended.ts';
+import { type Watched, watchPipeline } from '../../../pipelines/watch-pipeline.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { LiveOutput } from './live-output.ts';
 import type { ResumeOptions } from './read-settings.ts';
 import { runResult, type Warning } from './results.ts';
 
-/**
- * Runs a pipeline in the foreground: shows its output, and cancels it on an interrupt.
- * @param required the jobs that the user named: the exit code is 0 only if they succeed
- * @param before the warnings so far. With --json, the result has them and all later ones
- */
-export function follow(
-  context: ActionContext,
-  pipeline: ActivePipeline,
-  required: readonly string[],
-  options: ResumeOptions,
-  before: readonly Warning[] = [],
-): Promise<number> {
-  const warnings = [...before];
+export const NEEDS_LEVEL = 'needs a cluster at level 3 (version 0.3)';
+
+const AFTER_AN_ERROR: Readonly<Record<Driver, string>> = {
+  cluster: 'the pipeline was not cancelled; to watch it again',
+  command: 'no more jobs will start until you run',
+};
+
+/** A pipeline that a command has just started or continued. */
+export interface Continued extends ActivePipeline {
+  readonly driver: Driver;
+  /** Its state before the command has changed it. The output of the jobs that had ended by then is not shown. */
+  readonly before: PipelineState;
+  /** The jobs that the user named: the exit code is 0 only if they succeed. */
+  readonly required: readonly string[];
+  /** The warnings so far. With --json, the result has them and all later ones. */
+  readonly warnings: readonly Warning[];
+}
+
+/** Shows the output of a pipeline and cancels it on an interrupt, or with --detach only prints its id. */
+export function follow(context: ActionContext, pipeline: Continued, options: ResumeOptions): Promise<number> {
+  const warnings = [...pipeline.warnings];
   const onEvent = eventPrinter(context, warnings);
-  const { run } = pipeline;
+  const { run, driver, required } = pipeline;
   const { id, name } = run.group;
+  const print = async (problem: string | null): Promise<void> => {
+    const result = await runResult(run, { driver, problem, warnings });
+    await context.print(options.detach && context.format === 'text' ? { text: id } : result);
+  };
+  const detach = async (): Promise<number> => {
+    await retryRequest(() => run.reload());
+    for (const message of await unattendedWarnings(run)) onEvent({ kind: 'warning', message });
+    await print(null);
+    return EXIT.done;
+  };
   const work = async (signal: AbortSignal): Promise<number> => {
     printNotice(context, `pipeline ${id}: ${name ?? ''}`);
-    const state = await showOutput(context, pipeline, { signal, onEvent }, options).catch((error: unknown) => {
-      printNotice(context, `no more jobs will start until you run: quorate pipeline resume ${id}`);
-      throw error;
-    });
-    await context.print(await runResult(run, warnings));
+    if (options.detach) onEvent({ kind: 'warning', message: `--detach ${NEEDS_LEVEL}, so the command waits` });
+    const { state, problem } = await showOutput(context, pipeline, { signal, onEvent }, options).catch(
+      (error: unknown) => {
+        printNotice(context, `${AFTER_AN_ERROR[driver]}: quorate pipeline resume ${id}`);
+        throw error;
+      },
+    );
+    await print(problem);
     if (options.artifacts !== undefined) await saveArtifacts(run.client, state, options.artifacts);
-    return hasPassed(pipeline, state, required) ? EXIT.done : EXIT.failed;
+    return problem === null && hasPassed(pipeline, state, required) ? EXIT.done : EXIT.failed;
   };
-  return untilInterrupted(context, work, async (exitCode) => exitCode);
+  return options.detach && driver === 'cluster' ? detach() : untilInterrupted(context, work, async (code) => code);
+}
+
+/** A closed terminal must neither cancel a pipeline nor end a command under `nohup`, which Node does not respect. */
+export function ignoringHangups(context: ActionContext): ActionContext & Disposable {
+  const onSignal: ActionContext['onSignal'] = (listener) =>
+    context.onSignal((signal) => {
+      if (signal !== 'SIGHUP') listener(signal);
+    });
+  const ignore = (): void => undefined;
+  process.on('SIGHUP', ignore);
+  return { ...context, onSignal, [Symbol.dispose]: () => void process.off('SIGHUP', ignore) };
+}
+
+/** The jobs that a job's token submits become its children, so they cannot be jobs of a pipeline. */
+export function canStartJobs({ env }: ActionContext, { token }: ResumeOptions): boolean {
+  return !(token ?? env['QUORATE_TOKEN'] ?? '').trim().startsWith('qjob_');
 }
 
 /** Prints the events that are messages for the user, and adds the warnings among them to a list. */
@@ -50,23 +91,22 @@ export function eventPrinter(context: ActionContext, warnings: Warning[]): (even
 
 async function showOutput(
   context: ActionContext,
-  pipeline: ActivePipeline,
+  pipeline: Continued,
   { signal, onEvent }: PipelineOptions,
   options: ResumeOptions,
-): Promise<PipelineState> {
-  if (context.format === 'json') return followPipeline(pipeline, { signal, onEvent });
-  const { run } = pipeline;
-  using output = new LiveOutput(run.client, context.stdout, {
-    logs: options.quiet ? 'failed' : 'all',
-    before: run.state(),
-  });
-  const state = await followPipeline(pipeline, {
-    signal,
-    onEvent: (event) => (event.kind === 'state' ? output.show(event.state) : onEvent(event)),
-  });
+): Promise<Watched> {
+  const { run, driver, before } = pipeline;
+  const starter = canStartJobs(context, options) ? pipeline.starter : null;
+  const wait = async (listener: PipelineListener): Promise<Watched> =>
+    driver === 'cluster'
+      ? watchPipeline({ run, starter }, { signal, onEvent: listener })
+      : { state: await followPipeline(pipeline, { signal, onEvent: listener }), problem: null };
+  if (context.format === 'json' || options.detach) return wait(onEvent);
+  using output = new LiveOutput(run.client, context.stdout, { logs: options.quiet ? 'failed' : 'all', before });
+  const watched = await wait((event) => (event.kind === 'state' ? output.show(event.state) : onEvent(event)));
   await output.flush();
   await context.stdout.line('');
-  return state;
+  return watched;
 }
 
 function describeEvent(event: Exclude<PipelineEvent, { readonly kind: 'state' }>): string {
@@ -79,6 +119,8 @@ function describeEvent(event: Exclude<PipelineEvent, { readonly kind: 'state' }>
       return event.pipeline === null
         ? `cannot list earlier pipelines: ${event.reason}`
         : `cannot interrupt the earlier pipeline ${event.pipeline}: ${event.reason}`;
+    case 'problem':
+      return `the pipeline cannot advance: ${event.message}`;
     case 'cancelling':
       return 'cancelling the pipeline; press Ctrl-C again to exit immediately';
   }

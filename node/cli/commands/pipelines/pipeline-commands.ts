@@ -1,6 +1,7 @@
+import { PIPELINE_STATUSES } from '../../../../src/pipelines/pipeline.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { defineFlags } from '../../flags/define-flags.ts';
-import { decimal, wholeNumber } from '../../flags/options.ts';
+import { atLeastOne, decimal, wholeNumber } from '../../flags/options.ts';
 
 const EVENT_FLAGS = defineFlags({
   '-C, --directory <DIR>': 'project folder (default: the current folder, or the root of its repository)',
@@ -13,6 +14,11 @@ const EVENT_FLAGS = defineFlags({
   '--input <K=V>': { help: 'set a value for spec:inputs', repeatable: true },
 });
 
+const PROJECT_FLAGS = defineFlags({
+  '--project <NAME>': 'project of the cluster, whose stored settings apply',
+  '--no-settings': 'ignore the stored settings of the project',
+});
+
 const SOURCE_FLAGS = defineFlags({
   '--variables-file <FILE>': { help: "read project variables from dotenv, YAML or GitLab's JSON", repeatable: true },
   '--allow-include <HOST>': { help: 'allow fetching included files and projects from this host', repeatable: true },
@@ -20,12 +26,15 @@ const SOURCE_FLAGS = defineFlags({
 });
 
 const FOLLOW_FLAGS = defineFlags({
+  '--detach': {
+    help: 'print the id of the pipeline and exit; the cluster continues it',
+    conflicts: ['artifacts', 'dryRun'],
+  },
   '--artifacts <DIR>': 'write the artifacts and reports of the jobs to this folder',
   '-q, --quiet': 'show only the output of failed jobs',
 });
 
 const JOB_FLAGS = defineFlags({
-  '--project <NAME>': 'project of the cluster that the jobs belong to',
   '--queue <NAME>': 'queue for the jobs',
   '--priority <N>': { help: 'priority from 0 to 100; higher runs first', parse: wholeNumber },
   '--cpu <N>': { help: 'CPUs per job (default: 1)', parse: decimal },
@@ -56,6 +65,7 @@ export const PIPELINE = defineCommand({
         ...EVENT_FLAGS,
         ...SOURCE_FLAGS,
         ...FOLLOW_FLAGS,
+        ...PROJECT_FLAGS,
         ...JOB_FLAGS,
       },
       epilog: `
@@ -63,9 +73,10 @@ export const PIPELINE = defineCommand({
   quorate pipeline run --dry-run --merge-request main
   quorate pipeline run --ref v1.2.0 --variables-file variables.json
 
-Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed or is invalid.`,
+Ctrl-C cancels the pipeline. If the command ends in any other way than by SIGINT or SIGTERM, it continues.
+Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed, is invalid or cannot advance.`,
     },
-    check: { description: 'validate the configuration', flags: { ...EVENT_FLAGS, ...SOURCE_FLAGS } },
+    check: { description: 'validate the configuration', flags: { ...EVENT_FLAGS, ...SOURCE_FLAGS, ...PROJECT_FLAGS } },
     play: {
       description: 'start a manual job and continue its pipeline',
       operands: { '<JOB>': 'name of the job', ...ID },
@@ -76,12 +87,52 @@ Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed or i
         ...FOLLOW_FLAGS,
       },
     },
+    retry: {
+      description: 'run a job again, or all that failed or were cancelled, and then the later stages',
+      operands: { '[JOB]': 'name of the job; a full id alone stands for its pipeline', ...ID },
+      flags: { ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
+    },
     resume: {
-      description: 'continue a pipeline after `pipeline run` was interrupted',
+      description: 'watch a pipeline, and let it continue with your token',
       operands: ID,
       flags: { ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
     },
+    list: {
+      description: 'list pipelines, newest first',
+      flags: {
+        '--project <NAME>': 'filter by project',
+        '--ref <REF>': 'filter by branch or tag',
+        '--commit <SHA>': 'filter by commit, or its beginning',
+        '--status <STATUS...>': { help: 'filter by result', choices: PIPELINE_STATUSES },
+        '--started-by <JOB>': 'list only the pipelines that this job has started',
+        '--limit <N>': { help: 'maximum number of pipelines', parse: atLeastOne, default: 20 },
+      },
+    },
     status: { description: 'show the jobs of a pipeline', operands: ID },
     cancel: { description: 'cancel a pipeline and all its jobs', operands: ID },
+    settings: {
+      description: 'show or change what all pipelines of a project get',
+      flags: {
+        '--project <NAME>': 'project of the cluster',
+        '--variable <K=V>': { help: 'set a variable that everyone in the project can read', repeatable: true },
+        '--variables-file <FILE>': {
+          help: "set the variables of a file, also private ones: dotenv, YAML or GitLab's JSON",
+          repeatable: true,
+        },
+        '--unset-variable <K>': { help: 'remove a variable', repeatable: true },
+        '--environment <SCOPE>': 'limit --variable and --unset-variable to these environments, such as review/*',
+        '--allow-include <HOST>': { help: 'allow includes from this host; needs the scope admin', repeatable: true },
+        '--unset-include <HOST>': { help: 'no longer allow this host', repeatable: true },
+        '--default-image <NAME>': 'image for jobs that specify none',
+        '--unset-default-image': { help: 'remove the default image', conflicts: ['defaultImage'] },
+        '--clear': {
+          help: 'remove all settings',
+          conflicts: ['variable', 'variablesFile', 'unsetVariable', 'allowInclude', 'unsetInclude', 'defaultImage'],
+        },
+      },
+      epilog: `
+  glab variable export | quorate pipeline settings --variables-file -
+  quorate pipeline settings --default-image node:24 --variable REGION=eu-north-1`,
+    },
   },
 });

@@ -1,30 +1,37 @@
+import { Rejection } from '../../../../src/base/errors.ts';
+import { isGroupId } from '../../../../src/base/ids.ts';
+import { type ClientError, isClientError } from '../../../../src/client/http/client-error.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { awaitedHere } from '../../../client/waiting-job.ts';
 import { checkProject } from '../../../pipelines/check-project.ts';
 import { distinctProblems, problemsOf } from '../../../pipelines/config/problem.ts';
 import {
+  activatePipeline,
   cancelPipeline,
   findLastPipeline,
-  findPlayable,
+  handOver,
   playJobs,
-  resumePipeline,
+  startDueChildren,
 } from '../../../pipelines/existing-pipeline.ts';
+import { needsUpgrade, nullIfNeedsUpgrade } from '../../../pipelines/needs-upgrade.ts';
 import { type PlannedRun, planRun } from '../../../pipelines/plan-run.ts';
 import { openProject, type Project } from '../../../pipelines/project/open-project.ts';
 import { forecastRun } from '../../../pipelines/results/forecast.ts';
+import { decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
-import { startPipeline } from '../../../pipelines/start-pipeline.ts';
+import { type Driver, findSummary, startPipeline } from '../../../pipelines/start-pipeline.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
-import { groupIdOf } from '../../flags/resolve-id.ts';
+import { groupIdOf, jobIdOf } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import type { ActionContext, Result } from '../../terminal/result.ts';
-import { eventPrinter, follow } from './follow.ts';
+import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {
   jobSettingsOf,
@@ -34,24 +41,40 @@ import {
   type ResumeOptions,
   type RunOptions,
 } from './read-settings.ts';
-import { forecastResult, formatProblems, runResult, type Warning } from './results.ts';
+import { forecastResult, formatProblems, listOfPipelines, runResult } from './results.ts';
+import {
+  changeSettings,
+  readStoredSettings,
+  type StoredSettings,
+  tryStoredSettings,
+  unusedSettings,
+} from './stored-settings.ts';
+
+/** `failure` says why the settings could not be read */
+type RunSettings = StoredSettings & { readonly failure?: ClientError };
 
 export const pipeline: Action<typeof PIPELINE> = {
-  async run(context, _, options) {
+  async run(given, _, options) {
+    using context = ignoringHangups(given);
     const images = options.images === false ? 'ignore' : 'use';
-    await using project = await openProject({ ...(await readProjectSettings(context, options)), images }, context.env);
+    const settings = await (options.dryRun ? tryStoredSettings(context, options) : settingsForRun(context, options));
+    const described = await readProjectSettings(context, options, settings.stored);
+    await using project = await openProject({ ...described, images }, context.env);
     let planned: PlannedRun;
     try {
       planned = await planRun(project, { jobs: options.job, play: options.play });
     } catch (error) {
       const errors = problemsOf(error);
-      return { value: { pipeline: null, errors }, note: formatProblems(errors, []), exitCode: EXIT.failed };
+      const note = formatProblems(errors, settings.warnings);
+      return { value: { pipeline: null, errors }, note, exitCode: EXIT.failed };
     }
-    return await runPlanned(context, project, planned, options);
+    return await runPlanned(context, project, planned, settings, options);
   },
   async check(context, _, options) {
-    await using project = await openProject(await readProjectSettings(context, options), context.env);
-    const { jobs, errors, warnings } = await checkProject(project);
+    const settings = await tryStoredSettings(context, options);
+    await using project = await openProject(await readProjectSettings(context, options, settings.stored), context.env);
+    const { jobs, errors, ...found } = await checkProject(project);
+    const warnings = [...found.warnings, ...settings.warnings];
     const valid = errors.length === 0;
     await context.print({ note: formatProblems(errors, warnings) });
     return {
@@ -63,52 +86,125 @@ export const pipeline: Action<typeof PIPELINE> = {
   async play(context, { job: name, id }, options) {
     const variables = parseVariables(options.variable);
     const run = await openRun(context, id, options);
-    const jobs = findPlayable(run, name);
-    const question = jobs.map(({ job }) => job.planned.confirmation).find((text) => text !== null);
+    const jobs = playableJobs(run.state(), name);
+    const question = jobs.map(({ planned }) => planned.confirmation).find((text) => text !== null);
     if (question && !options.yes) throw new UsageError(`${name} asks: ${question}`, 'confirm with --yes');
-    await using active = await activate(context, run, options);
-    await playJobs(active, jobs, variables);
-    return await follow(context, active, [name], options);
+    return await continueRun(context, run, [name], options, async (active) => {
+      const body = { job: name, variables: Object.fromEntries(variables.map(({ key, value }) => [key, value])) };
+      if ((await run.client.pipelines.play(run.group.id, body).catch(nullIfNeedsUpgrade)) !== null) return 'cluster';
+      await playJobs(active, name, variables);
+      return 'command';
+    });
+  },
+  async retry(context, { job, id }, options) {
+    const [name, which] = id === undefined && job !== undefined && isGroupId(job) ? [undefined, job] : [job, id];
+    const run = await openRun(context, which, options);
+    const jobs = name === undefined ? undefined : [name];
+    // The node refuses the same requests, but without distinguishing a wrong name from a wrong state.
+    decideRetry(run, jobs ?? null);
+    return await continueRun(context, run, jobs ?? [], options, async () => {
+      await atLevel3('pipeline retry', run.client.pipelines.retry(run.group.id, { jobs }));
+      return 'cluster';
+    });
   },
   async resume(context, { id }, options) {
-    await using active = await activate(context, await openRun(context, id, options), options);
-    return await follow(context, active, [], options);
+    const run = await openRun(context, id, options);
+    return await continueRun(context, run, [], options, () => handOver(run));
+  },
+  async list(context, _, { project, ref, commit, status, startedBy, limit, ...options }) {
+    const client = connect(context, options);
+    const job = startedBy === undefined ? undefined : await jobIdOf(client, startedBy);
+    const query = { project, ref, commit, status: status && [...status], job, limit };
+    return listOfPipelines(await atLevel3('pipeline list', client.pipelines.list(query)));
   },
   async status(context, { id }, options) {
-    return runResult(await openRun(context, id, options));
+    return statusResult(await openRun(context, id, options));
   },
   async cancel(context, { id }, options) {
     const run = await openRun(context, id, options);
     await cancelPipeline(run);
-    return runResult(run);
+    return statusResult(run);
   },
+  settings: (context, _, options) => atLevel3('pipeline settings', changeSettings(context, options)),
 };
+
+/** An invalid configuration is reported even if no cluster answers. For a valid one, that is the error. */
+async function settingsForRun(context: ActionContext, options: RunOptions): Promise<RunSettings> {
+  try {
+    return await readStoredSettings(connect(context, options), options);
+  } catch (error) {
+    if (!isClientError(error)) throw error;
+    return { stored: null, warnings: [unusedSettings(error.message)], failure: error };
+  }
+}
 
 async function runPlanned(
   context: ActionContext,
   project: Project,
   planned: PlannedRun,
+  settings: RunSettings,
   options: RunOptions,
 ): Promise<Result | number> {
+  // Without the stored variables, even "no pipeline" may be wrong.
+  if (settings.failure !== undefined) throw settings.failure;
   const { plan, played } = planned;
   const forecast = options.dryRun ? await forecastRun(project.request, planned) : null;
-  const problems = distinctProblems([...planned.warnings, ...(forecast?.warnings ?? [])]);
-  await context.print({ note: formatProblems([], problems) });
-  const warnings: Warning[] = [...problems];
+  const warnings = [...distinctProblems([...planned.warnings, ...(forecast?.warnings ?? [])]), ...settings.warnings];
+  await context.print({ note: formatProblems([], warnings) });
   if (project.withheld.length > 0) {
     const message = `this ref does not get the protected variables ${[...new Set(project.withheld)].join(', ')}`;
     warnings.push({ message });
     const next = 'if it should, add --variable CI_COMMIT_REF_PROTECTED=true';
     await context.print({ note: `quorate: ${plain(message)}\n  next: ${next}` });
   }
-  if (forecast !== null || plan === null) return forecastResult(forecast?.pipeline ?? null, planned, warnings);
+  if (forecast !== null || plan === null) {
+    const result = forecastResult(forecast?.pipeline ?? null, planned, warnings);
+    // Scripts take the output for an id.
+    return options.detach ? { value: result.value, note: plain(`no pipeline: ${planned.reason}`) } : result;
+  }
   const client = connect(context, options);
-  const request = { plan, played, settings: jobSettingsOf(options) };
+  const { awaitedBy: job } = options.detach ? {} : await awaitedHere(client, context.env);
+  const request = { plan, played, settings: jobSettingsOf(options, settings.stored), job };
   if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
-  const active = await undoneByInterrupt(context, 'no job was started', (signal) =>
+  const started = await undoneByInterrupt(context, 'the start of the pipeline was cancelled', (signal) =>
     startPipeline(client, project, request, { signal, onEvent: eventPrinter(context, warnings) }),
   );
-  return follow(context, active, options.job ?? [], options, warnings);
+  return follow(context, { ...started, before: started.run.state(), required: options.job ?? [], warnings }, options);
+}
+
+/** @param change plays, retries or resumes it, and returns who then advances it */
+async function continueRun(
+  given: ActionContext,
+  run: StoredRun,
+  required: readonly string[],
+  options: ResumeOptions,
+  change: (active: ActivePipeline) => Promise<Driver>,
+): Promise<number> {
+  using context = ignoringHangups(given);
+  if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
+  const { stored } = await readStoredSettings(run.client, { project: run.group.project });
+  const sources = await readSourceSettings(context, options, stored);
+  await using active = await activatePipeline(run, { ...sources, directory: '.' }, context.env);
+  const before = run.state();
+  const driver = await change(active);
+  const hasSources = (options.variablesFile ?? options.allowInclude ?? options.includeProject) !== undefined;
+  if (options.detach && hasSources && canStartJobs(context, options)) {
+    await run.reload();
+    await startDueChildren(active);
+  }
+  return await follow(context, { run, starter: active.starter, driver, before, required, warnings: [] }, options);
+}
+
+async function statusResult(run: StoredRun): Promise<Result> {
+  const summary = await findSummary(run);
+  return runResult(run, { driver: summary === null ? 'command' : 'cluster', problem: summary?.problem });
+}
+
+/** @throws Rejection `needsUpgrade` that names the command */
+function atLevel3<Answer>(command: string, request: Promise<Answer>): Promise<Answer> {
+  return request.catch((error: unknown) => {
+    throw needsUpgrade(error) ? new Rejection('needsUpgrade', `${command} ${NEEDS_LEVEL}`) : error;
+  });
 }
 
 async function openRun(context: ActionContext, id: string | undefined, options: ConnectionOptions): Promise<StoredRun> {
@@ -118,15 +214,6 @@ async function openRun(context: ActionContext, id: string | undefined, options: 
   if (last !== null) return last;
   throw new UsageError(
     'no pipeline was started in this working copy recently',
-    'specify its id; see quorate group list',
+    'specify its id; see quorate pipeline list',
   );
-}
-
-async function activate(
-  context: ActionContext,
-  run: StoredRun,
-  options: ResumeOptions,
-): Promise<ActivePipeline & AsyncDisposable> {
-  if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
-  return resumePipeline(run, { ...(await readSourceSettings(context, options)), directory: '.' }, context.env);
 }

@@ -1,9 +1,11 @@
+import type { PipelineSettingsView } from '../../../../src/api/views/pipeline-view.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { nameOf, readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Values } from '../../../pipelines/project/event-variables.ts';
 import type { ProjectSettings, SourceSettings } from '../../../pipelines/project/open-project.ts';
 import type { JobSettings } from '../../../pipelines/run/record.ts';
+import { variablesOfSettings } from '../../../pipelines/variables/stored-settings.ts';
 import { parseVariablesFile, type VariablesFile } from '../../../pipelines/variables/variables-file.ts';
 import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
@@ -12,41 +14,56 @@ import type { PIPELINE } from './pipeline-commands.ts';
 
 export type RunOptions = OptionsOf<typeof PIPELINE.subcommands.run>;
 export type ResumeOptions = OptionsOf<typeof PIPELINE.subcommands.resume>;
-type CheckOptions = OptionsOf<typeof PIPELINE.subcommands.check>;
+export type CheckOptions = OptionsOf<typeof PIPELINE.subcommands.check>;
+/** What the cluster stores for the project. The flags override it or add to it. Null: nothing. */
+type Stored = PipelineSettingsView | null;
 
 /** @throws UsageError */
-export async function readProjectSettings(context: CommandContext, options: CheckOptions): Promise<ProjectSettings> {
+export async function readProjectSettings(
+  context: CommandContext,
+  options: CheckOptions,
+  stored: Stored,
+): Promise<ProjectSettings> {
   const { directory = '.', file, ref, mergeRequest, changed, secret: secrets } = options;
   const [variables, inputs] = [parseVariables(options.variable), parsePairs('--input', options.input)];
-  const sources = await readSourceSettings(context, options);
-  return { ...sources, directory, file, ref, mergeRequest, changed, secrets, variables, inputs };
+  const sources = await readSourceSettings(context, options, stored);
+  const storedVariables = stored === null ? [] : variablesOfSettings(stored);
+  return { ...sources, storedVariables, directory, file, ref, mergeRequest, changed, secrets, variables, inputs };
 }
 
 /** @throws UsageError */
 export async function readSourceSettings(
-  { stdin }: CommandContext,
+  context: CommandContext,
   options: CheckOptions | ResumeOptions,
+  stored: Stored,
 ): Promise<SourceSettings> {
-  const read = async (path: string): Promise<VariablesFile> => ({
-    path,
-    variables: parseVariablesFile(await readText(path, stdin, 'pipelineFileBytes'), nameOf(path)),
-  });
   return {
-    variablesFiles: await Array.fromAsync(options.variablesFile ?? [], read),
-    allowedHosts: options.allowInclude,
+    variablesFiles: await readVariablesFiles(context, options.variablesFile),
+    allowedHosts: [...(stored?.allowIncludes ?? []), ...(options.allowInclude ?? [])],
     projectFolders: parsePairs('--include-project', options.includeProject),
   };
 }
 
+/** @throws UsageError */
+export function readVariablesFiles(
+  { stdin }: CommandContext,
+  paths: readonly string[] = [],
+): Promise<readonly VariablesFile[]> {
+  return Array.fromAsync(paths, async (path) => ({
+    path,
+    variables: parseVariablesFile(await readText(path, stdin, 'pipelineFileBytes'), nameOf(path)),
+  }));
+}
+
 /** @throws Rejection for a flag with an invalid value */
-export function jobSettingsOf(options: RunOptions): JobSettings {
+export function jobSettingsOf(options: RunOptions, stored: Stored): JobSettings {
   const { project, queue, priority, isolation, access, cpu, memory, constraint: constraints } = options;
   const flags = { project, queue, priority, isolation, access, constraints, resources: { cpu, memory } };
   const { command: _, ...template } = checkJobSpec({ command: ['true'], ...flags });
   return {
     template,
     images: options.images === false ? 'ignore' : 'use',
-    defaultImage: options.defaultImage ?? null,
+    defaultImage: options.defaultImage ?? stored?.defaultImage ?? null,
     infeasible: options.waitForRunners ? 'wait' : 'refuse',
   };
 }

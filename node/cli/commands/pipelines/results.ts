@@ -1,4 +1,5 @@
-import type { JobView } from '../../../../src/api/views/views.ts';
+import type { PipelineView as SummaryView } from '../../../../src/api/views/pipeline-view.ts';
+import type { JobView, Page } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
@@ -7,14 +8,26 @@ import { flatten, type PipelineJobView, type PipelineView } from '../../../pipel
 import { type Coverage, readCoverage, viewOfRun } from '../../../pipelines/results/run-view.ts';
 import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
+import type { Driver } from '../../../pipelines/start-pipeline.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
+import { pageResult } from '../../terminal/list-result.ts';
 import type { Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
+
+const COMMIT_CHARACTERS = 8;
 
 /** Only those about the configuration have a position. */
 export type Warning = Problem | Pick<Problem, 'message'>;
 
+interface RunNotes {
+  readonly driver: Driver;
+  /** Why it cannot advance. It makes the exit code 1. */
+  readonly problem?: string | null | undefined;
+  readonly warnings?: readonly Warning[];
+}
+
 /** The state of all jobs of a pipeline, and the commands that continue it. */
-export async function runResult(run: StoredRun, warnings: readonly Warning[] = []): Promise<Result> {
+export async function runResult(run: StoredRun, { driver, problem = null, warnings = [] }: RunNotes): Promise<Result> {
   const state = run.state();
   const { id } = run.group;
   const coverage = await readCoverage(run.client, state);
@@ -29,20 +42,48 @@ export async function runResult(run: StoredRun, warnings: readonly Warning[] = [
       notesOf(job, coverage),
     ]);
     const next = jobs.filter(isPlayable).map((job) => ['play', fullName(job), id]);
-    if (jobs.some(({ status }) => status === 'ready')) next.push(['resume', id]);
+    const isLeftDue = driver === 'command' && jobs.some(({ status }) => status === 'ready');
+    if (isLeftDue || problem !== null) next.push(['resume', id]);
+    else if (driver === 'cluster' && state.status === 'failed') next.push(['retry', id]);
+    const status = state.status === 'manual' ? 'waits for a manual job' : state.status;
     return [
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
-      `\npipeline ${id}: ${state.status === 'manual' ? 'waits for a manual job' : state.status}`,
+      `\npipeline ${id}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
       ...next.map((words) => `  next: quorate pipeline ${plain(formatCommand(words))}`),
     ].join('\n');
   };
   return {
     // The view expands the variables of all jobs, which the text does not need.
     get value() {
-      return { pipeline: { id, ...viewOfRun(state, coverage) }, ...(warnings.length > 0 && { warnings }) };
+      const pipeline = { id, ...viewOfRun(state, coverage), ...(problem !== null && { problem }) };
+      return { pipeline, ...(warnings.length > 0 && { warnings }) };
     },
     text,
+    exitCode: problem === null ? EXIT.done : EXIT.failed,
   };
+}
+
+export function listOfPipelines(page: Page<SummaryView>): Result {
+  const rowOf = (one: SummaryView): readonly string[] => [
+    one.id,
+    one.commit?.slice(0, COMMIT_CHARACTERS) ?? '',
+    one.ref ?? '',
+    one.problem === null ? one.status : 'stuck',
+    one.createdAt,
+    durationOf(one),
+    one.project,
+    one.problem ?? one.name ?? '',
+  ];
+  const heading = ['ID', 'COMMIT', 'REF', 'RESULT', 'STARTED', 'DURATION', 'PROJECT', 'NOTES'];
+  return pageResult(page, { heading, rowOf, optional: ['PROJECT', 'STARTED', 'NOTES'] });
+}
+
+/** Waiting for a manual job has no end that is known. */
+function durationOf({ status, createdAt, finishedAt }: SummaryView): string {
+  if (status === 'manual') return '';
+  return formatDuration(
+    Math.max(0, (finishedAt === null ? Date.now() : Date.parse(finishedAt)) - Date.parse(createdAt)),
+  );
 }
 
 /** The result of a dry run. */
@@ -65,9 +106,11 @@ export function forecastResult(
 }
 
 /** One line for each problem; undefined if there are none. */
-export function formatProblems(errors: readonly Problem[], warnings: readonly Problem[]): string | undefined {
-  const format = (kind: string) => (problem: Problem) =>
-    plain(formatProblem({ ...problem, message: `${kind}: ${problem.message}` }));
+export function formatProblems(errors: readonly Problem[], warnings: readonly Warning[]): string | undefined {
+  const format = (kind: string) => (problem: Warning) => {
+    const message = `${kind}: ${problem.message}`;
+    return plain('file' in problem ? formatProblem({ ...problem, message }) : `quorate: ${message}`);
+  };
   return [...errors.map(format('error')), ...warnings.map(format('warning'))].join('\n') || undefined;
 }
 

@@ -6,6 +6,7 @@ import { NotRecorded } from '../../../pipelines/recorded-sources.ts';
 import { advance } from '../../../pipelines/run/advance.ts';
 import { JobStarter } from '../../../pipelines/run/job-starter.ts';
 import { allJobs, fullName, type LocatedJob, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
+import { needsUserProblem, noRoomProblem } from '../../../pipelines/run/problems.ts';
 import type { Status } from '../../../pipelines/run/status.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { Driving, NodeCalls, Progress } from './calls.ts';
@@ -88,8 +89,8 @@ export class Drive {
     } catch (error) {
       const resume = `quorate pipeline resume ${this.#options.id}`;
       if (error instanceof NotRecorded)
-        this.#needsUser.set(name, `${name}: ${error.message}; run ${resume} with the flags that provide it`);
-      else if (isOverQuota(error)) this.#overQuota ??= `it waits until its project has room: ${error.message}`;
+        this.#needsUser.set(name, needsUserProblem(this.#options.task.pipeline, name, error.what));
+      else if (isOverQuota(error)) this.#overQuota ??= noRoomProblem(error.message);
       else throw error;
       return 'postponed';
     }

@@ -50,13 +50,14 @@ export function defineVariables(variables: Variables, identities: readonly strin
     '_variables() {',
     ...all.filter(({ file }) => file).map(({ key }) => `export ${key}="$_files/${key}"`),
     ...readPrivate(all.filter((one) => one.private)),
+    ...renameSecrets(all.filter((one) => one.private)),
     ...all.filter((one) => !one.private).map((one) => assign(one, wordOf(variables.partsOf(one)))),
     READ_GITLAB_ENV,
     '}',
   ].join('\n');
 }
 
-/** Reads each secret once, from its first line to its last. A variable that is a whole secret is already set. */
+/** Reads each secret once, from its first line to its last. */
 function readPrivate(variables: readonly Variable[]): readonly string[] {
   const packed = variables.flatMap((variable) => {
     const { secret, lines } = placeOf(variable);
@@ -71,6 +72,14 @@ function readPrivate(variables: readonly Variable[]): readonly string[] {
     }),
     `unset _value _line ${secret}`,
   ]);
+}
+
+/** For the variables that are a whole secret. One that has the name of its secret is already set. */
+function renameSecrets(variables: readonly Variable[]): readonly string[] {
+  return variables.flatMap((variable) => {
+    const { secret, lines } = placeOf(variable);
+    return lines !== null || secret === variable.key ? [] : [assign(variable, `"$${secret}"`), `unset ${secret}`];
+  });
 }
 
 function assign({ key, file }: Variable, word: string): string {

@@ -5,7 +5,8 @@ import { startHere } from '../../../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES } from '../../../../support/workloads/example-pipelines.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
-const dryRun = (...flags: readonly string[]) => startHere(['pipeline', 'run', '--dry-run', ...flags]).ended;
+const dryRun = (...flags: readonly string[]) =>
+  startHere(['pipeline', 'run', '--dry-run', '--no-settings', ...flags]).ended;
 const planOf = async (...flags: readonly string[]) =>
   JSON.parse((await dryRun('--json', ...flags)).stdout).pipeline as PipelineView;
 const namesOf = (pipeline: PipelineView | null) => pipeline?.jobs.map(({ name }) => name);
@@ -193,7 +194,7 @@ describe('a variable that is not set', () => {
       '.gitlab-ci.yml': `a: {script: x, ${keywords}}\ndotenv: {script: x, artifacts: {reports: {dotenv: e}}}`,
     });
     const warning = name === null ? /^$/ : new RegExp(`^.gitlab-ci.yml:1:\\d+: warning: .* ${name} is not set.*\\n$`);
-    expect((await startHere(['pipeline', 'check', '-C', path]).ended).stderr).toMatch(warning);
+    expect((await startHere(['pipeline', 'check', '--no-settings', '-C', path]).ended).stderr).toMatch(warning);
     const { stdout, stderr } = await dryRun('-C', path);
     expect(stderr).toMatch(warning);
     expect(stdout.includes('would fail: the image') ? 'failed' : 'success').toBe(ends);
@@ -201,7 +202,9 @@ describe('a variable that is not set', () => {
 
   it('is named by a check also in an excluded job, and does not matter without images', async () => {
     const { path } = await projectFolder({ '.gitlab-ci.yml': 'a: {script: x, image: $CI_REGISTRY/a, only: [tags]}' });
-    expect((await startHere(['pipeline', 'check', '-C', path]).ended).stderr).toContain('CI_REGISTRY is not set');
+    expect((await startHere(['pipeline', 'check', '--no-settings', '-C', path]).ended).stderr).toContain(
+      'CI_REGISTRY is not set',
+    );
     expect((await planOf('-C', path, '--no-images', '--variable', 'CI_COMMIT_TAG=v1')).ends).toBe('success');
   });
 });
@@ -212,7 +215,7 @@ describe('a check', () => {
       '.gitlab-ci.yml': 't: {trigger: {include: c.yml}}',
       'c.yml': 'a:\n  script: x\n  stge: test',
     });
-    const result = await startHere(['pipeline', 'check', '-C', path]).ended;
+    const result = await startHere(['pipeline', 'check', '--no-settings', '-C', path]).ended;
     expect(result).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/^c\.yml:3:3: error: .*unknown keys: stge/),
@@ -220,8 +223,14 @@ describe('a check', () => {
   });
 
   it('accepts the pipeline of this project', async () => {
-    const result = await startHere(['pipeline', 'check', '--json', '-C', join(import.meta.dirname, '../../../../..')])
-      .ended;
+    const result = await startHere([
+      'pipeline',
+      'check',
+      '--no-settings',
+      '--json',
+      '-C',
+      join(import.meta.dirname, '../../../../..'),
+    ]).ended;
     expect(JSON.parse(result.stdout)).toEqual({ valid: true, errors: [], warnings: [] });
   });
 });
