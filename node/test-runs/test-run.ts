@@ -1,8 +1,12 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { JobView } from '../../src/api/views/views.ts';
+import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { isClientError } from '../../src/client/http/client-error.ts';
 import { Scheduler, type SchedulerOptions } from '../../src/testing/scheduler.ts';
 import type { Test } from '../../src/testing/test.ts';
+import { formatCommand } from '../client/format.ts';
 import { reserveResultsFolder } from '../client/results-folder.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
@@ -14,8 +18,13 @@ import { detectFramework } from './detect-framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { hintsFor, noticesOf } from './project/differences.ts';
+import { findEnclosingJob } from './project/enclosing-job.ts';
 import { locateProject, type ProjectLocation } from './project/locate-project.ts';
 import { findProjectFiles, type ProjectFiles, type ProjectRequest } from './project/project-files.ts';
+import { RunSecrets } from './project/run-secrets.ts';
+import { maskReport } from './record/mask-report.ts';
+import { asNote } from './record/results-builder.ts';
+import { type RunEnd, RunRecorder } from './record/run-recorder.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
 import { failuresOf, textOf } from './results/describe-case.ts';
 import { lowerBoundOf, type RunReport } from './results/run-report.ts';
@@ -29,6 +38,8 @@ import { type Site, StepFailed, WorkerLost } from './workers/workspace.ts';
 export interface TestRunDependencies {
   /** Null: the tests run on this machine, which also stores the history. */
   readonly client: QuorateClient | null;
+  /** Records the run although the tests run on this machine. Absent: `client` does. */
+  readonly recordsWith?: QuorateClient | null;
   /** Local workers inherit it. It also determines the branch and the folder of the local history. */
   readonly env: NodeJS.ProcessEnv;
   readonly onEvent: TestRunListener;
@@ -45,6 +56,11 @@ export interface TestRun extends AsyncDisposable, SuiteIdentity {
   readonly history: SuiteHistory | null;
   readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
   readonly targets: ReportTargets;
+  /** The job in which it was started. */
+  readonly job: JobView | null;
+  readonly secrets: RunSecrets;
+  /** Null: it is not recorded. */
+  readonly recordsWith: QuorateClient | null;
 }
 
 /**
@@ -71,39 +87,97 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
   cleanup.use(await reserveResultsFolder(targets.folder));
   await clearReports(targets);
   const history = settings.history === 'use' ? await openHistory(dependencies, { ...identity, project }) : null;
+  const around = await surroundingsOf(dependencies);
   const owned = cleanup.move();
   const run = { ...identity, dependencies, settings, folder, location, framework, history, quarantine, targets };
-  return { ...run, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  return { ...run, ...around, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+/** Without the spec of its job, a run does not know what to mask. */
+async function surroundingsOf(
+  dependencies: TestRunDependencies,
+): Promise<Pick<TestRun, 'job' | 'secrets' | 'recordsWith'>> {
+  const { client, env, onEvent } = dependencies;
+  const recordsWith = client ?? dependencies.recordsWith ?? null;
+  try {
+    const job = recordsWith && (await findEnclosingJob(recordsWith, env));
+    return { job, secrets: new RunSecrets(env, job), recordsWith };
+  } catch (error) {
+    if (client !== null || !isClientError(error)) throw error;
+    onEvent({ kind: 'notice', text: `the test run is not recorded: ${error.message}` });
+    return { job: null, secrets: new RunSecrets(env, null), recordsWith: null };
+  }
 }
 
 /**
- * Runs the tests, writes the reports and records the results in the history.
+ * Runs the tests, writes the reports and records the results in the history and in the cluster.
  * @param signal stops all workers. If the tests were listed by then, the report has the result `interrupted`
  * @throws StepFailed if preparing, compiling or listing fails; WorkerLost if no worker could list the tests; the reason
- *   of the signal if it aborts before that
+ *   of the signal if it aborts before that; RunCancelled if the run is cancelled through the API before that
  */
 export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunReport> {
-  const { dependencies, history, targets } = run;
+  const { dependencies, history, targets, secrets } = run;
   const coverage = new CoverageMerger();
   // The site is closed last, because that takes long if a node is frozen.
   await using cleanup = new AsyncDisposableStack();
   const notices = new Set<string>();
   const onEvent: TestRunListener = (event) => {
     if (event.kind === 'notice') notices.add(event.text);
+    else if (event.kind === 'groupCreated') recorder?.noteGroup(event.group);
+    else if (event.kind === 'batchEnded') recorder?.noteResults();
     dependencies.onEvent(event);
   };
-  const results = await execute({ ...run, dependencies: { ...dependencies, onEvent } }, coverage, cleanup, signal);
-  const report = { ...results, ...(notices.size > 0 && { notices: [...notices] }) };
-  const page = await writeReports(report, targets);
-  for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
-  await history?.record(report);
-  dependencies.onEvent({ kind: 'finished', report, page });
-  return report;
+  const recorder = recorderOf(run, onEvent);
+  const stop = recorder === null ? signal : AbortSignal.any([signal, recorder.cancelled]);
+  try {
+    const observed = { ...run, dependencies: { ...dependencies, onEvent } };
+    const results = await execute(observed, { coverage, recorder }, cleanup, stop);
+    const report = maskReport({ ...results, ...(notices.size > 0 && { notices: [...notices] }) }, secrets);
+    const page = await writeReports(report, targets);
+    for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
+    await history?.record(report);
+    await recorder?.finish({ ...endOf(run, report), written: { report, folder: targets.folder } });
+    dependencies.onEvent({ kind: 'finished', report, page });
+    return report;
+  } catch (error) {
+    await recorder?.checkCancelled();
+    const failure = {
+      result: error instanceof StepFailed ? 'failed' : 'incomplete',
+      problem: (error as Error).message,
+    } as const;
+    await recorder?.finish(stop.aborted ? { result: 'interrupted' } : failure);
+    throw recorder?.cancelled.aborted ? new RunCancelled() : error;
+  }
+}
+
+/** Someone has cancelled the run through the API before its tests were listed. */
+export class RunCancelled extends Error {}
+
+/** Whether a run without tests passes. */
+export function allowsEmpty({ settings, framework }: TestRun): boolean {
+  return settings.allowEmpty === true || framework.configured?.().allowsEmpty === true;
+}
+
+function recorderOf(run: TestRun, onEvent: TestRunListener): RunRecorder | null {
+  const { recordsWith: client, secrets, job, suite, branch, settings, framework } = run;
+  if (client === null) return null;
+  const command = asNote(formatCommand(settings.command.map((word) => secrets.mask(word))));
+  const names = { suite, branch: shorten(branch), command, framework: shorten(framework.name) };
+  const attempt = Number(run.dependencies.env['QUORATE_ATTEMPT']) || undefined;
+  const origin = { ...names, project: settings.project, ...(job && { job: job.id, attempt }) };
+  return new RunRecorder({ client, secrets, onEvent }, origin);
+}
+
+/** The record passes only if the command does. */
+function endOf(run: TestRun, { result, cases }: RunReport): RunEnd {
+  if (result !== 'passed') return { result };
+  if (cases.length === 0 && !allowsEmpty(run)) return { result: 'incomplete', problem: 'there are no tests to run' };
+  return { result: cases.some(({ verdict }) => verdict === 'notRun') ? 'incomplete' : result };
 }
 
 async function execute(
   run: TestRun,
-  coverage: CoverageMerger,
+  { coverage, recorder }: { readonly coverage: CoverageMerger; readonly recorder: RunRecorder | null },
   cleanup: AsyncDisposableStack,
   signal: AbortSignal,
 ): Promise<RunReport> {
@@ -126,17 +200,22 @@ async function execute(
     root: run.location.root,
     results: run.targets.folder,
     destination: framework.updatesFiles ? 'workingCopy' : 'report',
-    secrets: settings.workers.secrets ?? [],
+    secrets: [...(settings.workers.secrets ?? []), ...run.secrets.names],
   });
   const scheduler = await new Dispatcher({
     site,
     steps: new Steps(framework, coverage, { ...settings, setup, device, files: returned }),
-    schedule: (listed) => schedule(run, listed, site.pools),
+    schedule(listed) {
+      const started = schedule(run, listed, site.pools);
+      recorder?.noteResults(started);
+      return started;
+    },
     now,
     onEvent: dependencies.onEvent,
   })
     .run(signal)
     .catch(explain);
+  await recorder?.checkCancelled();
   notify(await returned.finish());
   const report = scheduler.report();
   const failures = report.cases
@@ -159,7 +238,8 @@ async function execute(
 function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
   const { location, folder, framework, settings, dependencies } = run;
   const site = dependencies.client === null ? 'local' : 'cluster';
-  return { ...location, folder, site, framework, workers: settings.workers, signal };
+  const jobSecrets = dependencies.env['QUORATE_JOB_ID'] ? run.secrets : undefined;
+  return { ...location, folder, site, framework, workers: settings.workers, jobSecrets, signal };
 }
 
 function openSite(
@@ -168,14 +248,14 @@ function openSite(
   cleanup: AsyncDisposableStack,
   signal: AbortSignal,
 ): Promise<Site> {
-  const { folder, suite, framework, targets } = run;
+  const { folder, suite, framework, targets, job, secrets } = run;
   const [{ client, onEvent }, { command, env }] = [run.dependencies, run.location];
   const { project, poolBy = [] } = run.settings;
   const count = run.settings.workers.count ?? (framework.isOneTest && poolBy.length === 0 ? 1 : undefined);
   const workers = { ...run.settings.workers, count };
   const findFiles = (): Promise<ProjectFiles> => findProjectFiles(projectRequestOf(run, signal));
   const given = { folder, files, findFiles, command, suite, framework, project, poolBy, workers, env };
-  const request = { ...given, cleanup, signal, onEvent };
+  const request = { ...given, job, secrets, cleanup, signal, onEvent };
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
 

@@ -68,6 +68,12 @@ export class PoolQueue {
     return this.#tasks.flatMap(({ members }) => members).sort((a, b) => a.position - b.position);
   }
 
+  /** Those that have a verdict, in the order of the list. */
+  get decided(): readonly Member[] {
+    const closed = this.#tasks.filter(({ queued, batched }) => queued + batched === 0);
+    return closed.flatMap(({ members }) => members).sort((a, b) => a.position - b.position);
+  }
+
   /** The number of tests that have no verdict yet. */
   get open(): number {
     return this.#tasks.reduce(

@@ -5,7 +5,7 @@ import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
 import { unitsToTake } from './take-over.ts';
-import type { Task } from './task.ts';
+import type { Member, Task } from './task.ts';
 import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -248,10 +248,7 @@ export class Scheduler {
   /** The results so far. */
   report(): Report {
     const pools = [...this.#pools];
-    const cases = pools.flatMap(([pool, { members }]) => {
-      const judged = members.flatMap(({ test, runs }) => judge(test, pool, runs, this.#options));
-      return numberRepeated([...judged, ...this.#outsideOfTests().filter((error) => error.pool === pool)]);
-    });
+    const cases = pools.flatMap(([pool, { members }]) => this.#casesOf(pool, members));
     const tests = pools.flatMap(([pool, { members }]) =>
       members.map(({ test, runs }) => ({
         test,
@@ -260,6 +257,17 @@ export class Scheduler {
       })),
     );
     return { cases, tests, batches: [...this.#batches] };
+  }
+
+  /** The results so far, without the tests that may still run. */
+  decided(): Pick<Report, 'cases' | 'batches'> {
+    const cases = [...this.#pools].flatMap(([pool, { decided }]) => this.#casesOf(pool, decided));
+    return { cases, batches: [...this.#batches] };
+  }
+
+  #casesOf(pool: string, members: readonly Member[]): readonly CaseReport[] {
+    const judged = members.flatMap(({ test, runs }) => judge(test, pool, runs, this.#options));
+    return numberRepeated([...judged, ...this.#outsideOfTests().filter((error) => error.pool === pool)]);
   }
 
   #conclusionOfTests(): Conclusion {

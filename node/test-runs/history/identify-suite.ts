@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { basename, posix, resolve } from 'node:path';
+import { basename, posix, relative, resolve } from 'node:path';
 import { parseRemote } from '../../client/git-remote.ts';
 import { askGit } from '../../client/git.ts';
 
@@ -23,7 +23,10 @@ export async function identifySuite(
   env: NodeJS.ProcessEnv,
   given: { readonly suite?: string | undefined; readonly branch?: string | undefined },
 ): Promise<SuiteIdentity> {
-  const [suite, branch] = await Promise.all([given.suite || suiteOf(folder), given.branch || branchOf(folder, env)]);
+  const [suite, branch] = await Promise.all([
+    given.suite || suiteOf(folder, env),
+    given.branch || branchOf(folder, env),
+  ]);
   return { suite: shorten(suite), branch };
 }
 
@@ -33,13 +36,17 @@ export function defaultBranches(env: NodeJS.ProcessEnv): readonly string[] {
   return [...(named ? [named] : []), 'main', 'master'];
 }
 
-async function suiteOf(folder: string): Promise<string> {
+async function suiteOf(folder: string, env: NodeJS.ProcessEnv): Promise<string> {
   const [origin, subfolder] = await Promise.all([
     askGit(folder, ['config', '--get', 'remote.origin.url']),
     askGit(folder, ['rev-parse', '--show-prefix']),
   ]);
   const remote = parseRemote(origin ?? '');
-  return remote === null ? basename(resolve(folder)) || '/' : posix.join(remote.path, subfolder ?? '', '.');
+  if (remote !== null) return posix.join(remote.path, subfolder ?? '', '.');
+  // The sources of a pipeline's job are in a folder whose name is the same for all repositories.
+  const { CI_PROJECT_PATH: project, CI_PROJECT_DIR: checkout } = env;
+  const inner = checkout ? relative(checkout, folder) : '..';
+  return project && !inner.startsWith('..') ? posix.join(project, inner, '.') : basename(resolve(folder)) || '/';
 }
 
 async function branchOf(folder: string, env: NodeJS.ProcessEnv): Promise<string> {

@@ -80,7 +80,7 @@ export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: s
   ];
   const lacksModule = /no module named/i.test(lines) && files.corrections.environments.length === 0;
   const programs = [...lines.matchAll(/([\w.+-]{1,64}): (?:command )?not found/g)];
-  const present = [...Object.keys(files.env), ...(request.workers.secrets ?? [])];
+  const present = [...Object.keys(files.env), ...files.unlisted.names, ...(request.workers.secrets ?? [])];
   const registries = missingNames(request.env, present).filter((name) => OF_REGISTRIES.test(name));
   const here = (request.env['PATH'] ?? '').split(delimiter);
   const installed = programs.flatMap(([, name = '']) => here.map((bin) => join(bin, name)).find(existsSync) ?? []);
@@ -119,7 +119,7 @@ function commandNotices(command: readonly string[]): readonly string[] {
 function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: string): readonly string[] {
   const { env, command, framework, workers } = request;
   const read = new Set(code.matchAll(VARIABLE).flatMap(([, a, b, c]) => (a ?? b ?? c ?? '').split(/\W+/)));
-  const present = [...Object.keys(files.env), ...(workers.secrets ?? []), 'VIRTUAL_ENV'];
+  const present = [...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? []), 'VIRTUAL_ENV'];
   const isJava = uses(framework, 'java');
   const matters = (name: string): boolean =>
     read.has(name) || (files.withheld.includes(name) && isJava === /JAVA|MAVEN|GRADLE/.test(name));

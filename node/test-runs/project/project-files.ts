@@ -10,7 +10,8 @@ import { mayUse, uses } from './languages.ts';
 import type { ProjectLocation } from './locate-project.ts';
 import { copyOf, foldersFrom, isWithin, type Place, realPathOf } from './places.ts';
 import { environmentsInUse, importPathsOf, isEnvironment } from './python-environments.ts';
-import { chooseVariables, copiedFolders, exportsOf, type FindCopy } from './variables.ts';
+import type { RunSecrets } from './run-secrets.ts';
+import { allExportsOf, chooseVariables, copiedFolders, exportsOf, type FindCopy, variablesOfJob } from './variables.ts';
 
 /** The copy of `root` in the work folder of a worker. */
 export const PROJECT = 'project';
@@ -33,6 +34,8 @@ export interface ProjectFiles {
   readonly env: Readonly<Record<string, string>>;
   /** Shell commands that start each step, on any site. They point variables such as PATH into `$_work`, the work folder. */
   readonly exports: string;
+  /** Further variables for the steps of workers on a cluster. Others can read specs, so these are in none. */
+  readonly unlisted: { readonly names: readonly string[]; readonly exports: string };
   readonly corrections: Corrections;
   /** The topmost ignored files and folders that workers of a cluster do not get, relative to `root`. */
   readonly omitted: readonly string[];
@@ -48,6 +51,8 @@ export interface ProjectRequest extends ProjectLocation {
   readonly site: 'local' | 'cluster';
   readonly framework: Pick<Framework, 'name' | 'installed' | 'generated'>;
   readonly workers: WorkerSettings;
+  /** Those of the job in which the run was started. Absent: it is in no job. */
+  readonly jobSecrets?: RunSecrets | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -87,10 +92,27 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
   const cwd = relative(root, folder);
   const findCopy: FindCopy = (path) => copyOf(places, path);
   const { passed, withheld } = chooseVariables(request.env, findCopy);
-  const env = { ...passed, ...workers.env };
+  const { env, unlisted } = divideVariables(request, { ...passed, ...workers.env }, findCopy);
   const corrections = { ...findCorrections(places, shared), ...(site === 'local' && { environments: [] }) };
   const exports = await exportsFor(request, env, findCopy);
-  return { root, cwd, sources, dependencies, outside, env, exports, corrections, omitted, caches, withheld };
+  return { root, cwd, sources, dependencies, outside, env, exports, unlisted, corrections, omitted, caches, withheld };
+}
+
+function divideVariables(
+  { env: shell, site, jobSecrets, workers }: ProjectRequest,
+  chosen: ProjectFiles['env'],
+  findCopy: FindCopy,
+): Pick<ProjectFiles, 'env' | 'unlisted'> {
+  if (jobSecrets === undefined || site === 'local') return { env: chosen, unlisted: { names: [], exports: '' } };
+  const { secret = [], open = [] } = Object.groupBy(Object.entries(chosen), ([name, value]) =>
+    jobSecrets.names.includes(name) || jobSecrets.areIn(value) ? 'secret' : 'open',
+  );
+  const inherited = Object.entries(variablesOfJob(shell, jobSecrets, findCopy)).filter(
+    ([name]) => !Object.hasOwn(chosen, name) && !workers.secrets?.includes(name),
+  );
+  const unlisted = Object.fromEntries([...inherited, ...secret]);
+  const exports = allExportsOf(unlisted, findCopy).join('\n');
+  return { env: Object.fromEntries(open), unlisted: { names: Object.keys(unlisted), exports } };
 }
 
 /** By the paths under which the shell knows them. */

@@ -1,5 +1,7 @@
 import { delimiter, isAbsolute, resolve } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
+import { isWithin } from './places.ts';
+import type { RunSecrets } from './run-secrets.ts';
 
 type Variables = Readonly<Record<string, string>>;
 /** The path in the work folder for an absolute path of this machine. Null: workers have no copy of it. */
@@ -45,6 +47,32 @@ export function chooseVariables(
     passed: Object.fromEntries(settings.filter(isSafe)),
     withheld: settings.filter((one) => !isSafe(one)).map(([name]) => name),
   };
+}
+
+/**
+ * The variables that a job passes on to its workers: all but its secrets, what looks like one, and what names its own
+ * folders outside of the project.
+ */
+export function variablesOfJob(
+  shell: NodeJS.ProcessEnv,
+  secrets: Pick<RunSecrets, 'names' | 'areIn'>,
+  findCopy: FindCopy,
+): Variables {
+  const own = ['HOME', 'TMPDIR', 'CI_BUILDS_DIR', 'RUNNER_TEMP_PROJECT_DIR'].flatMap((name) => shell[name] || []);
+  const isMissing = (path: string): boolean => own.some((folder) => isWithin(path, folder)) && findCopy(path) === null;
+  const isPassed = ([name, value]: readonly [string, string]): boolean => {
+    const paths = value.match(ABSOLUTE_PATH) ?? [];
+    if (OF_TOOLS.test(name) && paths.some((path) => findCopy(path) !== null)) return false;
+    return !paths.some(isMissing) && !CREDENTIAL.test(name) && !secrets.areIn(value);
+  };
+  const names = new Set(missingNames(shell, secrets.names));
+  return Object.fromEntries(entriesOf(shell).filter((entry) => names.has(entry[0]) && isPassed(entry)));
+}
+
+/** Commands that set the variables, with the paths of the copies. */
+export function allExportsOf(variables: Variables, findCopy: FindCopy): readonly string[] {
+  const plain = entriesOf(variables).map(([name, value]) => `export ${name}=${quote(value)}`);
+  return [...plain, ...exportsOf(variables, findCopy)];
 }
 
 /** The names that the shell has and workers lack, without those that every session has. */

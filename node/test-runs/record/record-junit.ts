@@ -8,10 +8,9 @@ import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { TestRunResult } from '../../../src/test-runs/test-run.ts';
 import { countVerdicts } from '../../../src/testing/report.ts';
 import { numberRepeated } from '../../../src/testing/verdicts.ts';
-import { clipOutput } from '../results/clip-output.ts';
 import { type JunitCase, readJunit } from '../results/read-junit.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
-import { fileEntry, ResultsBuilder } from './results-builder.ts';
+import { asNote, fileEntry, ResultsBuilder } from './results-builder.ts';
 
 export interface JUnitReports {
   readonly project: string;
@@ -69,11 +68,6 @@ export async function recordJUnit(client: QuorateClient, reports: JUnitReports):
     { project, key: `junit ${job} ${attempt}`, ...names, job, attempt, progress },
     call,
   );
-}
-
-/** A text for the record of a run. */
-export function asNote(text: string): string {
-  return clipOutput(text.replaceAll('\0', ''), LIMITS.testRunTextLength).toWellFormed();
 }
 
 async function readAll({ blobs }: QuorateClient, { files, signal }: JUnitReports) {

@@ -99,6 +99,11 @@ export class ResultsBuilder {
   }
 }
 
+/** A text for the record of a run. */
+export function asNote(text: string): string {
+  return clipOutput(text.replaceAll('\0', ''), LIMITS.testRunTextLength).toWellFormed();
+}
+
 export function fileEntry(path: string, digest: Digest): TreeEntry {
   return { kind: 'file', path, digest, executable: false, mode: null };
 }

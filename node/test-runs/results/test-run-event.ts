@@ -7,6 +7,8 @@ import type { RunReport } from './run-report.ts';
 export type TestRunEvent =
   /** All jobs of the run are in this group. Local runs have none. */
   | { readonly kind: 'groupCreated'; readonly group: string }
+  /** The cluster has created the record of the run. */
+  | { readonly kind: 'recording'; readonly run: string }
   /** Progress of the upload: first the files that were read, then the blobs that the cluster lacked. */
   | { readonly kind: 'uploading'; readonly phase: 'read' | 'sent'; readonly done: number; readonly total: number }
   /** `job` is null in a local run. */

@@ -42,6 +42,8 @@ export interface TestRunSettings extends Settings {
   readonly junitFile?: string | undefined;
   /** Also write results for Allure. */
   readonly allure?: boolean | undefined;
+  /** A run without tests passes. */
+  readonly allowEmpty?: boolean | undefined;
   readonly workers: WorkerSettings;
 }
 

@@ -1,4 +1,5 @@
 import { isFinalView, type JobView } from '../../../src/api/views/views.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
@@ -7,11 +8,11 @@ import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { isTemporary } from '../../client/retry-request.ts';
 import { awaitedHere } from '../../client/waiting-job.ts';
-import type { ProjectFiles } from '../project/project-files.ts';
+import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
 import { jobWorkspace, type Naming, outputIn } from './job-workspace.ts';
-import { layOut, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
+import { layOut, layOutUnlisted, type Platform, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
 import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
 import { type Site, type Slot, WorkerLost } from './workspace.ts';
@@ -28,7 +29,11 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const { suite, project, workers, poolBy, cleanup, signal, onEvent } = request;
   const common = { ...templateOf(request), ...(await awaitedHere(client, request.env)) };
   const runners = await client.runners.list({ signal }).catch(nullIfForbidden);
-  const { pools, sets } = layOut(runners, request);
+  const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
+  const resources = { ...common.resources, cpu: processorsOf(workers), custom };
+  const known = runners && layOut(runners, request);
+  const platform = await mainPlatformFor(client, { ...common, resources }, request);
+  const { pools, sets } = known ?? layOutUnlisted(platform, request);
   const compare = comparerOf(client, request);
   const inputs = await ClusterInputs.upload(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
@@ -38,13 +43,12 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const slotsOf = async ({ pool, constraints, workers: length }: WorkerSet, set: number): Promise<readonly Slot[]> => {
     const envOf = (at: number): JobTemplate['env'] => ({ ...common.env, ...workerVariables(at, workersIn(sets)) });
     const template = { ...common, group, env: envOf(0), constraints: [...(common.constraints ?? []), ...constraints] };
-    const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
     const worker = {
       ...template,
       name: `testing ${suite}`,
-      resources: { ...common.resources, cpu: processorsOf(workers), custom },
+      resources,
       // `--setup` may install packages, which writes into their files. An image gets copies in any case.
-      inputs: { rootDigest: await inputs.readyFor(template), writable: (workers.setup ?? workers.image) !== undefined },
+      inputs: { rootDigest: await inputs.readyFor(template), writable: (workers.setup ?? common.image) !== undefined },
     };
     const naming: Naming = (runner, device) => ({
       machine: machineNames(runners ?? [])(runner),
@@ -53,10 +57,34 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const first = workersIn(sets.slice(0, set));
     return Array.from({ length }, (_, at) => ({
       pool,
-      open: openerOf(client, { ...worker, env: envOf(first + at) }, request.files, naming, compare),
+      open: openerOf(client, { ...worker, env: envOf(first + at) }, request, naming, compare),
     }));
   };
   return { pools, slots: (await Promise.all(sets.map(slotsOf))).flat() };
+}
+
+/**
+ * Asks before the upload whether the cluster accepts such workers, and how many it holds.
+ * @returns null if the node is too old for that, or if no runner is ready
+ */
+async function mainPlatformFor(
+  client: QuorateClient,
+  worker: JobTemplate,
+  { signal }: SiteRequest,
+): Promise<Platform | null> {
+  try {
+    const { platforms } = await client.call('POST /v1/capacity', { body: holderOf(worker), repeat: 'always', signal });
+    return platforms[0] ?? null;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.code === 'notFound') return null;
+    if (error.code !== 'infeasible' || error.problem.field !== 'isolation' || worker.isolation !== undefined)
+      throw error;
+    throw new Rejection(
+      'infeasible',
+      `your token or the queue allows workers only in a sandbox, and ${error.problem.detail}. Run the tests here with --local, or ask an administrator to set up sandboxes on the machines (docs/guides/isolation.md) or to create your token with --isolation process`,
+    );
+  }
 }
 
 function workersIn(sets: readonly WorkerSet[]): number {
@@ -64,7 +92,7 @@ function workersIn(sets: readonly WorkerSet[]): number {
 }
 
 /** @throws Rejection for an invalid setting */
-function templateOf({ project, workers, files }: SiteRequest): JobTemplate {
+function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate {
   const { queue, priority, queueTimeout = QUEUE_TIMEOUT, secrets, isolation, constraints, image, cpu } = workers;
   // Nodes of earlier releases refuse the short units.
   const memory = workers.memory && expandSizeUnit(workers.memory);
@@ -82,7 +110,7 @@ function templateOf({ project, workers, files }: SiteRequest): JobTemplate {
     env: files.env,
   });
   const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
-  return { ...checked, ...container, retention: RETENTION, infeasible: 'refuse' };
+  return { ...checked, ...inheritedFrom(job, workers), ...container, retention: RETENTION, infeasible: 'refuse' };
 }
 
 /** While no job of the group is running, reports why one of them waits. */
@@ -126,7 +154,7 @@ function comparerOf(client: QuorateClient, request: SiteRequest): (job: JobView)
 function openerOf(
   client: QuorateClient,
   worker: JobTemplate,
-  files: ProjectFiles,
+  request: SiteRequest,
   naming: Naming,
   compare: (job: JobView) => Promise<void>,
 ): Slot['open'] {
@@ -136,7 +164,7 @@ function openerOf(
       const job = await untilRunning(client, id, signal, onPlaced);
       if (isFinalView(job))
         throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
-      const [workspace] = await Promise.all([jobWorkspace(client, job, files, naming, signal), compare(job)]);
+      const [workspace] = await Promise.all([jobWorkspace(client, job, request, naming, signal), compare(job)]);
       return workspace;
     } catch (error) {
       if (!isClientError(error)) throw error;

@@ -4,11 +4,10 @@ import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { ExecSession } from '../../../src/client/streams/exec-in-job.ts';
 import { HOLD } from '../../client/held-job.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
-import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
-import type { ProjectFiles } from '../project/project-files.ts';
 import { CopyWorkspace, type Sink, type WorkerHost } from './copy-workspace.ts';
 import { fillFromInputs, scriptInJob } from './job-layout.ts';
 import type { Shell } from './run-step.ts';
+import type { SiteRequest } from './site-request.ts';
 import { WorkerLost, type Workspace } from './workspace.ts';
 
 /** @param device the labels of the device of the job */
@@ -25,7 +24,7 @@ echo 0 >&9`;
 export async function jobWorkspace(
   client: QuorateClient,
   job: JobView,
-  files: ProjectFiles,
+  { files, secrets }: Pick<SiteRequest, 'files' | 'secrets'>,
   naming: Naming,
   signal: AbortSignal,
 ): Promise<Workspace> {
@@ -37,18 +36,13 @@ export async function jobWorkspace(
     const hold = await client.jobs.exec(job.id, { command: ['sh', '-c', ATTACH, 'sh', ...names] });
     const [work = '', device, ...values] = await readFields(hold, names.length + 1);
     // printenv adds a newline.
-    const masked = new MaskedTexts(
-      values.map((value) => value.slice(0, -1)),
-      [IDENTITY_TOKEN_START],
-    );
+    secrets.add(values.map((value) => value.slice(0, -1)));
     const host: WorkerHost = {
       ...naming(job.attempts.at(-1)?.runner ?? '', JSON.parse(device?.trim() || '{}') as Record<string, string>),
       work,
-      mask(text) {
-        const mask = new SecretMask(masked);
-        return Buffer.concat([mask.push(Buffer.from(text)), mask.end()]).toString();
-      },
-      scriptOf: (step, number) => scriptInJob(step, number, job.spec, files),
+      mask: (text) => secrets.mask(text),
+      scriptOf: (step, number) =>
+        scriptInJob(step, number, job.spec, { ...files, exports: `${files.unlisted.exports}\n${files.exports}` }),
       start: (script, sink) => shells.start(script, sink),
       async [Symbol.asyncDispose]() {
         shells.close();

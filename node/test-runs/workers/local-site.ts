@@ -63,7 +63,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
         machine: hostname(),
         pool: '',
         work,
-        mask: (text) => text,
+        mask: (text) => request.secrets.mask(text),
         scriptOf: (step, number) => scriptInWork(step, number, files, build),
         start: async (script, sink) => startShell(work, envOf(at), script, sink),
         [Symbol.asyncDispose]: async () => undefined,

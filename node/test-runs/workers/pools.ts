@@ -24,20 +24,23 @@ export interface Layout {
   readonly sets: readonly WorkerSet[];
 }
 
-/** For a token that may not list the runners. */
+/** How many workers the runners of one platform hold. */
+export interface Platform {
+  readonly os: string;
+  readonly arch: string;
+  readonly jobs: number;
+}
+
+/** If the cluster does not say how many it holds. */
 const FALLBACK_WORKERS = 8;
 const PLATFORM = ['os', 'arch'];
 
-/** Decides which pools there are, and how many workers each gets. @param known null if the token may not list them */
+/** Decides which pools there are, and how many workers each gets. */
 export function layOut(
-  known: readonly RunnerView[] | null,
+  known: readonly RunnerView[],
   { poolBy, workers: settings }: Pick<SiteRequest, 'poolBy' | 'workers'>,
 ): Layout {
   const { device, count } = settings;
-  if (known === null) {
-    if (poolBy.length > 0) throw new UsageError('pools need a token with the scope runners:read');
-    return { pools: [''], sets: [{ pool: '', constraints: [], workers: count ?? FALLBACK_WORKERS }] };
-  }
   const eligible = known.filter((runner) => capacityOf([runner], settings) > 0);
   if (device !== undefined && poolBy.length > 0) {
     if (count === undefined) return layOutDevices(mainPlatform(eligible, settings), device, poolBy);
@@ -60,6 +63,17 @@ export function layOut(
     },
   );
   return { pools: sets.map(({ pool }) => pool).toSorted(), sets };
+}
+
+/** For a token that may not list the runners. */
+export function layOutUnlisted(
+  platform: Platform | null,
+  { poolBy, workers }: Pick<SiteRequest, 'poolBy' | 'workers'>,
+): Layout {
+  if (poolBy.length > 0) throw new UsageError('pools need a token with the scope runners:read');
+  const constraints = platform === null ? [] : sameAs([{ labels: { os: platform.os, arch: platform.arch } }], []);
+  const count = workers.count ?? Math.min(platform?.jobs ?? FALLBACK_WORKERS, LIMITS.testWorkers);
+  return { pools: [''], sets: [{ pool: '', constraints, workers: count }] };
 }
 
 /** A job cannot choose among the devices of a machine, so each device gets a worker. */
@@ -88,7 +102,7 @@ function mainPlatform(runners: readonly RunnerView[], settings: WorkerSettings):
   return platforms.sort((a, b) => capacityOf(b, settings) - capacityOf(a, settings))[0] ?? [];
 }
 
-function sameAs([first]: readonly RunnerView[], labels: readonly string[]): readonly string[] {
+function sameAs([first]: readonly Pick<RunnerView, 'labels'>[], labels: readonly string[]): readonly string[] {
   return [...PLATFORM, ...labels].map((label) =>
     formatConstraint({ label, operator: 'in', values: [first?.labels[label] ?? ''] }),
   );

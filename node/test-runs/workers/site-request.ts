@@ -1,9 +1,11 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
+import type { JobView } from '../../../src/api/views/views.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import { inputsOfPreparation } from '../project/preparation.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
+import type { RunSecrets } from '../project/run-secrets.ts';
 import type { TestRunListener } from '../results/test-run-event.ts';
 import type { Preparation, WorkerSettings } from '../settings/settings.ts';
 
@@ -19,6 +21,9 @@ export interface SiteRequest {
   readonly poolBy: readonly string[];
   readonly workers: WorkerSettings;
   readonly env: NodeJS.ProcessEnv;
+  /** The job in which the run was started. */
+  readonly job: JobView | null;
+  readonly secrets: RunSecrets;
   /** Stops everything that the site has started. */
   readonly cleanup: AsyncDisposableStack;
   readonly signal: AbortSignal;

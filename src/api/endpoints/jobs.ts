@@ -52,6 +52,31 @@ export const submitJob = endpoint({
   ...submission,
 });
 
+export const measureCapacity = endpoint({
+  method: 'POST',
+  path: '/v1/capacity',
+  scope: 'jobs:write',
+  own: 'project',
+  summary: "Count how many such jobs the members' runners hold at once; nothing is submitted",
+  body: submission.body,
+  responses: {
+    200: {
+      description:
+        'The largest platform comes first. It is refused like a submission if the token or the queue forbids such a job, or if no runner could run it.',
+      schema: z.object({
+        platforms: z.array(
+          z.object({
+            os: z.string(),
+            arch: z.string(),
+            runners: z.int().describe('The ready runners that could run it.'),
+            jobs: z.int().describe('How many such jobs they hold together when they are idle.'),
+          }),
+        ),
+      }),
+    },
+  },
+});
+
 const jobQuery = z.strictObject({
   state: z.enum(JOB_STATES).optional(),
   queue: identifier.optional(),

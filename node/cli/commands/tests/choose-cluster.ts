@@ -9,16 +9,21 @@ interface PlaceOptions extends ConnectionOptions {
 }
 
 /**
- * Null: this machine runs the tests and stores the history. That applies without a cluster, and with the token of a job,
- * which cannot upload files. A cluster that the user specified must be reachable.
+ * Null: this machine runs the tests and stores the history. That applies without a cluster, and with the token of a job
+ * without access to its project, which cannot upload files. A cluster that the user specified must be reachable.
  */
 export async function chooseCluster(context: CommandContext, options: PlaceOptions): Promise<QuorateClient | null> {
-  const { QUORATE_URL: url, QUORATE_TOKEN: token } = context.env;
-  if (options.local || (options.token ?? token)?.startsWith('qjob_')) return null;
+  const { QUORATE_URL: url } = context.env;
+  if (options.local || lacksAccess(context, options)) return null;
   const isNamed = options.url !== undefined || Boolean(url);
   return isNamed || (await isListening(new URL(addressesOf(context, options).join())))
     ? connect(context, options)
     : null;
+}
+
+/** Whether the token is that of a job which has not asked for access to its project. */
+export function lacksAccess({ env }: CommandContext, options: ConnectionOptions): boolean {
+  return (options.token ?? env['QUORATE_TOKEN'])?.startsWith('qjob_') === true && env['QUORATE_ACCESS'] !== 'project';
 }
 
 /** Connects directly, because the client would retry for seconds. */

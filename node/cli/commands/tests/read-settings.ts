@@ -34,6 +34,7 @@ export async function readSettings(
     project,
     branch,
     allure,
+    allowEmpty: options.allowEmpty,
     junitFile: options.junit,
     quarantineFile: options.quarantine,
     history: options.history === false ? 'ignore' : 'use',

@@ -39,6 +39,7 @@ export class TerminalReport implements Disposable {
   readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
   #progress: Progress | null = null;
   #total = 0;
+  #run: string | null = null;
   #written = Promise.resolve();
 
   constructor(context: ActionContext, options: QuietOption) {
@@ -59,7 +60,11 @@ export class TerminalReport implements Disposable {
       const { report, page } = event;
       this.#progress?.stop();
       this.#written = print({
-        value: { ...jsonOf(report), ...(this.#warnings.length > 0 && { warnings: this.#warnings }) },
+        value: {
+          ...jsonOf(report),
+          ...(this.#run !== null && { testRun: this.#run }),
+          ...(this.#warnings.length > 0 && { warnings: this.#warnings }),
+        },
         text: report.cases.length > 0 ? summaryOf(report, page) : undefined,
       });
       // `flush` reports the error.
@@ -68,6 +73,7 @@ export class TerminalReport implements Disposable {
       const detail = describeEvent(event);
       if (WARNINGS.has(event.kind)) this.#warnings.push({ code: event.kind, detail });
       this.#print(stderr, [`quorate: ${plain(detail)}`]);
+      if (event.kind === 'recording') this.#run = event.run;
       if (event.kind === 'listed') this.#startProgress('tests done', event.tests);
     }
   }
@@ -132,6 +138,8 @@ export function describeEvent(
   switch (event.kind) {
     case 'groupCreated':
       return `to list the workers: quorate jobs --group ${event.group}`;
+    case 'recording':
+      return `to see the results from anywhere: quorate tests show ${event.run}`;
     case 'stepStarted':
       return event.job === null ? event.step : `${event.step}; to watch: quorate logs -f ${event.job}`;
     case 'waiting':

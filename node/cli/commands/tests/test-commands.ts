@@ -80,7 +80,8 @@ export const TEST = defineCommand({
   quorate test --prepare 'npm ci' --junit junit.xml -- npx vitest run
   quorate test --list 'ls t/*.sh' -- sh {test}
 
-Exit codes: 0 passed, 1 tests failed, 3 tests could not run because workers failed, 5 there are no tests.`,
+Exit codes: 0 passed, 1 tests failed, 3 tests could not run because workers failed, 5 there are no tests,
+130 the run was interrupted or cancelled.`,
 });
 
 const HISTORY_FLAGS = defineFlags({
@@ -95,10 +96,34 @@ const QUERY_FLAGS = defineFlags({
   '--limit <N>': { help: 'maximum number of rows (default: 20, or all with --json)', parse: atLeastOne },
 });
 
+const RUN_OPERAND = { '<ID>': 'id of the test run' } as const;
+
 export const TESTS = defineCommand({
   name: 'tests',
-  description: 'show the history of a test suite, or import results',
+  description: 'show test runs and the history of a test suite, or import results',
   subcommands: {
+    runs: {
+      description: 'list the test runs that the cluster has recorded, newest first',
+      flags: defineFlags({
+        '--project <NAME>': 'only those of this project',
+        '--suite <NAME>': 'only those of this suite',
+        '--branch <NAME>': 'only those of this branch',
+        '--job <ID>': 'only those of this job',
+        '--pipeline <ID>': 'only those of this pipeline',
+        '--limit <N>': { help: 'maximum number of rows (default: 100)', parse: atLeastOne },
+      }),
+    },
+    show: {
+      description: 'show a test run, with the cases that have not simply passed or been skipped',
+      operands: RUN_OPERAND,
+      flags: defineFlags({
+        '--all': 'show the cases of all verdicts',
+        '--search <TEXT>': 'show the cases of all verdicts whose name contains this text',
+        '--limit <N>': { help: 'maximum number of cases (default: 100)', parse: atLeastOne },
+        '--download <DIR>': 'write its reports into this folder',
+      }),
+    },
+    cancel: { description: 'stop a test run and its workers', operands: RUN_OPERAND },
     flaky: { description: 'list flaky tests, highest failure rate first', flags: QUERY_FLAGS },
     slowest: { description: 'list tests by their median duration', flags: QUERY_FLAGS },
     history: {

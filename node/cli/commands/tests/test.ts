@@ -1,31 +1,40 @@
 import { EXIT } from '../../terminal/exit-codes.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
 import type { Settings } from '../../../test-runs/settings/settings.ts';
-import { openTestRun, runTests } from '../../../test-runs/test-run.ts';
+import { allowsEmpty, openTestRun, RunCancelled, runTests } from '../../../test-runs/test-run.ts';
 import { StepFailed, WorkerLost } from '../../../test-runs/workers/workspace.ts';
+import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { interruptExitCode, untilInterrupted } from '../../terminal/interrupt.ts';
 import { printReport } from '../../terminal/report-error.ts';
-import { chooseCluster } from './choose-cluster.ts';
+import { chooseCluster, lacksAccess } from './choose-cluster.ts';
 import { readSettings } from './read-settings.ts';
 import { TerminalReport } from './terminal-report.ts';
 import type { TEST } from './test-commands.ts';
+
+const WITHOUT_ACCESS =
+  'the tests run on one machine, because this job cannot use the cluster; submit it with "access": "project" (--access project), or add --local';
+const INTERRUPTED = interruptExitCode('SIGINT');
 
 export const test: Action<typeof TEST> = async (context, { command }, options) => {
   const client = await chooseCluster(context, options);
   const settings = await readSettings(context, command, options, client === null ? 'local' : 'cluster');
   using terminal = new TerminalReport(context, options);
-  await using run = await openTestRun({ client, env: context.env, onEvent: (event) => terminal.show(event) }, settings);
+  if (!options.local && lacksAccess(context, options)) terminal.show({ kind: 'notice', text: WITHOUT_ACCESS });
+  const { env } = context;
+  const recordsWith = client ?? (env['QUORATE_ACCESS'] === 'project' ? connect(context, options) : null);
+  await using run = await openTestRun({ client, recordsWith, env, onEvent: (event) => terminal.show(event) }, settings);
   const fail = (what: string, code: string, exitCode: number, next: string | null = null): Promise<number> =>
     printReport(context.stderr, { what: terminal.withNotices(what), code, exitCode, next }, context.format);
   const work = async (signal: AbortSignal): Promise<number> => {
     try {
       const report = await runTests(run, signal);
       await terminal.flush();
-      const allowsEmpty = options.allowEmpty || run.framework.configured?.().allowsEmpty;
-      if (report.cases.length > 0 || allowsEmpty) return exitCodeOf(report, settings);
+      if (report.cases.length > 0 || allowsEmpty(run) || report.result === 'interrupted')
+        return exitCodeOf(report, settings);
       return await fail('there are no tests to run', 'noTests', EXIT.none, 'if that is expected, add --allow-empty');
     } catch (error) {
+      if (error instanceof RunCancelled) return fail('the test run was cancelled', 'cancelled', INTERRUPTED);
       if (error instanceof WorkerLost) return fail(error.message, 'noWorkers', EXIT.unreachable);
       if (!(error instanceof StepFailed)) throw error;
       terminal.showOutput(error.output);
@@ -40,6 +49,7 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
 };
 
 function exitCodeOf({ result, cases }: RunReport, { ignoreFailures }: Settings): number {
+  if (result === 'interrupted') return INTERRUPTED;
   if (result === 'failed' && !ignoreFailures) return EXIT.failed;
   return result === 'incomplete' || cases.some(({ verdict }) => verdict === 'notRun') ? EXIT.unreachable : EXIT.done;
 }

@@ -14,6 +14,7 @@ import { pageResult, type TableLayout } from '../../terminal/list-result.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import type { ActionContext, Result } from '../../terminal/result.ts';
 import { chooseCluster } from './choose-cluster.ts';
+import { recordedRuns } from './recorded-runs.ts';
 import type { TESTS } from './test-commands.ts';
 
 type QueryOptions = OptionsOf<typeof TESTS.subcommands.flaky>;
@@ -27,6 +28,7 @@ interface ChosenHistory extends SuiteIdentity {
 const DEFAULT_ROWS = 20;
 
 export const tests: Action<typeof TESTS> = {
+  ...recordedRuns,
   flaky: (context, _, options) =>
     withHistory(context, options, (history) =>
       tableOf(flakyTests(history), options, {

@@ -6,6 +6,7 @@ import {
   getJob,
   type JobFilter,
   listJobs,
+  measureCapacity,
   retryJob,
   submitJob,
   waitForJob,
@@ -15,6 +16,9 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
+import { withDefaultProject } from '../../../../src/projects/default-project.ts';
+import { identify } from '../../../../src/state/access/permissions.ts';
+import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
@@ -30,6 +34,14 @@ export function jobRoutes(core: Core): readonly Route[] {
       const project = filter.project ?? onlyProject(identity, 'jobs:read');
       const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
       return json(await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency));
+    }),
+    handle(measureCapacity, async ({ body, identity }) => {
+      const platforms = await core.state.read('linearizable', (state) => {
+        const caller = identify(state, identity.principal, state.cluster?.clock ?? 0);
+        return 'code' in caller ? caller : capacityFor(state, caller, withDefaultProject(identity, body));
+      });
+      if ('code' in platforms) throw toRejection(platforms);
+      return json({ platforms });
     }),
     handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),
     handle(waitForJob, async ({ params, query, signal }) => {

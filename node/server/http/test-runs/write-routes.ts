@@ -9,6 +9,7 @@ import {
   updateTestRun,
 } from '../../../../src/api/endpoints/test-runs.ts';
 import { toTestRunView } from '../../../../src/api/views/test-run-view.ts';
+import type { JobView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -80,10 +81,7 @@ async function linksOf(
     if (given.attempt === undefined) return { job: null, pipeline: null };
     throw new Rejection('invalidRequest', 'attempt: needs the field job', { field: 'attempt' });
   }
-  const job = await core.jobs.get(id, 'linearizable').catch((error: unknown) => {
-    if (error instanceof Rejection && error.code === 'notFound') return null;
-    throw error;
-  });
+  const job = await findJob(core, id);
   if (job?.project !== given.project) {
     throw new Rejection('notFound', `the project ${given.project} has no job with the id ${id}`, { field: 'job' });
   }
@@ -91,7 +89,26 @@ async function linksOf(
   if (!job.attempts.some((one) => one.attempt === attempt)) {
     throw new Rejection('notFound', `the job had no attempt ${attempt}`, { field: 'attempt' });
   }
-  return { job: { id, attempt }, pipeline: null };
+  return { job: { id, attempt }, pipeline: await pipelineOf(core, job) };
+}
+
+/** That of the job, or of the nearest job above it in the same project. */
+async function pipelineOf(core: Core, first: JobView): Promise<GroupId | null> {
+  let job: JobView | null = first;
+  for (let depth = 0; job?.project === first.project && depth <= LIMITS.childDepth; depth += 1) {
+    const group = job.group as GroupId | null;
+    if (group !== null && (await core.state.read('stale', ({ pipelines }) => pipelines.has(group)))) return group;
+    const above: string | undefined = job.parent ?? job.awaitedBy;
+    job = above === undefined ? null : await findJob(core, above as JobId);
+  }
+  return null;
+}
+
+function findJob(core: Core, id: JobId): Promise<JobView | null> {
+  return core.jobs.get(id, 'linearizable').catch((error: unknown) => {
+    if (error instanceof Rejection && error.code === 'notFound') return null;
+    throw error;
+  });
 }
 
 function expectScope(identity: Identity, scope: 'jobs:write' | 'blobs:write', project: string): void {

@@ -2,6 +2,7 @@ import { quote } from '../../../base/quote.ts';
 import type { PlannedCache } from '../caches.ts';
 import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import type { Settings } from '../settings.ts';
+import { MASKED_VARIABLES } from '../stored-values.ts';
 import type { Variables } from '../variables.ts';
 import { defineVariables } from './define-variables.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
@@ -34,6 +35,7 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     ...warnings.map(printWarning),
     ...Object.entries(job.identities).map(([key, audience]) => identityToken(key, names.expand(audience))),
     defineVariables(variables, Object.keys(job.identities)),
+    ...listMasked(job, variables),
     ...prepare(job, contents),
     'if _continues; then',
     ...runSteps(job, settings),
@@ -63,6 +65,14 @@ mkdir -p "$_project" && mkdir -p -m 700 "$_files" && : >"$GITLAB_ENV" || return
 _fail() { [ "$_exit" != 0 ] || _exit=$1; }
 _continues() { [ "$_exit" = 0 ]; }
 trap 'CI_JOB_STATUS=canceled; _fail 1' TERM INT QUIT HUP USR1 USR2 WINCH`;
+}
+
+/** `quorate test` masks them in the results that it records. Their secrets are not in its environment. */
+function listMasked({ unmasked }: CiJob, variables: Variables): readonly string[] {
+  const shown = new Set(unmasked.map(({ key }) => key));
+  const masked = [...variables].filter((one) => one.private && !shown.has(one.key));
+  const words = masked.map(({ key, file }) => (file ? `${key}:file` : key));
+  return words.length === 0 ? [] : [`export ${MASKED_VARIABLES}=${quote(words.join(' '))}`];
 }
 
 function identityToken(key: string, audience: string): string {

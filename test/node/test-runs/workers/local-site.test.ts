@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ReturnedFiles } from '../../../../node/test-runs/files/returned-files.ts';
 import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { findProjectFiles } from '../../../../node/test-runs/project/project-files.ts';
+import { RunSecrets } from '../../../../node/test-runs/project/run-secrets.ts';
 import { openLocalSite } from '../../../../node/test-runs/workers/local-site.ts';
 import type { Workspace } from '../../../../node/test-runs/workers/workspace.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -36,6 +37,8 @@ async function projectOf(files: Readonly<Record<string, string>>) {
       suite: '',
       project: undefined,
       poolBy: [],
+      job: null,
+      secrets: new RunSecrets({}, null),
       cleanup,
     };
     const { slots } = await openLocalSite(
