@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sizeDelimitedDecodeStream } from '@bufbuild/protobuf/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -17,10 +17,11 @@ describe.skipIf(absent !== null)(`the build events of Bazel${absent === null ? '
   /** Versions of Bazel before 5 send no token with events. */
   let proxy: GrpcProxy;
   let listener = 1;
+  let token: string;
 
   beforeAll(async () => {
     bazel = await BazelWorkspace.create();
-    const token = await cluster().adminToken();
+    token = await cluster().adminToken();
     const files = await Promise.all(cluster().nodes.map((node) => node.requireFile()));
     proxy = await startGrpcProxy(() => ({ address: files[listener]?.grpc ?? '', token }));
   });
@@ -64,5 +65,23 @@ describe.skipIf(absent !== null)(`the build events of Bazel${absent === null ? '
       expect(kinds.filter((kind) => kind === once)).toHaveLength(1);
     }
     expect((await client.jobs.list({ labels: { invocation: ID }, limit: 100 })).items).toHaveLength(9);
+  });
+
+  it('put a build with its actions below the job whose token it uses', async () => {
+    const node = cluster().node(0);
+    const file = join(cluster().folder, 'token');
+    const command = ['sh', '-c', 'printf %s "$QUORATE_TOKEN" > "$0"; sleep 600', file];
+    const here = `host == ${node.name}`;
+    const { id } = await node.api.submit({ command, access: 'project', constraints: [here] });
+    token = await waitUntil('the token', async () => (await readFile(file, 'utf8').catch(() => '')) || null);
+    listener = 0;
+    await bazel.write('BUILD', 'genrule(name = "new", outs = ["new.txt"], cmd = "echo new > $@")');
+    const flags = [...(await remoteFlags(node, token)), `--bes_backend=grpc://${proxy.address}`];
+    expect(await bazel.start('build', [...flags, '//:new']).done).toMatchObject({ code: 0 });
+    const { jobTree } = await cluster().client(node);
+    const action = { kind: 'job', state: 'succeeded' };
+    expect((await jobTree.load((await jobTree.find(id))!)).children?.nodes).toMatchObject([
+      { kind: 'build', name: 'build //:new', state: 'succeeded', children: { nodes: [action] } },
+    ]);
   });
 });

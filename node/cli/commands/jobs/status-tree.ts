@@ -55,6 +55,6 @@ function describeFolded({ counts, more }: Folded): string {
 
 function describeCounts(counts: Counts): string {
   return Object.entries(counts)
-    .map(([what, count]) => `${count} ${what}`)
+    .map(([what, count]) => `${count} ${what === 'notRun' ? 'not run' : what}`)
     .join(', ');
 }
