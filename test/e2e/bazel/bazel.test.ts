@@ -16,6 +16,7 @@ import { freePort } from '../../support/free-address.ts';
 import { startGrpcProxy } from '../../support/grpc-proxy.ts';
 import { copyCompiler, copyPrograms } from '../../support/host-system.ts';
 import { importImage } from '../../support/images/import-image.ts';
+import { leakToken } from '../../support/nodes/leak-token.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { kill } from '../../support/processes.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
@@ -64,6 +65,17 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     const run = await bazel.run('test', [...(await at(1)), '//...']);
     expect(run).toMatchObject({ code: 0, stdout: expect.stringContaining('1 test passes') });
     expect(processesOf(run)).toEqual({ 'remote cache hit': expect.any(Number), internal: expect.any(Number) });
+  });
+
+  it('builds with the token of a job that has access to its project', async () => {
+    const node = cluster().node(0);
+    const job = await leakToken(node.api, { project: 'in-a-job', access: 'project' });
+    await bazel.run('clean');
+    const run = await bazel.run('build', [...(await remoteFlags(node, job.token)), '//:report']);
+    expect(run).toMatchObject({ code: 0 });
+    const { items } = await node.api.jobs(`parent=${job.id}&project=in-a-job`);
+    expect(processesOf(run)).toMatchObject({ remote: items.length });
+    await node.api.cancel(job.id);
   });
 
   it('reruns the actions that an edited file affects, and gets the rest from the cache', async () => {

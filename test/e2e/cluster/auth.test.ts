@@ -1,13 +1,14 @@
+import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
-import type { NodeApi } from '../../support/nodes/node-api.ts';
+import { leakToken } from '../../support/nodes/leak-token.ts';
+import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
-import { waitUntil } from '../../support/wait-until.ts';
 
 const GUARDED = [
   ['GET', '/v1/jobs'],
@@ -23,6 +24,8 @@ const GUARDED = [
   ['GET', '/metrics'],
 ] as const;
 
+const JSON_TYPE = { 'content-type': 'application/json' };
+
 /** Uploads an input, runs a child with it and with a secret, and reads what the child has produced. */
 const DISTRIBUTE = `
 echo "$QUORATE_ACCESS"
@@ -30,8 +33,6 @@ mkdir in; echo input > in/file; cd in
 id=$(quorate submit --cpu 0 --input . --secret KEY --output copy -- sh -c 'test -n "$KEY" && cp file copy')
 quorate wait "$id" >&2
 quorate get "$id" copy`;
-/** The spaces keep the token from being masked. */
-const LEAK = `echo "$QUORATE_TOKEN" | sed 's/./& /g'; exec sleep 600`;
 
 describe('a node started with up', () => {
   const cluster = useCluster({ size: 1 });
@@ -93,9 +94,7 @@ describe('a node started with up', () => {
   }
 
   async function leak(submitter: NodeApi, spec: object) {
-    const { id } = await submitter.submit({ command: ['sh', '-c', LEAK], resources: { cpu: 0 }, ...spec });
-    const log = await waitUntil('the token', async () => /.+\n/.exec(await submitter.logs(id))?.[0] ?? null);
-    const token = log.replaceAll(/\s/g, '');
+    const { id, token } = await leakToken(submitter, spec);
     return { id, token, api: await connect(token) };
   }
 
@@ -109,6 +108,30 @@ describe('a node started with up', () => {
     expect(await team.logs(asking.id, 'stream=stdout')).toBe('project\ninput\n');
     expect((await team.waitFinal(plain.id)).state).toBe('failed');
     expect(await team.logs(plain.id, 'stream=stderr')).toContain('"access": "project"');
+  });
+
+  it('charges what a job stores and requests to its project, and to no other', async () => {
+    const { api: admin } = cluster().node(0);
+    const setLimits = (limits: object) =>
+      admin.http.send('PUT', '/v1/projects/team-d', { body: JSON.stringify({ limits }), headers: JSON_TYPE });
+    expectStatus(await setLimits({ storage: 2500 }), 200);
+    const job = await leak(admin, { project: 'team-d', access: 'project' });
+    const store = async ({ http }: NodeApi, name: string) => {
+      const body = name.repeat(1000);
+      const hex = hash('sha256', body);
+      await http.send('PUT', `/v1/blobs/sha256/${hex}`, { body });
+      return await http.post('/v1/names', { space: 'files', name, digest: `sha256:${hex}`, content: 'blob' });
+    };
+    for (const name of ['a', 'b']) expectStatus(await store(job.api, name), 201);
+    expect((await store(job.api, 'c')).text).toMatch(/storageFull.*team-d/);
+    const upload = (project: string) => job.api.http.send('POST', `/v2/${project}/app/blobs/uploads/`, {});
+    expect([(await upload('team-d')).status, (await upload('team-e')).status]).toEqual([202, 403]);
+
+    expectStatus(await setLimits({ requests: 1 }), 200);
+    const answers = await Promise.all(Array.from({ length: 50 }, () => job.api.http.get('/v1/secrets')));
+    expect(answers.map(({ status }) => status)).toContain(429);
+    expectStatus(await store(await teamOf('team-e'), 'c'), 201);
+    await admin.cancel(job.id);
   });
 
   it('limits the leaked token of a job to its descendants, its project and its attempt', async () => {

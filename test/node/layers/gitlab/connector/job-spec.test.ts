@@ -14,9 +14,9 @@ function variable(key: string, value: string, some: object = {}) {
   return { key, value, public: true, masked: false, file: false, raw: false, ...some };
 }
 
-function translate(some: object) {
+function translate(some: object, connection: Parameters<typeof toJobSpec>[1]['connection'] = CONNECTION) {
   const job = readJob({ id: 1, token: 'job-token', steps: [step([':'])], ...some });
-  return toJobSpec(job, { id: jobId(1), connection: CONNECTION, dependencies: `sha256:${'0'.repeat(64)}`, level: 3 });
+  return toJobSpec(job, { id: jobId(1), connection, dependencies: `sha256:${'0'.repeat(64)}`, level: 3 });
 }
 
 function step(script: readonly string[], some: object = {}) {
@@ -280,4 +280,10 @@ describe('the spec of a job', () => {
     const variables = [variable('BIG', 'x'.repeat(100_000), { public: false })];
     expect(() => translate({ variables })).toThrow(/gitlabVariablesBytes/);
   });
+});
+
+it('a job has access to its project and the command line only if the connection allows it', () => {
+  expect(translate({}).spec).not.toHaveProperty('access');
+  const { spec } = translate({}, { ...CONNECTION, template: { access: 'project' } });
+  expect(spec).toMatchObject({ access: 'project', commandLine: true });
 });
