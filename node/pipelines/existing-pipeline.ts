@@ -10,8 +10,9 @@ import { playableJobs } from './run/decisions.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import { allJobs, locateJobs } from './run/pipeline-state.ts';
 import { LABELS } from './run/record.ts';
+import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
-import { type Driver, originOf, stopPipeline, subjectOf } from './start-pipeline.ts';
+import { type Driver, originOf, subjectOf } from './start-pipeline.ts';
 import type { Variable } from '../../src/gitlab/job/variables.ts';
 
 /** The most recent pipeline that was started in the working copy of this folder. Null: the cluster lists none. */

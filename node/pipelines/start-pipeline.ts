@@ -1,10 +1,8 @@
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
-import type { PipelineView } from '../../src/api/views/pipeline-view.ts';
 import { assert } from '../../src/base/errors.ts';
 import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { ApiError } from '../../src/client/http/client-error.ts';
 import type { PipelineRequest } from '../../src/client/resources/pipelines-client.ts';
 import { retryRequest } from '../client/retry-request.ts';
 import { nullIfNeedsUpgrade } from './needs-upgrade.ts';
@@ -14,6 +12,7 @@ import { FOLDERS } from '../../src/gitlab/job/ci-job.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import { keep, LABELS, type RunRecord, storeRecord } from './run/record.ts';
+import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
 import { cancelSuperseded } from './run/supersede.ts';
 import { uploadSources } from './upload-sources.ts';
@@ -58,19 +57,6 @@ export async function startPipeline(
   signal.throwIfAborted();
   const { others, changes: changesSince } = source.request;
   return { run, driver, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };
-}
-
-/** Cancels a pipeline, whichever version has started it. Its jobs may take their grace period to end. */
-export async function stopPipeline(run: StoredRun): Promise<void> {
-  if ((await findSummary(run)) === null) await run.end('cancel');
-  else await run.client.pipelines.cancel(run.group.id);
-}
-
-/** What the cluster says about a pipeline. Null: a command has started it, and the cluster has not taken it over. */
-export async function findSummary({ client, group }: StoredRun): Promise<PipelineView | null> {
-  return await client.pipelines.get(group.id).catch((error: unknown) => {
-    return error instanceof ApiError && error.code === 'notFound' ? null : nullIfNeedsUpgrade(error);
-  });
 }
 
 /** What a pipeline runs for. */
@@ -153,7 +139,8 @@ function describe(source: Project, plan: Plan): { readonly name: string; readonl
   } = source.event;
   return {
     name: shorten(plan.name || `${path} ${ref}`),
-    origin: `${originOf(source.checkout.folder)}/${shortHash([ref, event, file])}`,
+    // Jobs in sandboxes clone different repositories to the same path.
+    origin: `${originOf(source.checkout.folder)}/${shortHash([path, ref, event, file])}`,
   };
 }
 

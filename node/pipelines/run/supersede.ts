@@ -5,6 +5,7 @@ import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { PipelineListener } from './pipeline-event.ts';
 import { allJobs, hasStarted } from './pipeline-state.ts';
 import { LABELS } from './record.ts';
+import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
 
 /**
@@ -53,7 +54,7 @@ async function interrupt(run: StoredRun): Promise<boolean> {
     case 'conservative':
       if (jobs.some(({ planned, view }) => planned.kind === 'script' && !planned.interruptible && hasStarted(view)))
         return false;
-      await run.end('cancel');
+      await stopPipeline(run);
       return true;
     case 'interruptible': {
       const ids = jobs.flatMap(({ planned, view }) =>

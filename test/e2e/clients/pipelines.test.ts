@@ -423,7 +423,7 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
 
   it('gets the stored settings of its project, also when a schedule starts it', async () => {
     const script = 'echo $CI_PIPELINE_SOURCE $REGION $TOKEN ${#TOKEN} $(wc -c < $KEY) $(env | grep -c ^PIPELINE_)';
-    const { args, path, commit } = await project(`a: {script: '${script}', rules: [if: $REGION]}`);
+    const { args, path, commit, git } = await project(`a: {script: '${script}', rules: [if: $REGION]}`);
     commit();
     const variables = await projectFolder({
       'v.yml': 'TOKEN: {value: long s3cret, masked: true}\nKEY: {value: "a long key\\n", type: file}\nOLD: x',
@@ -443,7 +443,10 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
     expect(await dryRun()).toContain('matches (if: $REGION)');
     expect(await dryRun('--no-settings')).toContain('no pipeline');
 
-    const nightly = `git clone -q ${path} app && quorate pipeline run -C app --cpu 0.1 --variable CI_PIPELINE_SOURCE=schedule`;
+    // The jobs of a team run in a sandbox, which sees neither this folder nor a server on loopback.
+    git('bundle', 'create', 'app.bundle', 'HEAD', 'main');
+    const nightly = `echo ${readFileSync(join(path, 'app.bundle'), 'base64')} | base64 -d > app.bundle
+      git clone -q app.bundle app && quorate pipeline run -C app --cpu 0.1 --variable CI_PIPELINE_SOURCE=schedule`;
     const flags = ['--cron', '0 2 1 1 *', '--access', 'project', '--command-line'];
     await asTeam('schedule', 'create', 'nightly', ...flags, '--', 'sh', '-c', nightly);
     const job = (await asTeam('schedule', 'trigger', 'nightly')).stdout.trim();

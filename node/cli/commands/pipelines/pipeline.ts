@@ -23,8 +23,9 @@ import { openProject, type Project } from '../../../pipelines/project/open-proje
 import { forecastRun } from '../../../pipelines/results/forecast.ts';
 import { decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
+import { findSummary } from '../../../pipelines/run/stop-pipeline.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
-import { type Driver, findSummary, startPipeline } from '../../../pipelines/start-pipeline.ts';
+import { type Driver, startPipeline } from '../../../pipelines/start-pipeline.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';

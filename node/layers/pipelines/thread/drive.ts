@@ -87,9 +87,7 @@ export class Drive {
     try {
       return await starter.start(pipeline, job);
     } catch (error) {
-      const resume = `quorate pipeline resume ${this.#options.id}`;
-      if (error instanceof NotRecorded)
-        this.#needsUser.set(name, needsUserProblem(this.#options.task.pipeline, name, error.what));
+      if (error instanceof NotRecorded) this.#needsUser.set(name, needsUserProblem(this.#options.id, name, error.what));
       else if (isOverQuota(error)) this.#overQuota ??= noRoomProblem(error.message);
       else throw error;
       return 'postponed';
