@@ -105,8 +105,15 @@ export const submit: CommandDefinition<SubmitCommand> = {
 };
 
 /** A job under a key of its group continues the work of the group's creator, as the jobs of a pipeline do. */
-function authorOf({ groups }: ClusterState, { keyScope, spec: { group } }: SubmitCommand): Author | undefined {
-  return keyScope === undefined || group === undefined ? undefined : groups.get(group)?.rights;
+function authorOf(
+  { groups, pipelines }: ClusterState,
+  { keyScope, spec: { group } }: SubmitCommand,
+): Author | undefined {
+  if (keyScope === undefined || group === undefined) return undefined;
+  const author = groups.get(group)?.rights;
+  if (author?.job === undefined) return author;
+  const secrets = [...(author.job.secrets ?? []), ...(pipelines.get(group)?.secrets ?? [])];
+  return { ...author, job: { ...author.job, secrets } };
 }
 
 export function submitAs(
@@ -146,7 +153,12 @@ export function submitAs(
     projects: isLimited(by) ? 'some' : 'all',
   });
   if ('code' in ties) return ties;
-  const { depth, missing, outcomes } = ties;
+  const { missing, outcomes } = ties;
+  // Otherwise pipelines that start each other would never end.
+  const depth = Math.max(ties.depth, (authorOf(state, command)?.job?.depth ?? -1) + 1);
+  if (depth > LIMITS.childDepth) {
+    return refuse('childLimit', `group: jobs start pipelines at most ${LIMITS.childDepth} deep (childDepth)`, 'group');
+  }
   const shared = command.shareKey === undefined ? {} : { shared: { key: command.shareKey, holders: 1 } };
   const scoped = scopePriority(state, plan, origin.limits);
   const fresh = submitJob(
