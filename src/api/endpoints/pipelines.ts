@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { secretValue } from '../../access/secrets/secret.ts';
 import { Rejection } from '../../base/errors.ts';
 import { identifier, jobReference, readBy, shortText, text } from '../../base/fields.ts';
-import type { GroupId, JobId } from '../../base/ids.ts';
+import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
 import { OWN_SECRET, type Pipeline, PIPELINE_STATUSES } from '../../pipelines/pipeline.ts';
@@ -60,7 +60,7 @@ export const createPipeline = endpoint({
   },
   command({ body: { secrets = {}, ...body } }, { newId, idempotencyOf, seal }) {
     const { project, record, name = null, commit = null, ref = null, source = null, origin = null } = body;
-    const spec = { project, name, record, commit, ref, source, origin, job: (body.job ?? null) as JobId | null };
+    const spec = { project, name, record, commit, ref, source, origin, job: body.job ?? null };
     return {
       kind: 'createPipeline',
       id: newId() as GroupId,

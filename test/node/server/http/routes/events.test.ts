@@ -101,7 +101,7 @@ describe('GET /v1/events', () => {
   it('omits kinds that the token may not read, and refuses explicit requests for them', async () => {
     const headers = { authorization: 'Bearer jobs' };
     expect((await asked('', { headers })).query).toMatchObject({
-      filter: { kinds: new Set(['job', 'group', 'queue']) },
+      filter: { kinds: new Set(['job', 'group', 'pipeline', 'testRun', 'queue']) },
     });
     const { answer } = await asked('?kind=runner', { headers });
     expect(answer?.problem()).toMatchObject({ status: 403, code: 'forbidden', field: 'kind' });
