@@ -1,3 +1,4 @@
+import { isJobId, type JobId } from '../../src/base/ids.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { ApiError } from '../../src/client/http/client-error.ts';
 
@@ -9,9 +10,9 @@ import { ApiError } from '../../src/client/http/client-error.ts';
 export async function awaitedHere(
   { jobs }: Pick<QuorateClient, 'jobs'>,
   env: Readonly<Record<string, string | undefined>>,
-): Promise<{ readonly awaitedBy?: string }> {
+): Promise<{ readonly awaitedBy?: JobId }> {
   const id = env['QUORATE_JOB_ID'];
-  if (id === undefined || id === '') return {};
+  if (id === undefined || !isJobId(id)) return {};
   try {
     return 'lendsTo' in (await jobs.explain(id)) ? { awaitedBy: id } : {};
   } catch (error) {

@@ -284,7 +284,11 @@ export function loseJob(job: LiveJob, { reason, runnersLost, lostWith, waitMs }:
 }
 
 /** Ends a job that has waited for too long. */
-export function expireJob(job: QueuedJob | WaitingJob, now: Moment, reason: string): FinalJob {
+export function expireJob(
+  job: QueuedJob | WaitingJob,
+  now: Moment,
+  reason = 'no runner took it within its queueTimeout',
+): FinalJob {
   return finish(job, 'expired', reason, now);
 }
 

@@ -8,7 +8,7 @@ import { fits } from '../resources/resources.ts';
 import { dueOf as dueOfSchedule } from '../schedules/schedule.ts';
 import { followUpKey } from './tables/follow-up-key.ts';
 import { lends } from './placement/lending.ts';
-import { NestedJobs } from './tables/nested-jobs.ts';
+import { NestedJobs } from '../queue/nested-jobs.ts';
 import type { JobsInOrder } from './tables/relations.ts';
 import { checkResources } from './resource-invariants.ts';
 import { type ClusterState, isLive } from './tables/state.ts';

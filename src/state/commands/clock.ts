@@ -81,6 +81,5 @@ function reviewClaim(changes: ChangeSet, id: JobId): void {
 function carryOutJob(changes: ChangeSet, id: JobId): void {
   const job = changes.state.jobs.get(id);
   if (job?.state === 'waiting') changes.putJob(job, releaseJob(job, changes.now));
-  else if (job?.state === 'queued')
-    changes.putJob(job, expireJob(job, changes.now, 'no runner took it within its queueTimeout'));
+  else if (job?.state === 'queued') changes.putJob(job, expireJob(job, changes.now));
 }

@@ -5,9 +5,11 @@ import type { Start } from './policy.ts';
 import type { Workload } from './workload.ts';
 
 const NOWHERE = -1;
+/** The position of the processors in `Amounts`. */
+const CPU = 0;
 
 /**
- * Who holds what, counted apart from any policy, and what no policy may do: give more of a runner than it has, run a
+ * Who holds what, counted apart from any policy, and what no policy may do: give more of a runner than it has or parents lend, run a
  * job twice at once, put it where its constraints forbid, or run it again once it is final.
  */
 export class Ledger {
@@ -18,6 +20,8 @@ export class Ledger {
   readonly #runnerOf: Int32Array;
   readonly #attempts: Uint16Array;
   readonly #final: Uint8Array;
+  /** The number of unfinished children of each job. */
+  readonly #children: Int32Array;
   /** What all live attempts take, and those of each owner. */
   readonly taken = new Float64Array(WIDTH);
   readonly takenBy: readonly Amounts[];
@@ -40,6 +44,7 @@ export class Ledger {
     this.#runnerOf = new Int32Array(jobs).fill(NOWHERE);
     this.#attempts = new Uint16Array(jobs);
     this.#final = new Uint8Array(jobs);
+    this.#children = new Int32Array(jobs);
     this.takenBy = scenario.owners.map(() => new Float64Array(WIDTH));
     this.waitingOf = new Float64Array(scenario.owners.length);
     for (const { amounts } of machines) addTo(this.total, amounts, 1);
@@ -65,6 +70,7 @@ export class Ledger {
 
   submit(job: number): void {
     this.unfinished += 1;
+    this.#countChild(job, 1);
     this.#waits(job, 1);
   }
 
@@ -75,7 +81,7 @@ export class Ledger {
     ensure(this.#runnerOf[job] === NOWHERE, 'no job in two live attempts', name);
     ensure(attempt === this.attemptsOf(job) + 1, 'attempts are counted', name);
     ensure(this.#allowed[size]?.[runner] === true, 'constraints are met', name);
-    ensure(this.#fits(runner, size), 'no over-allocation', name);
+    ensure(this.#fits(runner, size, this.#lentTo(job, runner)), 'no over-allocation', name);
     this.#attempts[job] = attempt;
     this.#runnerOf[job] = runner;
     this.#jobsAt[runner]?.add(job);
@@ -99,16 +105,33 @@ export class Ledger {
     ensure(this.#final[job] === 0 && this.#runnerOf[job] === NOWHERE, 'a job becomes final once', () => `job ${job}`);
     this.#final[job] = 1;
     this.unfinished -= 1;
+    this.#countChild(job, -1);
     this.#waits(job, -1);
   }
 
-  #fits(runner: number, size: number): boolean {
+  /** A child may use the processors of the parents at a runner that have unfinished children. */
+  #lentTo(job: number, runner: number): number {
+    const { parentOf, demands, sizeOf } = this.#workload;
+    if (parentOf[job] === -1) return 0;
+    let lent = 0;
+    for (const other of this.jobsAt(runner)) {
+      if ((this.#children[other] as number) > 0) lent += demands[sizeOf[other] as number]?.[CPU] as number;
+    }
+    return lent;
+  }
+
+  #countChild(job: number, count: 1 | -1): void {
+    const parent = this.#workload.parentOf[job] as number;
+    if (parent !== -1) this.#children[parent] = (this.#children[parent] as number) + count;
+  }
+
+  #fits(runner: number, size: number, lent: number): boolean {
     const used = this.usedAt(runner);
     const { amounts } = this.#workload.machines[runner] as Workload['machines'][number];
     const demand = this.#workload.demands[size] as Amounts;
     for (let i = 0; i < WIDTH; i += 1) {
       const wanted = demand[i] as number;
-      if (wanted > 0 && (used[i] as number) + wanted > (amounts[i] as number)) return false;
+      if (wanted > 0 && (used[i] as number) + wanted > (amounts[i] as number) + (i === CPU ? lent : 0)) return false;
     }
     return true;
   }

@@ -269,9 +269,7 @@ describe('preemption stops', () => {
       }
     }
     const jobs = new Counting(replica.state.jobs);
-    const { allocationList, cluster: record, queue, queues, projects, successors, turns, use } = replica.state;
-    const { projectUse } = replica.state;
-    const seen = { allocationList, cluster: record, jobs, queue, queues, projects, successors, turns, use, projectUse };
+    const seen = Object.assign(replica.state, { jobs });
     expect(scheduleWithPreemption(seen, { limit: 100, random: () => 0.5 })).toEqual([]);
     expect(looks).toBeGreaterThan(MOST_LOOKED_AT / 2);
     expect(looks).toBeLessThan(MOST_LOOKED_AT + 3 * PER_RUNNER);

@@ -1,6 +1,6 @@
 import { assert } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
-import { FINAL_STATES, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
+import { FINAL_STATES, isFinal, type Job, type JobState, type LiveJob } from '../../../../src/jobs/job.ts';
 import { isOpenTo, maxAttemptsOf } from '../../../../src/matching/feasibility.ts';
 import { projectAbove } from '../../../../src/projects/project-settings.ts';
 import { NOTHING_STORED, plus, storedBy, type StoredBytes } from '../../../../src/projects/stored-bytes.ts';
@@ -131,7 +131,24 @@ function checkRoom(job: Job, { last, state }: TestReplica): void {
   assert(allocation.jobs.size <= maxAttemptsOf(record), 'no runner has more jobs than it may');
   if (record.hosted?.resources === 'uncounted') return;
   const { demand } = job.plan;
-  assert(fits(demand, add(allocation.free, demand)), 'no runner is over-allocated');
+  const room = add(allocation.free, demand);
+  const there = [...state.jobs.values()].filter(isLive).filter(({ current }) => current.runner === runner);
+  const cpuMilli = room.cpuMilli + lentTo(job, there, { last, state });
+  const needsNone = demand.cpuMilli === 0 && there.some(({ current }) => current.borrowsAt !== undefined);
+  assert(fits(demand, { ...room, cpuMilli: needsNone ? 0 : cpuMilli }), 'no runner is over-allocated');
+}
+
+/** The processors that did not count for a job: those of its lenders, and of loans later in the same entry. */
+function lentTo(job: LiveJob, there: readonly LiveJob[], { last, state }: Pick<TestReplica, 'last' | 'state'>): number {
+  const assigned = last.events.flatMap((event) =>
+    event.kind === 'job' && event.before === 'queued' ? [event.job.id] : [],
+  );
+  const later = assigned.slice(assigned.indexOf(job.id) + 1);
+  const waiters = new Set(state.jobs.values().flatMap(({ plan }) => [plan.parent, plan.awaitedBy]));
+  const isLent = ({ id, depth = 0, current }: LiveJob): boolean =>
+    (waiters.has(id) && depth < (job.current.borrowsAt ?? 0)) ||
+    (current.borrowsAt !== undefined && later.includes(id));
+  return there.filter(isLent).reduce((sum, { plan }) => sum + plan.demand.cpuMilli, 0);
 }
 
 /** Only a final job is purged, and only as the leader read it. */

@@ -144,7 +144,7 @@ export class World {
       {},
       {},
       { dependsOn: [{ job: near, on: pick(['succeeded', 'failed', 'finished'] as const, n) ?? 'finished' }] },
-      { parent: near, detach: n % 4 === 0 },
+      { parent: near, detach: n % 4 === 0, ...(n % 5 === 0 && { awaitedBy: jobId(1 + (n % 3)) }) },
       { group: this.group(n), ...(n % 2 === 0 ? { resourceGroup: 'one' } : {}) },
       { resourceGroup: 'one', priority: n % 100 },
       { priority: n % 100 },
