@@ -110,8 +110,8 @@ export const updateTestRun: CommandDefinition<UpdateTestRunCommand> = {
   apply(changes, { id, sequence, progress }, caller) {
     const run = changes.state.testRuns.get(id);
     if (run === undefined) return unknownRun(id);
-    if (run.owner !== caller.id) return refuse('forbidden', 'this test run is recorded by another principal');
     if (sequence <= run.sequence) return DONE;
+    if (run.owner !== caller.id) return refuse('forbidden', 'this test run is recorded by another principal');
     if (!run.isOpen) return refuse('alreadyFinal', `the test run has already ended as ${run.state}`);
     return refuseProgress(changes.state, run, progress) ?? advance(changes, { ...run, sequence }, progress);
   },

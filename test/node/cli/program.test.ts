@@ -34,7 +34,16 @@ describe('the commands', () => {
         ['run', 'check', 'play', 'retry', 'resume', 'list', 'status', 'cancel', 'settings'].map(
           (name) => `pipeline ${name}`,
         ),
-        ['test', 'tests flaky', 'tests slowest', 'tests history', 'tests import'],
+        [
+          'test',
+          'tests runs',
+          'tests show',
+          'tests cancel',
+          'tests flaky',
+          'tests slowest',
+          'tests history',
+          'tests import',
+        ],
         [
           'dev',
           'up',

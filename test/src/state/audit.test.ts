@@ -79,6 +79,7 @@ describe('the audit log', () => {
         "started",
         "stopRunner",
         "submitGitlabJob",
+        "updateTestRun",
         "useName",
       ]
     `);

@@ -16,6 +16,7 @@ import { cancel, createGroup, noteInvocation, submit } from '../../src/builders.
 import { createPipeline, notePipeline, ownSecret } from '../../src/pipeline-builders.ts';
 import { type Flood, LIMIT, lower } from './contest.ts';
 import { setSecret, Teams, tokenFor } from './state-contests.ts';
+import { createTestRun } from '../../src/test-run-builders.ts';
 
 /** The replica of the teams with a real database, which gets its records before each read. */
 async function withDatabase({ replica }: Teams): Promise<Replica> {
@@ -54,6 +55,20 @@ async function invocations(): Promise<Flood> {
     async kept(prefix) {
       teams.replica.reload();
       return [...teams.replica.state.invocations.values()].filter(({ project }) => project.startsWith(prefix)).length;
+    },
+  };
+}
+
+async function recordedTestRuns(): Promise<Flood> {
+  const teams = new Teams();
+  return {
+    async add(project) {
+      teams.replica.at += 1;
+      expect(teams.as(project, createTestRun(`run-${teams.next()}`, { project }))).toMatchObject({ ok: true });
+    },
+    async kept(prefix) {
+      teams.replica.reload();
+      return [...teams.replica.state.testRuns.values()].filter(({ project }) => project.startsWith(prefix)).length;
     },
   };
 }
@@ -164,6 +179,7 @@ async function auditChain(chain: AuditChain): Promise<Flood> {
 
 export const FLOODS = {
   invocations,
+  recordedTestRuns,
   pipelines,
   pipelineSecretBytes: pipelines,
   finalJobs,

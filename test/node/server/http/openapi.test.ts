@@ -45,6 +45,7 @@ describe('the OpenAPI document', () => {
         "Invocation",
         "Job",
         "Outputs",
+        "PastTestCase",
         "Pipeline",
         "PipelineJob",
         "PipelineSettings",
@@ -56,6 +57,8 @@ describe('the OpenAPI document', () => {
         "Schedule",
         "Secret",
         "Stats",
+        "TestCase",
+        "TestRun",
         "Token",
         "TokenUses",
       ]

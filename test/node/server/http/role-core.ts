@@ -26,6 +26,7 @@ import {
   TestReplica,
 } from '../../../src/builders.ts';
 import { FakeCore, jobView } from './fake-core.ts';
+import { createTestRun, updateTestRun } from '../../../src/test-run-builders.ts';
 
 /** The running job whose token is the one of the role `job`. */
 const OWN_ATTEMPT = { id: jobId(1), attempt: 1 };
@@ -112,6 +113,8 @@ function filledReplica(access: 'own' | 'project'): TestReplica {
     createSchedule(project, { spec: { command: ['true'], project } }),
     { kind: 'setSecret', project, name: 'TOKEN', sealed: 'x' },
     { ...noteInvocation(project, 0, 1), project } as Command,
+    createTestRun(project, { project }),
+    updateTestRun(project, 1),
     changeNames([IMAGE, project, 'app:1']),
     changeNames(['files', project, 'x']),
   ];

@@ -8,6 +8,7 @@ import { FakeBlobs } from './fake-blobs.ts';
 import { groupIn, jobIn, RoleCore } from './role-core.ts';
 import { routesOfApp } from './routes-of-app.ts';
 import { type Given, serve, type Served, type Reply } from './serving.ts';
+import { NO_PROGRESS } from '../../../../src/test-runs/test-run.ts';
 
 const core = new RoleCore();
 const blobs = new FakeBlobs();
@@ -25,6 +26,8 @@ const PARAMETERS: Readonly<Record<string, (project: Project) => string>> = {
   'pipelines/:id': groupIn,
   'schedules/:name': (project) => project,
   'invocations/:id': (project) => project,
+  'test-runs/:id': (project) => project,
+  'files/*': () => 'x',
   'secrets/:name': () => 'TOKEN',
   'sha256/:hash': () => HASH,
   'runners/:id': () => R1,
@@ -60,6 +63,11 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   'GET /v1/pipeline-settings': (project) => ({ query: `project=${project}` }),
   'PATCH /v1/pipeline-settings': (project) => ({ json: { project, defaultImage: 'debian' } }),
   'DELETE /v1/pipeline-settings': (project) => ({ query: `project=${project}` }),
+  'POST /v1/capacity': (project) => ({ json: { command: ['true'], project } }),
+  'POST /v1/test-runs': (project) => ({ json: { project, key: 'x', suite: 'x' } }),
+  // A repetition, which is answered alike for callers who have not created the run.
+  'PUT /v1/test-runs/:id/progress': () => ({ query: 'sequence=1', json: { counts: NO_PROGRESS.counts } }),
+  'GET /v1/test-runs/history': (project) => ({ query: `project=${project}&suite=x&case=x` }),
   'POST /v1/schedules': (project) => ({ json: { name: 'x', cron: '* * * * *', spec: { command: ['true'], project } } }),
   'PUT /v1/schedules/:name': () => ({ json: { cron: '1 * * * *' } }),
   'POST /v1/secrets': (project) => ({ json: { project, name: 'X', value: 'a long value' } }),
@@ -91,7 +99,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
 };
 
 /** Those that take a project, and have nothing for callers who may not see it. */
-const LISTS = ['GET /v1/jobs', 'GET /v1/events', 'GET /v1/names'];
+const LISTS = ['GET /v1/jobs', 'GET /v1/events', 'GET /v1/names', 'GET /v1/test-runs/history'];
 
 async function ask(served: Served, route: Route, project: Project, role: string): Promise<Reply> {
   core.prepareFor(role);

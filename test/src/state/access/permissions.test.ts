@@ -28,6 +28,7 @@ import {
   TestReplica,
 } from '../../builders.ts';
 import { createPipeline, setPipelineSettings } from '../../pipeline-builders.ts';
+import { createTestRun, updateTestRun } from '../../test-run-builders.ts';
 
 const refused = (code: string) => expect.objectContaining({ ok: false, code });
 const FORBIDDEN = refused('forbidden');
@@ -86,6 +87,9 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   useName: { kind: 'useName', space: 'cache', project: 'p', name: 'deps' },
   archiveLogs: archiveLogs(`sha256:${'0'.repeat(64)}`, 1),
   noteInvocation: noteInvocation('build', 0, 1),
+  createTestRun: createTestRun('run'),
+  updateTestRun: updateTestRun('run', 1),
+  cancelTestRun: { kind: 'cancelTestRun', id: 'run' },
   setQueue: setQueue('nightly', { weight: 2 }),
   resetQueue: { kind: 'resetQueue', name: 'nightly' },
   setProject: { kind: 'setProject', name: 'team-a', change: { weight: 2 } },

@@ -1,0 +1,18 @@
+import type { Progress } from '../../src/state/commands/record-test-run.ts';
+import type { Command } from '../../src/state/proposal.ts';
+import { NO_PROGRESS, type TestRunOrigin } from '../../src/test-runs/test-run.ts';
+
+/** Its key is its id. */
+export function createTestRun(id: string, some: Partial<TestRunOrigin> = {}, first?: Partial<Progress>): Command {
+  const origin = { project: 'default', key: id, suite: 'shop', branch: null, command: null, framework: null };
+  const progress = first === undefined ? null : progressOf(first);
+  return { kind: 'createTestRun', id, origin: { ...origin, job: null, pipeline: null, ...some }, progress };
+}
+
+export function updateTestRun(id: string, sequence: number, some: Partial<Progress> = {}): Command {
+  return { kind: 'updateTestRun', id, sequence, progress: progressOf(some) };
+}
+
+function progressOf(some: Partial<Progress>): Progress {
+  return { ...NO_PROGRESS, result: null, ...some };
+}
