@@ -136,7 +136,6 @@ export async function createServices(
   registerScheduleMetrics(registry, () => replica.state);
   registerPipelineMetrics(registry, () => replica.state);
   const jobTokens = new JobTokens(founding);
-  const jobTokenAccess = new JobTokenAccess({ replica, jobs });
   const sealer = new SecretSealer(founding);
   const tokens = new TokenService({ replica, jobTokens }, (token, expiresAt) =>
     formatJoinToken(founding, network, token, expiresAt),
@@ -170,7 +169,7 @@ export async function createServices(
   const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
   const administration = { members, backups, upgrade, access, warnings };
   const core: Core = {
-    jobTokenAccess,
+    jobTokenAccess: new JobTokenAccess({ replica, jobs }),
     projectAccess: new ProjectAccess({ replica, jobs }),
     rates: new RequestRates(() => replica.state),
     storage,
@@ -179,7 +178,7 @@ export async function createServices(
     groups: new GroupService({ replica, watch }),
     schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
-    exec: new ExecService({ self, replica, jobs, network, here: execHere, access, jobTokenAccess }),
+    exec: new ExecService({ self, replica, jobs, network, here: execHere, access }),
     pipelines: running.pipelines,
     events: feed,
     cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),

@@ -90,12 +90,13 @@ export class Serving {
     const admitted = this.#admission.enter(route, raw.headers);
     const abort = new LazyAbort(this.#open);
     let principal: Principal | null = null;
+    let access: Identity['access'];
     const noteRefusal = (error: unknown): void => {
       const refused = refusedRequest(error, route, { raw, params: exchange.params, principal });
       if (refused !== null) this.#dependencies.core.accessNotes.refused(refused);
     };
     const stopWatching = watchAccess(
-      () => this.#authorizeAgain(route, raw),
+      () => this.#authorizeAgain(route, exchange, access),
       (denial) => {
         noteRefusal(denial);
         abort.end(denial);
@@ -114,7 +115,7 @@ export class Serving {
       this.#admission.check(admitted.group, this.#stopping);
       this.#dependencies.guard().check(raw);
       const identity = await this.#authenticate(route, raw);
-      principal = identity.principal;
+      ({ principal, access } = identity);
       admitted.chargeTo(identity);
       expectScope(route, identity);
       if (route.scope !== 'public') this.#dependencies.core.rates.count(identity);
@@ -166,9 +167,13 @@ export class Serving {
     }
   }
 
-  async #authorizeAgain(route: Route, raw: IncomingMessage): Promise<void> {
+  /** @param before the access of the calling job when the request began */
+  async #authorizeAgain(route: Route, { raw, response }: Exchange, before: Identity['access']): Promise<void> {
     await route.protocol?.checkTokens?.(raw.headers);
-    expectScope(route, await this.#authenticate(route, raw));
+    const identity = await this.#authenticate(route, raw);
+    expectScope(route, identity);
+    // The job may still be allowed to read this. Clients connect again, and then that is checked.
+    if (route.method === 'GET' && before?.state === 'granted' && identity.access?.state === 'ended') response.destroy();
   }
 
   /** Ends a request whose handler ignores the signal, as transfers do, or whose client does not read. */

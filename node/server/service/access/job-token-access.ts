@@ -2,7 +2,6 @@ import type { Identity, JobAttempt } from '../../../../src/access/auth.ts';
 import { jobOfPrincipal, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { Job } from '../../../../src/jobs/job.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
@@ -33,20 +32,6 @@ export class JobTokenAccess {
     if (named !== null && (await this.#isOwn(job, named))) return;
     if (named !== null && access?.state === 'granted' && (await this.#isBelow(job.id, named))) return;
     throw new Rejection('forbidden', 'the token of a job is valid only for its own children and groups');
-  }
-
-  /**
-   * Anyone in a project can name a parent, but only what was submitted with the tokens of a job and its descendants has
-   * no more rights than that job. @throws Rejection `forbidden`
-   */
-  async expectDescendant(own: JobId, descendant: Job): Promise<void> {
-    for (let job: Job | null = descendant; job !== null;) {
-      const parent: JobId | null = job.plan.parent;
-      if (parent === null || job.submittedBy !== jobPrincipalId(parent)) break;
-      if (parent === own) return;
-      job = await this.#jobs.find(parent);
-    }
-    throw new Rejection('forbidden', 'a job can run commands only in jobs that it or its descendants have submitted');
   }
 
   async #isBelow(own: JobId, named: Named): Promise<boolean> {

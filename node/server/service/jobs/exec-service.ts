@@ -1,4 +1,4 @@
-import type { Identity } from '../../../../src/access/auth.ts';
+import { type Identity, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
 import { allowsIn, areWithin, submissionGrants } from '../../../../src/access/grants.ts';
@@ -10,17 +10,15 @@ import { type ProcessChannel, processChannel } from '../../../worker/exec/proces
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AccessNotes } from '../../identity/access-notes.ts';
-import type { JobTokenAccess } from '../access/job-token-access.ts';
 import type { JobStore } from './job-store.ts';
 
 export interface ExecServiceDependencies {
   readonly self: NodeId;
   readonly replica: Pick<Replica, 'barrier' | 'state'>;
-  readonly jobs: Pick<JobStore, 'get'>;
+  readonly jobs: Pick<JobStore, 'get' | 'find'>;
   readonly network: Pick<PeerNetwork, 'connect'>;
   readonly here: Pick<ExecHere, 'open'>;
   readonly access: Pick<AccessNotes, 'record'>;
-  readonly jobTokenAccess: Pick<JobTokenAccess, 'expectDescendant'>;
 }
 
 export interface ExecCommand {
@@ -43,12 +41,12 @@ export class ExecService {
    * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`; later errors come from the channel
    */
   async open(identity: Identity, id: JobId, wanted: ExecCommand, signal: AbortSignal): Promise<ProcessChannel> {
-    const { self, replica, jobs, network, here, access, jobTokenAccess } = this.#parts;
+    const { self, replica, jobs, network, here, access } = this.#parts;
     await replica.barrier();
     const job = await jobs.get(id);
     const { job: own } = identity.principal;
     if (own === undefined) expectWithinLimits(identity, job);
-    else await jobTokenAccess.expectDescendant(own.id, job);
+    else await expectDescendant(jobs, own.id, job);
     const { attempt, runner } = currentAttempt(job);
     if (replica.state.runners.get(runner)?.hosted !== undefined) {
       throw new Rejection('notSupported', 'this job runs on a hosted runner, which cannot run commands in jobs');
@@ -79,6 +77,20 @@ function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): vo
     'forbidden',
     'this job has more permissions than jobs submitted with this token, so the token cannot run commands in it',
   );
+}
+
+/**
+ * Anyone in a project can name a parent, but only what was submitted with the tokens of a job and its descendants has no
+ * more rights than that job.
+ * @throws Rejection `forbidden`
+ */
+async function expectDescendant(jobs: Pick<JobStore, 'find'>, own: JobId, descendant: Job): Promise<void> {
+  let job: Job | null = descendant;
+  while (job !== null && job.plan.parent !== null && job.submittedBy === jobPrincipalId(job.plan.parent)) {
+    if (job.plan.parent === own) return;
+    job = await jobs.find(job.plan.parent);
+  }
+  throw new Rejection('forbidden', 'a job can run commands only in jobs that it or its descendants have submitted');
 }
 
 function currentAttempt(job: Job): LiveAttempt {

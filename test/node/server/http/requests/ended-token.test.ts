@@ -2,9 +2,11 @@ import { once } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { handle } from '../../../../../node/server/http/requests/route.ts';
 import { DENIED_GRACE_MS } from '../../../../../node/server/http/requests/serve.ts';
+import { JOB_SCOPES, jobPrincipal, LOCAL } from '../../../../../src/access/auth.ts';
 import { endpoint } from '../../../../../src/api/endpoints/endpoint.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
+import { jobId } from '../../../../src/builders.ts';
 import { linesOf, readReply, responseTo, serve } from '../serving.ts';
 
 const HEADERS = { authorization: 'Bearer leaver' };
@@ -59,6 +61,21 @@ describe('a request whose token ends', () => {
     await revoke();
     expect((await readReply(response)).text).toMatch(/^event: error\ndata: .*"code":"unauthenticated".*\n\n$/);
     expect(refused.mock.calls).toMatchObject([[{ action: 'followEvents', principal: { id: 'token:leaver' } }]]);
+  });
+
+  it('is cut off when a job loses the access to its project', async () => {
+    const { open, core } = await setUp();
+    const job = { principal: jobPrincipal({ id: jobId(1), attempt: 1 }), scopes: JOB_SCOPES };
+    core.tokensByText.set('leaver', { ...job, access: { state: 'granted', submitter: LOCAL } });
+    vi.spyOn(core.events, 'follow').mockImplementation(async function* (_after, _filter, signal) {
+      yield [];
+      await once(signal, 'abort');
+    });
+    const response = await responseTo(open('GET', '/v1/events', HEADERS).end());
+    const read = readReply(response).catch((error: unknown) => error);
+    core.tokensByText.set('leaver', { ...job, access: { state: 'ended' } });
+    await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs);
+    expect(await read).toMatchObject({ code: 'ECONNRESET' });
   });
 
   it('gets the answers that are decided and then an error in a batch', async () => {

@@ -44,7 +44,7 @@ function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
   const service = new ExecService({
     self: 'first' as NodeId,
     replica: { barrier: async () => undefined, state },
-    jobs: { get: async () => job as Job },
+    jobs: { get: async () => job as Job, find: async () => null },
     network: {
       async connect(_to, body) {
         const [client, server] = duplexPair();
@@ -54,7 +54,6 @@ function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
     },
     here,
     access: { record: async (...noted) => void recorded.push(noted) },
-    jobTokenAccess: { expectDescendant: async () => {} },
   });
   const principal = { id: 'token:ann', token: null, kind: 'token' } as const;
   const exec = async (rights: Rights = { scopes: ['jobs:write'] }) => {
