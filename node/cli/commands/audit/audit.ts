@@ -92,8 +92,9 @@ function lineOf(entry: AuditEntryView): string {
 }
 
 function rowOf(entry: AuditEntryView): readonly string[] {
-  const { at, principal, address, action, project, refused } = entry;
-  return [at, principal, address ?? '', action, objectOf(entry), project ?? '', refused ?? 'allowed'];
+  const { at, principal, token, address, action, project, refused } = entry;
+  const who = principal.startsWith('job:') && token !== null ? `${principal} for token ${token}` : principal;
+  return [at, who, address ?? '', action, objectOf(entry), project ?? '', refused ?? 'allowed'];
 }
 
 function objectOf({

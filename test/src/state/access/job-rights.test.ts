@@ -312,7 +312,7 @@ describe('a job that does not stop', () => {
     const replica = withTeam();
     const job = run(replica, TEAM, 1);
     const create = { ...createGroup(1, { project: 'a' }), idempotency: { key: 'k', bodyHash: 'h' } };
-    replica.propose(job, [create as Command]);
+    replica.propose(job, [create]);
     const { groups, idempotencyKeys } = replica.state.holdings;
     expect([groups.of('a'), idempotencyKeys.of('a')]).toEqual([1, 1]);
   });

@@ -1,5 +1,5 @@
-import { projectAbove } from '../../projects/project-settings.ts';
-import type { ContentName } from '../../content/names/content-name.ts';
+import { projectAbove } from './project-settings.ts';
+import type { ContentName } from '../content/names/content-name.ts';
 
 /** Content to which names refer. */
 type Named = Pick<ContentName, 'project' | 'digest' | 'bytes'>;
