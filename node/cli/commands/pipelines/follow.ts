@@ -18,7 +18,7 @@ import { runResult, type Warning } from './results.ts';
 export const NEEDS_LEVEL = 'needs a cluster at level 3 (version 0.3)';
 
 const AFTER_AN_ERROR: Readonly<Record<Driver, string>> = {
-  cluster: 'the pipeline was not cancelled; to watch it again',
+  cluster: 'the pipeline was not cancelled; to watch it',
   command: 'no more jobs will start until you run',
 };
 
@@ -40,8 +40,12 @@ export function follow(context: ActionContext, pipeline: Continued, options: Res
   const { run, driver, required } = pipeline;
   const { id, name } = run.group;
   const print = async (problem: string | null): Promise<void> => {
-    const result = await runResult(run, { driver, problem, warnings });
-    await context.print(options.detach && context.format === 'text' ? { text: id } : result);
+    const isIdEnough = options.detach && context.format === 'text';
+    await context.print(isIdEnough ? { text: id } : await runResult(run, { driver, problem, warnings }));
+  };
+  const explain = (error: unknown): never => {
+    printNotice(context, `${AFTER_AN_ERROR[driver]}: quorate pipeline resume ${id}`);
+    throw error;
   };
   const detach = async (): Promise<number> => {
     await retryRequest(() => run.reload());
@@ -52,17 +56,13 @@ export function follow(context: ActionContext, pipeline: Continued, options: Res
   const work = async (signal: AbortSignal): Promise<number> => {
     printNotice(context, `pipeline ${id}: ${name ?? ''}`);
     if (options.detach) onEvent({ kind: 'warning', message: `--detach ${NEEDS_LEVEL}, so the command waits` });
-    const { state, problem } = await showOutput(context, pipeline, { signal, onEvent }, options).catch(
-      (error: unknown) => {
-        printNotice(context, `${AFTER_AN_ERROR[driver]}: quorate pipeline resume ${id}`);
-        throw error;
-      },
-    );
+    const { state, problem } = await showOutput(context, pipeline, { signal, onEvent }, options).catch(explain);
     await print(problem);
     if (options.artifacts !== undefined) await saveArtifacts(run.client, state, options.artifacts);
     return problem === null && hasPassed(pipeline, state, required) ? EXIT.done : EXIT.failed;
   };
-  return options.detach && driver === 'cluster' ? detach() : untilInterrupted(context, work, async (code) => code);
+  if (options.detach && driver === 'cluster') return detach().catch(explain);
+  return untilInterrupted(context, work, async (exitCode) => exitCode);
 }
 
 /** A closed terminal must neither cancel a pipeline nor end a command under `nohup`, which Node does not respect. */

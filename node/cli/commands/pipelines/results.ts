@@ -75,7 +75,10 @@ export function listOfPipelines(page: Page<SummaryView>): Result {
     one.problem ?? one.name ?? '',
   ];
   const heading = ['ID', 'COMMIT', 'REF', 'RESULT', 'STARTED', 'DURATION', 'PROJECT', 'NOTES'];
-  return pageResult(page, { heading, rowOf, optional: ['PROJECT', 'STARTED', 'NOTES'] });
+  const result = pageResult(page, { heading, rowOf, optional: ['PROJECT', 'STARTED', 'NOTES'] });
+  return page.items.length > 0
+    ? result
+    : { ...result, note: 'For pipelines from below level 3, see quorate group list' };
 }
 
 /** Waiting for a manual job has no end that is known. */
