@@ -1,7 +1,7 @@
 import { lstat, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { writeWhole } from '../../../node/client/write-whole.ts';
+import { makeWhole, writeWhole } from '../../../node/client/write-whole.ts';
 import { tempDataDir } from '../runner/support.ts';
 
 async function* bytes(...texts: string[]): AsyncGenerator<Uint8Array, void> {
@@ -27,4 +27,10 @@ describe('a file that is written whole', () => {
     expect(await readFile(link, 'utf8')).toBe('');
     expect(await readdir(folder)).toEqual(['device']);
   });
+});
+
+it('creates a folder while another one beside it is being filled', async () => {
+  const path = tempDataDir();
+  await makeWhole(join(path, 'a'), () => makeWhole(join(path, 'b'), (folder) => writeFile(join(folder, 'file'), '')));
+  expect((await readdir(path, { recursive: true })).toSorted()).toEqual(['a', 'b', 'b/file']);
 });
