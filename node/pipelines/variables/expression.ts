@@ -1,5 +1,6 @@
 import { RE2JS, RE2JSException } from 're2js';
 import { Rejection } from '../../../src/base/errors.ts';
+import { isSecretOfVariable } from '../../../src/pipelines/pipeline-settings.ts';
 import type { Variables, Variable } from '../../../src/gitlab/job/variables.ts';
 
 /** The condition of an `if`. Like GitLab, it compares values without expanding the references in them. */
@@ -31,7 +32,9 @@ export class UnknownValue extends Rejection {
   readonly variable: Variable;
 
   constructor(variable: Variable) {
-    const advice = 'pass it with --variables-file instead of --secret, also for play and resume';
+    const advice = isSecretOfVariable(variable.value)
+      ? 'make it public in the pipeline settings, or pass it with --variables-file'
+      : 'pass it with --variables-file instead of --secret, also for play and resume';
     super('invalidRequest', `needs the value of ${variable.key}, which is in a secret: ${advice}`);
     this.variable = variable;
   }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseExpression } from '../../../../node/pipelines/variables/expression.ts';
 import { Variables } from '../../../../src/gitlab/job/variables.ts';
+import { secretOfVariable } from '../../../../src/pipelines/pipeline-settings.ts';
 import { variableList } from '../../../support/variable-lists.ts';
 
 const variables = new Variables(variableList({ REF: 'fix/Login', EMPTY: '', PATTERN: '/^FIX/i', NESTED: '$REF' }));
@@ -46,4 +47,11 @@ test.each([
   ['('.repeat(201), 'more than 200 tokens'],
 ])('rejects %j', (text, detail) => {
   expect(() => parseExpression(text)).toThrow(`invalid expression syntax: ${detail}`);
+});
+
+test('a private variable of the settings is set, and comparing it is an error that names the settings', () => {
+  const value = secretOfVariable({ key: 'KEY', scope: '*', protected: true });
+  const stored = new Variables([{ key: 'KEY', value, private: true, stored: true }]);
+  expect(parseExpression('$KEY')(stored)).toBe(true);
+  expect(() => parseExpression('$KEY == "x"')(stored)).toThrow('make it public in the pipeline settings');
 });
