@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import type { OtherSources } from '../../../../node/pipelines/config/repository.ts';
+import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
+import { JobStarter, type LocalSources } from '../../../../node/pipelines/run/job-starter.ts';
+import type { JobState, PipelineState } from '../../../../node/pipelines/run/pipeline-state.ts';
+import type { StoredRun } from '../../../../node/pipelines/run/stored-run.ts';
+import type { Problem } from '../../../../src/api/views/views.ts';
+import { ApiError } from '../../../../src/client/http/client-error.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+
+const FORBIDDEN = { status: 403, code: 'forbidden', field: 'access' };
+const OLD_CLUSTER = { status: 409, code: 'needsUpgrade' };
+
+/**
+ * Starts a job twice.
+ * @param refusal what the cluster answers to a spec with `access`
+ * @returns the `access` of each submission
+ */
+async function submissions(template: Pick<JobSpec, 'access'>, refusal: object | null) {
+  const variables = { predefined: [{ key: 'CI_COMMIT_BRANCH', value: 'main' }], project: [], pipeline: [] };
+  const { plan } = await planPipeline({
+    root: { kind: 'file', path: 'ci.yml' },
+    inputs: {},
+    repository: { paths: async () => [], read: async () => Buffer.from('a: { script: "true" }') },
+    others: {} as OtherSources,
+    variables,
+    changes: async () => null,
+  });
+  const sent: string[] = [];
+  const run = {
+    record: { settings: { template, images: 'use', defaultImage: null }, sources: `sha256:${'0'.repeat(64)}` },
+    async submit(_job: unknown, { access }: JobSpec) {
+      sent.push(access ?? 'none');
+      if (access !== undefined && refusal !== null) throw new ApiError({ detail: 'no', ...refusal } as Problem, '');
+    },
+  };
+  const starter = new JobStarter(run as unknown as StoredRun, {} as LocalSources);
+  const job = { planned: plan!.jobs[0], path: ['a'] } as unknown as JobState;
+  const pipeline = { variables, jobs: [job] } as unknown as PipelineState;
+  await starter.start(pipeline, job);
+  await starter.start(pipeline, job);
+  return sent;
+}
+
+describe('access to the project', () => {
+  it('is the default, unless the pipeline was started without it', async () => {
+    expect(await submissions({}, null)).toEqual(['project', 'project']);
+    expect(await submissions({ access: 'own' }, null)).toEqual(['none', 'none']);
+  });
+
+  it('is left out where the token or the level of the cluster does not allow it', async () => {
+    expect(await submissions({}, FORBIDDEN)).toEqual(['project', 'none', 'none']);
+    expect(await submissions({}, OLD_CLUSTER)).toEqual(['project', 'none', 'project', 'none']);
+  });
+
+  it('is not left out if the user has asked for it', async () => {
+    await expect(submissions({ access: 'project' }, FORBIDDEN)).rejects.toMatchObject({ code: 'forbidden' });
+  });
+});
