@@ -154,6 +154,8 @@ export const LIMITS = {
   pipelineVariableLength: 100_000,
   /** One dotenv report of a job of a pipeline. */
   pipelineDotenvBytes: 64 * 1024,
+  /** The stored plan of a pipeline, with what its children include from elsewhere. */
+  pipelineRecordBytes: 64 * 1024 * 1024,
   /** The heap and buffers of the thread in which a node evaluates all pipelines. */
   pipelineMemoryBytes: 1024 * 1024 * 1024,
   /** How long one pipeline may keep that thread busy without a pause. */

@@ -2,7 +2,6 @@ import { addAbortListener } from 'node:events';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isFinal } from '../../../src/jobs/job.ts';
 import { CHILD_LABEL, type Pipeline } from '../../../src/pipelines/pipeline.ts';
@@ -15,6 +14,8 @@ import type { Progress, ThreadCalls } from './thread/calls.ts';
 
 /** After an error, which may have been temporary. */
 const RETRY = { minMs: 1000, maxMs: 5 * 60_000 };
+/** After a result that was outdated or could not be stored. */
+const AGAIN_MS = 100;
 
 export interface DriverDependencies extends PipelineContext {
   readonly threads: Pick<PipelineThreads, 'run'>;
@@ -22,7 +23,7 @@ export interface DriverDependencies extends PipelineContext {
   register(driver: PipelineDriver): Disposable & { readonly number: number };
 }
 
-/** The main thread's side of one running pipeline, for one epoch and owner. */
+/** The main thread's side of one running pipeline, for one epoch. */
 export class PipelineDriver {
   readonly pipeline: Pipeline;
   readonly #parts: DriverDependencies;
@@ -33,8 +34,8 @@ export class PipelineDriver {
   /** The log index of the last change that the thread must know. */
   #changedAt = 0;
   #isOpen: boolean;
-  /** What the thread has reported, if it is not stored yet. */
-  #unwritten: Progress | null = null;
+  /** What is known of it while it runs. */
+  #latest: Progress | null = null;
 
   constructor(parts: DriverDependencies, pipeline: Pipeline) {
     this.#parts = parts;
@@ -78,39 +79,36 @@ export class PipelineDriver {
 
   /** Only another problem is written at once. */
   report(progress: Progress): void {
-    this.#unwritten = progress;
-    if (progress.problem === this.#stored().problem) return;
-    const command = this.takeSummary();
+    const before = this.#latest ?? this.#stored();
+    this.#latest = progress;
+    const command = progress.problem === before.problem ? null : this.summary();
     if (command !== null) void this.#write(command);
   }
 
   /** Null: the stored one is the same. */
-  takeSummary(): NotePipelineCommand | null {
-    const progress = this.#unwritten;
-    this.#unwritten = null;
-    if (progress === null) return null;
-    const [command, stored] = [this.#noteOf({ ...progress, status: 'running' }), this.#stored()];
+  summary(): NotePipelineCommand | null {
+    if (this.#latest === null) return null;
+    const [command, stored] = [this.#noteOf({ ...this.#latest, status: 'running' }), this.#stored()];
     const keys = Object.keys({ ...command.counts, ...stored.counts }) as (keyof Pipeline['counts'])[];
     const isSame =
       command.problem === stored.problem && keys.every((key) => command.counts[key] === stored.counts[key]);
     return isSame ? null : command;
   }
 
+  /** Without an owner, or if it ends every thread, a pipeline waits to be resumed or for another leader. */
   async #driveUntilStopped(): Promise<void> {
     const { signal } = this.#stop;
     for (let failures = 0; !signal.aborted;) {
       const ownerProblem = this.#ownerProblem();
-      if (ownerProblem !== null) return await this.#giveUp(ownerProblem);
+      if (ownerProblem !== null) return this.#reportProblem(ownerProblem);
       try {
         await this.#driveToEnd();
         failures = 0;
+        await sleepOrAbort(AGAIN_MS, { signal });
       } catch (error) {
         if (signal.aborted || this.#ownerProblem() !== null) continue;
-        const { message } = error as Error;
-        if (error instanceof Unevaluable) return await this.#giveUp(`${message}; ${this.#advice()}`);
-        if (!(error instanceof Rejection || error instanceof Fault))
-          this.#parts.logger.warn({ err: error, pipeline: this.pipeline.id }, 'a pipeline could not be evaluated');
-        await this.#write(this.#noteOf({ ...this.#stored(), problem: `${message}; ${this.#advice()}` }));
+        this.#reportProblem((error as Error).message);
+        if (error instanceof Unevaluable) return;
         await sleepOrAbort(backoffMs(failures, RETRY), { signal });
         failures += 1;
       }
@@ -122,10 +120,8 @@ export class PipelineDriver {
     const { threads, replica } = this.#parts;
     const work = { pipeline: this.pipeline.id, activity: this.#activity, run: this.#runIn.bind(this) };
     const last = await threads.run(work, this.#stop.signal);
-    this.#unwritten = null;
-    if (this.#changedAt > last.asOf) return;
-    const written = await this.#write(this.#noteOf({ ...last, asOf: replica.applier.applied }));
-    if (written === 'failed') await sleepOrAbort(RETRY.minMs, { signal: this.#stop.signal });
+    this.#latest = null;
+    if (this.#changedAt <= last.asOf) await this.#write(this.#noteOf({ ...last, asOf: replica.applier.applied }));
   }
 
   async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<Progress> {
@@ -145,12 +141,10 @@ export class PipelineDriver {
     }
   }
 
-  /** It stays like this until it is resumed, or until there is another leader. */
-  async #giveUp(problem: string): Promise<void> {
-    const { signal } = this.#stop;
-    const summary = this.#noteOf({ ...this.#stored(), ...this.#unwritten, status: 'running', problem });
-    this.#unwritten = null;
-    while (!signal.aborted && (await this.#write(summary)) === 'failed') await sleepOrAbort(RETRY.minMs, { signal });
+  #reportProblem(why: string): void {
+    const { counts } = this.#latest ?? this.#stored();
+    const problem = `${why}; continue it with: quorate pipeline resume ${this.pipeline.id}`;
+    this.report({ status: 'running', counts, problem, asOf: this.#parts.replica.applier.applied });
   }
 
   #ownerProblem(): string | null {
@@ -159,11 +153,7 @@ export class PipelineDriver {
     // The clock of the state stands still while nothing happens.
     const caller = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
     if (!('code' in caller)) return null;
-    return `its owner ${owner.id} ${caller.code === 'tokenExpired' ? 'has expired' : 'was revoked'}; ${this.#advice()}`;
-  }
-
-  #advice(): string {
-    return `continue it with: quorate pipeline resume ${this.pipeline.id}`;
+    return `its owner ${owner.id} ${caller.code === 'tokenExpired' ? 'has expired' : 'was revoked'}`;
   }
 
   #stored(): Pipeline {
@@ -175,12 +165,9 @@ export class PipelineDriver {
     return { kind: 'notePipeline', id, epoch, status, counts, asOf, problem: problem && clip(problem) };
   }
 
-  /** A summary that is refused is outdated, which does no harm. */
-  async #write(command: NotePipelineCommand): Promise<'answered' | 'failed'> {
-    return await this.#parts.replica.propose(SYSTEM, [command]).then(
-      () => 'answered',
-      () => 'failed',
-    );
+  /** A summary that is refused is outdated, and one that is lost is written again. */
+  async #write(command: NotePipelineCommand): Promise<void> {
+    await this.#parts.replica.propose(SYSTEM, [command]).catch(() => undefined);
   }
 }
 

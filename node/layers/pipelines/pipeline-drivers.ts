@@ -82,8 +82,7 @@ export class PipelineDrivers {
     const pipeline = this.#parts.replica.state.pipelines.get(id);
     const known = this.#drivers.get(id);
     const isRunning = pipeline?.status === 'running';
-    if (isRunning && known?.pipeline.epoch === pipeline.epoch && known.pipeline.owner.token === pipeline.owner.token)
-      return;
+    if (isRunning && known?.pipeline.epoch === pipeline.epoch) return;
     known?.stop();
     this.#drivers.delete(id);
     if (!isRunning) return;
@@ -98,13 +97,13 @@ export class PipelineDrivers {
     const summaries: NotePipelineCommand[] = [];
     for (const [id, driver] of Array.from(this.#drivers)) {
       driver.checkOwner();
-      const summary = summaries.length < SUMMARIES_PER_REVIEW ? driver.takeSummary() : null;
+      const summary = summaries.length < SUMMARIES_PER_REVIEW ? driver.summary() : null;
       if (summary === null) continue;
       summaries.push(summary);
       this.#drivers.delete(id);
       this.#drivers.set(id, driver);
     }
-    // The next change of a pipeline makes up for a summary that is lost.
+    // A summary that is lost is written at a later review.
     if (summaries.length > 0) this.#parts.replica.propose(SYSTEM, summaries).catch(() => undefined);
   }
 

@@ -1,10 +1,12 @@
 import { Readable } from 'node:stream';
 import { isFinalView } from '../../../src/api/views/views.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { retryRequest } from '../../client/retry-request.ts';
 import { holdsResourceGroup } from './job-spec.ts';
 import {
   allJobs,
   allPipelines,
+  fullName,
   isNamed,
   isPlayable,
   type LocatedJob,
@@ -32,6 +34,7 @@ export interface Advancing {
  */
 export async function advance({ run, start, changes, onState }: Advancing): Promise<PipelineState> {
   const cancelled = new Set<string>();
+  const started = new Set<string>();
   const postponed = new Set<string>();
   const idOf = ({ job }: LocatedJob): string => JSON.stringify([job.path, job.generation]);
   for (;;) {
@@ -42,13 +45,18 @@ export async function advance({ run, start, changes, onState }: Advancing): Prom
     for (const id of obsolete) cancelled.add(id);
     const due = dueJobs(state, run.record.played);
     const untried = due.filter((one) => !postponed.has(idOf(one)));
+    // With a damaged record, it would otherwise be submitted without end.
+    const stuck = untried.find((one) => started.has(idOf(one)));
+    if (stuck !== undefined)
+      throw new Rejection('wrongState', `${fullName(stuck.job)} is due although it was submitted`);
     await forEach(untried, async (one) => {
-      if ((await start(one)) === 'postponed') postponed.add(idOf(one));
+      ((await start(one)) === 'postponed' ? postponed : started).add(idOf(one));
     });
     if (untried.length > 0) continue;
     if (due.length === 0 && !allJobs(state).some(({ status }) => status === 'running')) return state;
     const changed = await changes(state);
     await (changed === 'all' ? retryRequest(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id)));
+    started.clear();
     postponed.clear();
   }
 }

@@ -6,7 +6,7 @@ import { formatDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
-import { putBlob, readBlob } from '../../client/stored-content.ts';
+import { checked, putBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RecordedSources } from '../recorded-sources.ts';
@@ -73,7 +73,9 @@ export interface JobSettings {
 
 /** @returns its digest */
 export async function storeRecord(client: QuorateClient, project: string | undefined, record: object): Promise<string> {
-  const digest = await putBlob(client, Buffer.from(JSON.stringify({ version: VERSION, ...record })));
+  const bytes = Buffer.from(JSON.stringify({ version: VERSION, ...record }));
+  expectSize(bytes.length);
+  const digest = await putBlob(client, bytes);
   await keep(client, project, digest, 'blob');
   return digest;
 }
@@ -88,10 +90,23 @@ export async function keep(
   return await names.set({ space: SPACE, project, name: digest, digest, content, ttl: RETENTION });
 }
 
-/** @throws Rejection `wrongVersion` */
+/** @throws Rejection `wrongVersion` or `tooLarge` */
 export async function readRecord<Stored extends object>(client: QuorateClient, digest: string): Promise<Stored> {
-  const text = new TextDecoder().decode(await readBlob(client, parseName(digest)));
+  const { hash } = parseName(digest);
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of checked(await client.blobs.get(hash), hash)) {
+    expectSize((bytes += chunk.length));
+    chunks.push(chunk);
+  }
+  const text = Buffer.concat(chunks).toString();
   const record = JSON.parse(text) as Stored & { readonly version: number };
   if (record.version === VERSION) return record;
   throw new Rejection('wrongVersion', 'the pipeline was started by a newer version of quorate');
+}
+
+/** Parsing cannot be interrupted, so the limit on the memory of a node's thread would come too late. */
+function expectSize(bytes: number): void {
+  if (bytes <= LIMITS.pipelineRecordBytes) return;
+  throw new Rejection('tooLarge', `the plan has more than ${LIMITS.pipelineRecordBytes} bytes (pipelineRecordBytes)`);
 }

@@ -65,7 +65,7 @@ const SEPARATE = [
   'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
   'pipelineSettingsLength',
   'pipelineRoomWaitMs', 'pipelineSettingsWaitMs',
-  'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
+  'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRunCaseEntries', 'testJunitBytes',
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',

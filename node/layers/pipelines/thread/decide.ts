@@ -1,9 +1,8 @@
-import { Variables } from '../../../../src/gitlab/job/variables.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { shorten } from '../../../../src/base/shorten.ts';
 import { decidePlay, decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';
 import { LABELS, storeRecord } from '../../../pipelines/run/record.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
+import { subjectOf } from '../../../pipelines/start-pipeline.ts';
 import type { PipelineWish } from '../../../server/service/jobs/pipeline-evaluation.ts';
 import type { StoredDecisions } from './calls.ts';
 
@@ -18,19 +17,13 @@ export async function decide(client: QuorateClient, id: string, wish: PipelineWi
           playableJobs(run.state(), wish.job),
           Object.entries(wish.variables).map(([key, value]) => ({ key, value })),
         );
-  const predefined = new Variables(run.record.variables.predefined);
-  const valueOf = (key: string): string | null => shorten(predefined.expand(`$${key}`)) || null;
+  const { commit = null, ref = null, source = null } = subjectOf(run.record);
   return {
     decisions: {
       from: run.group.labels[LABELS.decisions] ?? null,
       to: await storeRecord(client, run.group.project, decisions),
     },
     jobs,
-    adopt: {
-      commit: valueOf('CI_COMMIT_SHA'),
-      ref: valueOf('CI_COMMIT_REF_NAME'),
-      source: valueOf('CI_PIPELINE_SOURCE'),
-      secrets: run.record.secrets,
-    },
+    adopt: { commit, ref, source, secrets: run.record.secrets },
   };
 }

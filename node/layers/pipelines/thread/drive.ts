@@ -5,7 +5,13 @@ import { retryRequest } from '../../../client/retry-request.ts';
 import { NotRecorded } from '../../../pipelines/recorded-sources.ts';
 import { advance } from '../../../pipelines/run/advance.ts';
 import { JobStarter } from '../../../pipelines/run/job-starter.ts';
-import { allJobs, fullName, type LocatedJob, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
+import {
+  allJobs,
+  fullName,
+  isPlayable,
+  type LocatedJob,
+  type PipelineState,
+} from '../../../pipelines/run/pipeline-state.ts';
 import { needsUserProblem, noRoomProblem } from '../../../pipelines/run/problems.ts';
 import type { Status } from '../../../pipelines/run/status.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
@@ -100,7 +106,9 @@ export class Drive {
     // Only now that the successors are submitted.
     this.#reports.record(state);
     void node.progress(number, this.#progressOf(state));
-    void node.activity(number, 'waiting');
+    const wake = this.#wake;
+    // Parsing a report can end the thread too.
+    void this.#reports.settled().then(() => (wake === this.#wake ? node.activity(number, 'waiting') : undefined));
     const timer = this.#overQuota === null ? undefined : setTimeout(this.#wake.resolve, QUOTA_PAUSE_MS);
     if (!signal.aborted) await this.#wake.promise;
     clearTimeout(timer);
@@ -123,7 +131,7 @@ export class Drive {
     const counts: Partial<Record<Status, number>> = {};
     for (const { status } of jobs) counts[status] = (counts[status] ?? 0) + 1;
     const [needsUser = null] = jobs.flatMap((job) =>
-      job.view === null && job.status !== 'canceled' ? (this.#needsUser.get(fullName(job)) ?? []) : [],
+      job.status === 'ready' || isPlayable(job) ? (this.#needsUser.get(fullName(job)) ?? []) : [],
     );
     const problem = this.#overQuota ?? needsUser;
     // The status of the pipeline leaves out children that no trigger job waits for.

@@ -44,6 +44,11 @@ export class JUnitReports {
     }
   }
 
+  /** Resolves when those that it has begun with are recorded, or have failed. */
+  settled(): Promise<void> {
+    return this.#queue;
+  }
+
   /** @throws an error that may not occur with another token or at another time */
   async finished(): Promise<void> {
     await this.#queue;

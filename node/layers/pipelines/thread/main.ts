@@ -2,10 +2,9 @@ import { type MessagePort, workerData } from 'node:worker_threads';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault, Rejection, type RejectionCode } from '../../../../src/base/errors.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
-import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
 import type { Fetch } from '../../../../src/client/http/transport.ts';
 import { createLightFetch } from '../../../client/light-fetch.ts';
-import { isTemporary } from '../../../client/retry-request.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { answerThread, threadCaller } from '../../../platform/threads/thread-calls.ts';
 import type { Access, NodeCalls, ThreadCalls, ThreadData } from './calls.ts';
@@ -50,6 +49,8 @@ function clientFor({ token }: Access): QuorateClient {
 function rethrow(error: unknown): never {
   if (error instanceof UsageError) throw new Rejection('notFound', error.message);
   if (error instanceof ApiError && error.status < 500) throw new Rejection(error.code as RejectionCode, error.message);
-  if (isTemporary(error)) throw new Fault('overloaded', (error as Error).message);
-  throw error;
+  if (isClientError(error)) throw new Fault('overloaded', (error as Error).message);
+  if (error instanceof Rejection || error instanceof Fault) throw error;
+  // Any client can write a record, and its fields are not validated.
+  throw new Rejection('invalidRequest', `the record of the pipeline cannot be evaluated: ${String(error)}`);
 }
