@@ -4,16 +4,14 @@ import type { PlannedJob } from './plan/plan.ts';
 import { NotRecorded, recordedSourcesOf } from './recorded-sources.ts';
 import { type ChildSources, isGenerated, planChild } from './run/child-pipeline.ts';
 import { uploadedRepository } from './run/job-starter.ts';
-import { fullName, locateJobs } from './run/pipeline-state.ts';
+import { fullName, type JobState, locateJobs } from './run/pipeline-state.ts';
 import type { PipelineRecord } from './run/record.ts';
 import { hasEnded } from './run/status.ts';
 import type { StoredRun } from './run/stored-run.ts';
 
 /** One message for each trigger job that has not started and at which the cluster may have to wait for a command. */
 export async function unattendedWarnings(run: StoredRun): Promise<readonly string[]> {
-  const triggers = locateJobs(run.state()).filter(
-    ({ job }) => job.planned.kind === 'trigger' && job.child === null && !hasEnded(job.status),
-  );
+  const triggers = locateJobs(run.state()).filter(({ job }) => isAhead(job));
   if (triggers.length === 0) return [];
   const { others, changesSince } = recordedSourcesOf(run.record);
   const sources: ChildSources = {
@@ -27,6 +25,12 @@ export async function unattendedWarnings(run: StoredRun): Promise<readonly strin
   for (const { pipeline, job } of triggers)
     reasons.push(...(await reasonsOf(pipeline, job.planned, job.path, sources)));
   return reasons.map((reason) => `${reason}, so it will wait for: quorate pipeline resume ${run.group.id}`);
+}
+
+/** A known child that was submitted but has not begun can still contain generated ones. */
+function isAhead({ planned, child, status, view }: JobState): boolean {
+  if (planned.kind !== 'trigger' || child !== null || hasEnded(status)) return false;
+  return view === null || !isGenerated(planned.target);
 }
 
 async function reasonsOf(
