@@ -1,6 +1,6 @@
 import type { Detect, Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
-import { detectCoverageTool } from '../javascript/coverage-tool.ts';
+import { detectCoverageTool } from './coverage-tool.ts';
 import { compositeFramework, type Plan } from './composite.ts';
 import { CommandDivider, noticesOf } from './divide-command.ts';
 import { MAKEFILES } from './make.ts';

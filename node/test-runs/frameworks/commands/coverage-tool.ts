@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { joinSteps, withReasonFirst } from '../commands/sub-steps.ts';
-import { NotDivided } from '../commands/shell-chain.ts';
-import { textOfFiles } from '../commands/whole-command.ts';
+import { joinSteps, withReasonFirst } from './sub-steps.ts';
+import { NotDivided } from './shell-chain.ts';
+import { textOfFiles } from './whole-command.ts';
 import type { Detect, Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { SET_PATH } from './node-invocation.ts';
-import { finalStep, JAVASCRIPT_FRAMEWORK, valueOf } from './node-plugin.ts';
+import { SET_PATH } from '../javascript/node-invocation.ts';
+import { finalStep, JAVASCRIPT_FRAMEWORK, valueOf } from '../javascript/node-plugin.ts';
 
 const PLUGIN = readFileSync(new URL('../plugins/coverage-tool.cjs', import.meta.url), 'utf8');
 const STARTUP_MS = 500;
