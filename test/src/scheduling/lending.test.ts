@@ -11,7 +11,9 @@ import { isLive } from '../../../src/state/tables/state.ts';
 import {
   amounts,
   assign,
+  bearer,
   createGroup,
+  createToken,
   ended,
   groupId,
   I1,
@@ -172,6 +174,15 @@ describe('awaitedBy', () => {
     expect(replica.local(nested(50, LIMITS.childDepth + 1))).toMatchObject([
       { code: 'childLimit', field: 'awaitedBy' },
     ]);
+  });
+
+  it('needs the right to submit in the project of the waiting job', () => {
+    const replica = clusterOf();
+    const grants = [{ projects: ['a'], scopes: ['jobs:write'] }];
+    replica.local({ ...createToken('t', []), grants } as Command, job(1, { project: 'a' }), job(2, { project: 'b' }));
+    expect(
+      replica.propose(bearer('t'), [nested(3, 1, { project: 'a' }), nested(4, 2, { project: 'a' })]),
+    ).toMatchObject([{ ok: true }, { code: 'forbidden', field: 'awaitedBy' }]);
   });
 
   it('is refused for a job that could start only after the waiting one', () => {
