@@ -36,6 +36,8 @@ interface Placed {
 /** Smaller than the limit, because the last chunk is uploaded again whenever it grows. */
 const CHUNK_BYTES = 64 * 1024;
 const NAME_LENGTH = 4096;
+/** Of one attempt. */
+const ATTACHMENTS = LIMITS.testRunCaseEntries - 1;
 
 /**
  * Builds the tree with the results of a run, again and again while it grows. A case keeps its place unless it changes,
@@ -117,11 +119,14 @@ function lineOf(one: TestCaseView): string {
   ];
   for (let length: number = LIMITS.testOutputLength, count = attempts.length; ;) {
     const kept = new Set(byImportance.slice(0, count));
-    const shown = attempts.filter((attempt) => kept.has(attempt)).map((attempt) => clipped(attempt, length));
-    const omitted = count < attempts.length && { omittedAttempts: attempts.length - count };
-    const text = JSON.stringify({ ...one, ...names, attempts: shown, ...omitted });
-    const entries = shown.reduce((sum, { attachments = [] }) => sum + 1 + attachments.length, 0);
-    if (Buffer.byteLength(text) < LIMITS.testRunChunkBytes && entries <= LIMITS.testRunCaseEntries) return text;
+    const shown = attempts.filter((attempt) => kept.has(attempt));
+    const entries = shown.reduce((sum, { attachments = [] }) => sum + 1 + Math.min(attachments.length, ATTACHMENTS), 0);
+    const characters = shown.reduce((sum, { output = '' }) => sum + Math.min(output.length, length), 0);
+    if (entries <= LIMITS.testRunCaseEntries && characters < LIMITS.testRunChunkBytes) {
+      const omitted = count < attempts.length && { omittedAttempts: attempts.length - count };
+      const text = JSON.stringify({ ...one, ...names, attempts: shown.map((it) => clipped(it, length)), ...omitted });
+      if (Buffer.byteLength(text) < LIMITS.testRunChunkBytes) return text;
+    }
     if (length > NAME_LENGTH && entries <= LIMITS.testRunCaseEntries) length /= 2;
     else count = Math.floor(count / 2);
   }
@@ -133,7 +138,7 @@ function clipped(attempt: TestCaseView['attempts'][number], length: number): Tes
     ...attempt,
     ...(message && { message: clipOutput(message, length) }),
     ...(output && { output: clipOutput(output, length) }),
-    ...(attachments && { attachments: attachments.slice(0, LIMITS.testRunCaseEntries - 1) }),
+    ...(attachments && { attachments: attachments.slice(0, ATTACHMENTS) }),
   };
 }
 

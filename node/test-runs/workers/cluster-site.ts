@@ -82,7 +82,7 @@ async function mainPlatformFor(
       throw error;
     throw new Rejection(
       'infeasible',
-      `your token or the queue allows workers only in a sandbox, and ${error.problem.detail}. Run the tests here with --local, or ask an administrator to set up sandboxes on the machines (docs/guides/isolation.md) or to create your token with --isolation process`,
+      `your token or the queue allows workers only in a sandbox, and ${error.problem.detail}. Run the tests here with --local, or ask an administrator to set up sandboxes on the machines or to create your token with --isolation process`,
     );
   }
 }

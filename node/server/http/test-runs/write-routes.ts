@@ -85,8 +85,9 @@ async function linksOf(
   if (job?.project !== given.project) {
     throw new Rejection('notFound', `the project ${given.project} has no job with the id ${id}`, { field: 'job' });
   }
-  const { attempt = job.attempts.at(-1)?.attempt ?? 1 } = given;
-  if (!job.attempts.some((one) => one.attempt === attempt)) {
+  const calling = principal.job?.id === id ? principal.job.attempt : undefined;
+  const { attempt = calling ?? job.attempts.at(-1)?.attempt ?? 1 } = given;
+  if (attempt !== calling && !job.attempts.some((one) => one.attempt === attempt)) {
     throw new Rejection('notFound', `the job had no attempt ${attempt}`, { field: 'attempt' });
   }
   return { job: { id, attempt }, pipeline: await pipelineOf(core, job) };

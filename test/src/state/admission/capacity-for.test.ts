@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import type { Caller } from '../../../../src/state/access/permissions.ts';
+import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
+import { amounts, I1, I2, R1, R2, register, TestReplica } from '../../builders.ts';
+
+const grants = [{ projects: ['team'], scopes: ['jobs:write' as const] }];
+const TEAM: Caller = { kind: 'token', id: 'token:team', token: null, scopes: [], grants, until: null };
+const WORKER: JobSpec = { command: ['sh'], project: 'team', resources: { cpu: 2 } };
+
+it('counts only the runners that the limits of the caller allow', () => {
+  const replica = TestReplica.founded();
+  const [labels, total] = [{ os: 'linux', arch: 'amd64' }, amounts({ cpuMilli: 5000 })];
+  replica.system(register(R1, I1, total, labels));
+  expect(capacityFor(replica.state, TEAM, WORKER)).toMatchObject({ code: 'infeasible', field: 'isolation' });
+  replica.system(register(R2, I2, total, { ...labels, 'isolation.sandbox': 'yes' }));
+  expect(capacityFor(replica.state, TEAM, WORKER)).toEqual([{ ...labels, runners: 1, jobs: 2 }]);
+  expect(capacityFor(replica.state, TEAM, { ...WORKER, project: 'other' })).toMatchObject({ code: 'forbidden' });
+});
