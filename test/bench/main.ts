@@ -14,6 +14,7 @@ import { lists } from './lists.ts';
 import { describeMachine } from './machine.ts';
 import { memory } from './memory.ts';
 import { million } from './million.ts';
+import { pipelines } from './pipelines.ts';
 import { remoteExecution } from './remote-execution.ts';
 import { restart } from './restart.ts';
 import { scheduling } from './scheduling.ts';
@@ -41,6 +42,7 @@ const TABLES: readonly Table[] = [
   distribute,
   trees,
   followers,
+  pipelines,
   bazel,
   remoteExecution,
   testStrategies,
@@ -50,14 +52,19 @@ const LEAST_COUNT = 10;
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { rounds: { type: 'string', default: '3' }, scale: { type: 'string', default: '1' } },
+  options: {
+    rounds: { type: 'string', default: '3' },
+    scale: { type: 'string', default: '1' },
+    size: { type: 'string', multiple: true, default: [] },
+  },
 });
 const rounds = Number(flags.rounds);
 const scale = Number(flags.scale);
+const sizes = new Map(flags.size.map((size) => [size.split('=')[0], Number(/^\w+=(\d+)$/.exec(size)?.[1])]));
 const unknown = positionals.filter((name) => !TABLES.some((table) => table.name === name));
-if (unknown.length > 0 || !(rounds >= 1) || !(scale > 0)) {
+if (unknown.length > 0 || !(rounds >= 1) || !(scale > 0) || sizes.values().some(Number.isNaN)) {
   const names = TABLES.map(({ name }) => name).join(', ');
-  console.error(`usage: scripts/bench [TABLE …] [--rounds N] [--scale FACTOR]; the tables: ${names}`);
+  console.error(`usage: scripts/bench [TABLE …] [--rounds N] [--scale FACTOR] [--size NAME=N …]; the tables: ${names}`);
   process.exit(2);
 }
 
@@ -65,6 +72,7 @@ const folders: { remove(): Promise<void> }[] = [];
 const run: BenchRun = {
   rounds,
   scaled: (count) => Math.max(LEAST_COUNT, Math.round(count * scale)),
+  size: (name, otherwise) => sizes.get(name) ?? otherwise,
   progress: (text) => process.stderr.write(`${text}\n`),
   removeAtTheEnd: (folder) => folders.push(folder),
 };

@@ -13,6 +13,8 @@ export interface BenchRun {
   readonly rounds: number;
   /** @returns the count of a whole run, made smaller for a quick look */
   scaled(count: number): number;
+  /** @returns the value of `--size NAME=N` */
+  size(name: string, otherwise: number): number;
   /** Prints what is being measured. */
   progress(text: string): void;
   /**
