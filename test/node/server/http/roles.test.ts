@@ -137,6 +137,8 @@ function isAllowed(route: Route, role: string, project: Project): boolean {
   if (scope === 'public' || scope === 'anyToken') return true;
   if (role === 'job') return own !== undefined && own !== 'project' && hasScope(role, scope, project);
   if (role === 'projectJob' && own === undefined) return false;
+  // A job cancels only its own test runs.
+  if (role === 'projectJob' && nameOf(route) === 'POST /v1/test-runs/:id/cancel') return false;
   // It names the job whose children it wants.
   if (role === 'projectJob' && nameOf(route) === 'GET /v1/jobs') return project === 'own';
   if (hasScope(role, scope, 'cluster')) return true;
