@@ -48,7 +48,7 @@ interface Candidate {
   readonly share: number;
 }
 
-export function hasBorrowers(state: ClusterState): boolean {
+function hasBorrowers(state: ClusterState): boolean {
   return state.nested.lenders.size > 0 && state.nested.pending.size > 0 && lends(state);
 }
 
