@@ -15,6 +15,7 @@ import { registerReplicaMetrics } from '../../../node/server/replica/metrics.ts'
 import type { Replica } from '../../../node/server/replica/replica.ts';
 import { JobMetrics } from '../../../node/server/service/jobs/job-metrics.ts';
 import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.ts';
+import { registerPipelineMetrics } from '../../../node/server/service/jobs/pipeline-metrics.ts';
 import { registerScheduleMetrics } from '../../../node/server/service/jobs/schedule-metrics.ts';
 import type { LogStore } from '../../../node/server/storage/ports.ts';
 import { markdownTable } from './markdown-table.ts';
@@ -58,6 +59,7 @@ export function registeredMetrics(): readonly Metric[] {
   registerBlobMetrics(registry, { figures: notCollected });
   registerLogMetrics(registry, { figures: { waiting: 0, archived: 0 } });
   registerScheduleMetrics(registry, notCollected);
+  registerPipelineMetrics(registry, notCollected);
   registerWarningMetrics(registry, { list: notCollected });
   createSupervisorMetrics(registry);
   createHttpMetrics(registry, {
