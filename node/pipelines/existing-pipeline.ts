@@ -1,10 +1,10 @@
 import { LIMITS } from '../../src/base/limits.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { UsageError } from '../client/usage-error.ts';
-import { nullIfNeedsUpgrade } from './needs-upgrade.ts';
+import { nullIfNeedsUpgrade } from './run/needs-upgrade.ts';
 import { Checkout, findProject } from './project/checkout.ts';
 import { otherSourcesOf, type SourceSettings } from './project/open-project.ts';
-import { recordedOr } from './recorded-sources.ts';
+import { recordedOr } from './run/recorded-sources.ts';
 import { dueJobs } from './run/advance.ts';
 import { playableJobs } from './run/decisions.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';

@@ -5,7 +5,7 @@ import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { PipelineRequest } from '../../src/client/resources/pipelines-client.ts';
 import { retryRequest } from '../client/retry-request.ts';
-import { nullIfNeedsUpgrade } from './needs-upgrade.ts';
+import { nullIfNeedsUpgrade } from './run/needs-upgrade.ts';
 import type { Plan } from './plan/plan.ts';
 import type { Project } from './project/open-project.ts';
 import { FOLDERS } from '../../src/gitlab/job/ci-job.ts';

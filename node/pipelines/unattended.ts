@@ -1,7 +1,7 @@
 import { Rejection } from '../../src/base/errors.ts';
 import { InvalidConfig } from './config/problem.ts';
 import type { PlannedJob } from './plan/plan.ts';
-import { NotRecorded, recordedSourcesOf } from './recorded-sources.ts';
+import { NotRecorded, recordedSourcesOf } from './run/recorded-sources.ts';
 import { type ChildSources, isGenerated, planChild } from './run/child-pipeline.ts';
 import { uploadedRepository } from './run/job-starter.ts';
 import { fullName, type JobState, locateJobs } from './run/pipeline-state.ts';

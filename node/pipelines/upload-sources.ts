@@ -6,7 +6,7 @@ import { type Lookup, lookupIn } from './plan/job-checkout.ts';
 import type { PlanRequest } from './plan/plan.ts';
 import { buildJobTrees, type JobTrees } from './project/job-trees.ts';
 import type { Project } from './project/open-project.ts';
-import { type RecordedSources, recordSources } from './recorded-sources.ts';
+import { type RecordedSources, recordSources } from './run/recorded-sources.ts';
 import { isGenerated, planChild } from './run/child-pipeline.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import type { PipelineRecord } from './run/record.ts';

@@ -9,7 +9,7 @@ import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
 import { checked, putBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
-import type { RecordedSources } from '../recorded-sources.ts';
+import type { RecordedSources } from './recorded-sources.ts';
 import type { GivenVariables } from '../../../src/gitlab/job/variables.ts';
 
 /** What the cluster stores of a pipeline besides its group and its jobs: docs/adr/0056-pipelines.md. */

@@ -1,6 +1,6 @@
 import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
-import { nullIfNeedsUpgrade } from '../needs-upgrade.ts';
+import { nullIfNeedsUpgrade } from './needs-upgrade.ts';
 import type { StoredRun } from './stored-run.ts';
 
 /** Cancels a pipeline, whichever version has started it. Its jobs may take their grace period to end. */

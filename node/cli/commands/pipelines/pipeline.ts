@@ -17,7 +17,7 @@ import {
   playJobs,
   startDueChildren,
 } from '../../../pipelines/existing-pipeline.ts';
-import { needsUpgrade, nullIfNeedsUpgrade } from '../../../pipelines/needs-upgrade.ts';
+import { needsUpgrade, nullIfNeedsUpgrade } from '../../../pipelines/run/needs-upgrade.ts';
 import { type PlannedRun, planRun } from '../../../pipelines/plan-run.ts';
 import { openProject, type Project } from '../../../pipelines/project/open-project.ts';
 import { forecastRun } from '../../../pipelines/results/forecast.ts';

@@ -5,7 +5,7 @@ import type { CallOptions } from '../../../../src/client/http/calls.ts';
 import { isClientError, UnreachableError } from '../../../../src/client/http/client-error.ts';
 import { ALL_ENVIRONMENTS } from '../../../../src/pipelines/pipeline-settings.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { nullIfNeedsUpgrade } from '../../../pipelines/needs-upgrade.ts';
+import { nullIfNeedsUpgrade } from '../../../pipelines/run/needs-upgrade.ts';
 import { variablesToStore } from '../../../pipelines/variables/stored-settings.ts';
 import { connect } from '../../flags/connect.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';

@@ -2,7 +2,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { placeOf } from '../../../../src/gitlab/job/stored-values.ts';
 import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { download } from '../../../pipelines/project/download.ts';
-import { NotRecorded, recordedSourcesOf } from '../../../pipelines/recorded-sources.ts';
+import { NotRecorded, recordedSourcesOf } from '../../../pipelines/run/recorded-sources.ts';
 import type { LocalSources } from '../../../pipelines/run/job-starter.ts';
 import type { RunRecord } from '../../../pipelines/run/record.ts';
 import type { ChildSources } from './calls.ts';

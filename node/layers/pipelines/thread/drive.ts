@@ -2,7 +2,7 @@ import { addAbortListener } from 'node:events';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
-import { NotRecorded } from '../../../pipelines/recorded-sources.ts';
+import { NotRecorded } from '../../../pipelines/run/recorded-sources.ts';
 import { advance } from '../../../pipelines/run/advance.ts';
 import { JobStarter } from '../../../pipelines/run/job-starter.ts';
 import {

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { clusterSources } from '../../../../node/layers/pipelines/thread/cluster-sources.ts';
-import { NotRecorded } from '../../../../node/pipelines/recorded-sources.ts';
+import { NotRecorded } from '../../../../node/pipelines/run/recorded-sources.ts';
 import { packPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
 
 const FETCHING = { env: {}, signal: new AbortController().signal };

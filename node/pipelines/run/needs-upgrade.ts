@@ -1,4 +1,4 @@
-import { ApiError } from '../../src/client/http/client-error.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 
 /** Whether a request has failed because the cluster does not run pipelines itself: it has level 2, or the node is old. */
 export function needsUpgrade(error: unknown): boolean {

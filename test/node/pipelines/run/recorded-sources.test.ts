@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { reject } from '../../../node/pipelines/config/report.ts';
-import type { OtherSources, Repository } from '../../../node/pipelines/config/repository.ts';
+import { reject } from '../../../../node/pipelines/config/report.ts';
+import type { OtherSources, Repository } from '../../../../node/pipelines/config/repository.ts';
 import {
   NotRecorded,
   type RecordedSources,
   recordedOr,
   recordedSourcesOf,
   recordSources,
-} from '../../../node/pipelines/recorded-sources.ts';
+} from '../../../../node/pipelines/run/recorded-sources.ts';
 
 /** All its files have this text. */
 function sourcesWith(text: string) {

@@ -1,9 +1,9 @@
-import type { Variable } from '../../src/gitlab/job/variables.ts';
-import { placeOf } from '../../src/gitlab/job/stored-values.ts';
-import type { OtherSources, Repository } from './config/repository.ts';
-import type { PlanRequest } from './plan/plan.ts';
-import type { LocalSources } from './run/job-starter.ts';
-import type { RunRecord } from './run/record.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
+import { placeOf } from '../../../src/gitlab/job/stored-values.ts';
+import type { OtherSources, Repository } from '../config/repository.ts';
+import type { PlanRequest } from '../plan/plan.ts';
+import type { LocalSources } from './job-starter.ts';
+import type { RunRecord } from './record.ts';
 
 // The cluster evaluates child pipelines, but it has neither the user's clone nor the user's credentials. So the
 // command line evaluates the children that are known in advance, and stores what they have read with the pipeline.
