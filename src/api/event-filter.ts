@@ -76,11 +76,16 @@ function matchesGroup(group: Group | null, filter: EventFilter): boolean {
   );
 }
 
-/** `job` is the job that started it, and `group` that of its workers. */
+/** `job` is the job that started it, and `group` that of its workers or of its pipeline. */
 function matchesTestRun(id: string, run: TestRunRecord | null, { kinds: _, sees, ...wanted }: EventFilter): boolean {
   if (sees !== undefined && (run === null || !sees(run.project))) return false;
   const { project, job, group, pipeline } = run ?? {};
-  const facts: Readonly<Record<string, unknown>> = { testRun: id, project, job: job?.id, group, pipeline };
+  const facts: Readonly<Record<string, unknown>> = {
+    testRun: id,
+    project,
+    job: job?.id,
+    group: wanted.group === pipeline ? pipeline : group,
+  };
   return Object.entries(wanted).every(([name, value]) => value === undefined || value === facts[name]);
 }
 
