@@ -11,7 +11,7 @@ import { idle } from './idle.ts';
 import { isolation } from './isolation.ts';
 import { jobs } from './jobs.ts';
 import { lists } from './lists.ts';
-import { describeMachine } from './machine.ts';
+import { describeMachine } from './support/machine.ts';
 import { memory } from './memory.ts';
 import { million } from './million.ts';
 import { pipelines } from './pipelines.ts';

@@ -28,8 +28,8 @@ export class PipelineThread {
   readonly #waiting = new Set<(error: ThreadEnded) => void>();
   readonly #timer: NodeJS.Timeout;
   #ended: ThreadEnded | null = null;
-  /** Checks are counted, so that a pause of the whole process is no stall. */
-  #unanswered = 0;
+  /** Checks are counted, so that a pause of the whole process is no stall. Null: the thread is still starting. */
+  #unanswered: number | null = null;
   #isMeasuring = false;
 
   constructor(node: NodeCalls, options: ThreadOptions) {
@@ -62,6 +62,7 @@ export class PipelineThread {
     answerThread<NodeCalls>(up.port1, node);
     this.#worker.on('error', (error) => this.end(`crashed: ${error instanceof Error ? error.message : String(error)}`));
     this.#worker.on('exit', () => this.end('exited'));
+    this.#ping();
     this.#timer = setInterval(() => this.#check(), CHECK_MS);
   }
 
@@ -91,9 +92,14 @@ export class PipelineThread {
     for (const reject of this.#waiting) reject(this.#ended);
   }
 
+  #ping(): void {
+    void this.calls.ping().then(() => (this.#unanswered = 0));
+  }
+
   #check(): void {
     const { stallMs } = this.#options;
-    if (this.#unanswered === 0) void this.calls.ping().then(() => (this.#unanswered = 0));
+    if (this.#unanswered === null) return;
+    if (this.#unanswered === 0) this.#ping();
     this.#unanswered += 1;
     if (this.#unanswered * CHECK_MS > stallMs) this.end(`was busy for ${stallMs} ms without a pause (pipelineStallMs)`);
     else if (!this.#isMeasuring) void this.#measure();

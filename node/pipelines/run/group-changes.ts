@@ -76,6 +76,6 @@ export class GroupChanges implements Disposable {
 }
 
 /** Differs if a change of the group matters to the pipeline. Most changes only count its jobs. */
-export function phaseOf(group: GroupView | null): string {
+function phaseOf(group: GroupView | null): string {
   return `${group?.state} ${group?.labels[LABELS.decisions]}`;
 }

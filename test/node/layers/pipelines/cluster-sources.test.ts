@@ -13,7 +13,7 @@ describe('the sources of a child pipeline at a node', () => {
   it('include remote files only from allowed hosts, and no projects', async () => {
     const paths: unknown[] = [];
     const server = createServer(({ url }, response) => response.end(`${paths.push(url)}`)).listen(0, '127.0.0.1');
-    onTestFinished(() => void server.close().closeAllConnections());
+    onTestFinished(() => server.close().closeAllConnections());
     await once(server, 'listening');
     const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     const allowing = (...hosts: string[]) => clusterSources(RECORD, { secrets: new Map(), hosts }, FETCHING).others;

@@ -56,7 +56,7 @@ describe('the threads of pipelines', () => {
   });
 
   it('find out which of the pipelines at work has stalled the thread', async () => {
-    const { drive } = setUp({ stallMs: 1500 });
+    const { drive } = setUp({ stallMs: 1000 });
     const [culprit, innocent] = [drive('stall'), drive('wait')];
     await expect(culprit.ended).rejects.toThrow(/pipelineStallMs/);
     await innocent.waits(3);

@@ -60,7 +60,7 @@ describe('a retry', () => {
     run.end({ a: 'failed', b: 'succeeded' });
     expect([run.retry(), run.statuses()]).toEqual([['a'], { a: 'ready', b: 'success', c: 'blocked' }]);
     run.end({ a: 'succeeded' });
-    expect(run.statuses().c).toBe('ready');
+    expect(run.statuses()['c']).toBe('ready');
     expect(() => run.retry()).toThrow('no failed or cancelled job');
   });
 

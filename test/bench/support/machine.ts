@@ -1,8 +1,8 @@
 import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
 import { cpus, release, totalmem, type } from 'node:os';
 import { join } from 'node:path';
-import { makeTempFolder } from '../support/temp-folder.ts';
-import { median } from './support/statistics.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
+import { median } from './statistics.ts';
 
 export async function describeMachine(): Promise<string> {
   const processors = cpus();
