@@ -59,7 +59,9 @@ export async function recordJUnit(client: QuorateClient, reports: JUnitReports):
   if (cases.length === 0 && problems.length === 0) problems.push('the reports contain no test cases');
   const result: TestRunResult = counts.failed > 0 ? 'failed' : problems.length > 0 ? 'incomplete' : 'passed';
   const progress = {
-    ...{ result, counts, openTests: 0 },
+    result,
+    counts,
+    openTests: 0,
     results: await builder.upload(client, { entries: unique, files: new Map() }, call),
     ...(problems.length > 0 && { problem: asNote(problems.join('; ')) }),
   };

@@ -104,7 +104,7 @@ export class RunRecorder {
     await this.#loop;
     const giveUpAt = performance.now() + this.#times.giveUpMs;
     const delayMs = (error: unknown): number | null =>
-      isTemporary(error) && performance.now() < giveUpAt ? RETRY_MS : null;
+      mayPass(error) && performance.now() < giveUpAt ? RETRY_MS : null;
     try {
       await retry(() => this.#create({}), { delayMs });
       if (this.#run === 'off') return;
@@ -135,7 +135,7 @@ export class RunRecorder {
         } else this.#learn(await this.#parts.client.testRuns.get(this.#run.id, { signal }));
       } catch (error) {
         this.#hasChanged = true;
-        if (!signal.aborted && !isTemporary(error)) this.#giveUp(error);
+        if (!signal.aborted && !mayPass(error)) this.#giveUp(error);
       }
       await sleep(pollMs, { signal }).catch(() => undefined);
     }
@@ -188,7 +188,7 @@ export class RunRecorder {
         if (files === final) this.#refusal = null;
         return await send(await this.#builder.upload(client, files, call));
       } catch (error) {
-        if (isTemporary(error) || call.signal?.aborted) throw error;
+        if (mayPass(error) || call.signal?.aborted) throw error;
         if (error instanceof ApiError && error.code === 'alreadyFinal') return await this.#expectFinished(id, error);
         this.#omit(error, files === null || files === NO_FILES ? 'cases' : 'reports');
       }
@@ -223,6 +223,12 @@ export class RunRecorder {
 
 const NO_FILES: ResultFiles = { entries: [], files: new Map() };
 
+/** A blob that was lost with a node is uploaded again by the next try. */
+function mayPass(error: unknown): boolean {
+  const lacksBlob = error instanceof ApiError && error.code === 'notFound' && error.message.includes('the blob ');
+  return lacksBlob || isTemporary(error);
+}
+
 /** The folder may be one of the user's, with other files. */
 function filesIn(folder: string): Promise<ResultFiles> {
   const own = new Set<string | undefined>(Object.values(RECORDED_FILES));
@@ -236,7 +242,11 @@ function viewOf(one: CaseReport, batches: Report['batches']): TestCaseView {
     const { status, ms, message, output, batch } = attempt;
     const attachments = attachmentsOf(attempt);
     return {
-      ...{ status, ms, machine: batches[batch]?.machine, message, output },
+      status,
+      ms,
+      machine: batches[batch]?.machine,
+      message,
+      output,
       ...(!own.has(attempt) && { repeat: true as const }),
       ...(attachments.length > 0 && { attachments }),
     };

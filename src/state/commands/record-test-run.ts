@@ -170,7 +170,15 @@ function create(changes: ChangeSet, { id, origin, progress }: CreateTestRunComma
   if (state.testRuns.has(id)) return refuse('conflict', 'the id is already in use');
   const { project, key, suite, branch, command, framework, job, pipeline } = origin;
   const run: TestRunRecord = {
-    ...{ id, project, key, suite, branch, command, framework, pipeline, ...NO_PROGRESS },
+    id,
+    project,
+    key,
+    suite,
+    branch,
+    command,
+    framework,
+    pipeline,
+    ...NO_PROGRESS,
     job: job && { id: job.id, attempt: job.attempt },
     owner: by.id,
     state: 'running',

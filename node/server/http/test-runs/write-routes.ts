@@ -34,7 +34,7 @@ export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: Store
     const { result = null, group = null, counts, openTests = null, results, problem = null } = body;
     if (results !== undefined) expectScope(identity, 'blobs:write', project);
     const kept = results === undefined ? null : await resultsOf(results);
-    return { result, group: group as GroupId | null, counts, openTests, results: kept, problem };
+    return { result, group, counts, openTests, results: kept, problem };
   }
   async function projectOf(identity: Identity, id: string): Promise<string> {
     const sees = (project: string): boolean => isVisibleTo(identity, project);

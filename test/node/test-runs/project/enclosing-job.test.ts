@@ -18,8 +18,16 @@ it('workers get the variables of their job outside of their specs, and its secre
   const home = realpathSync((await projectFolder({ 'project/a': '', 'files/KEY': 'in a file of the job' })).path);
   const root = join(home, 'project');
   const env = {
-    ...{ HOME: home, CI: 'true', FLAVOUR: 'mint', DATA: `${root}/a`, OWN: `${home}/files`, MY_TOKEN: 'unlisted' },
-    ...{ WHOLE: 'a whole secret', ASKED: 'a masked value', DSN: 'db://a whole secret', KEY: `${home}/files/KEY` },
+    HOME: home,
+    CI: 'true',
+    FLAVOUR: 'mint',
+    DATA: `${root}/a`,
+    OWN: `${home}/files`,
+    MY_TOKEN: 'unlisted',
+    WHOLE: 'a whole secret',
+    ASKED: 'a masked value',
+    DSN: 'db://a whole secret',
+    KEY: `${home}/files/KEY`,
     QUORATE_MASKED_VARIABLES: 'ASKED KEY:file',
   };
   const jobSecrets = new RunSecrets(env, { spec });
