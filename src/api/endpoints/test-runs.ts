@@ -44,7 +44,7 @@ export const createTestRun = endpoint({
   body: jsonBody(
     z.strictObject({
       project: projectField,
-      key: shortText.min(1).describe('If a run of the project has this key, it is returned and nothing is created.'),
+      key: shortText.min(1).describe('Unique in the project. A repeated request returns the run that has it.'),
       suite: shortText.min(1),
       branch: shortText.optional(),
       command: note.optional(),

@@ -97,7 +97,7 @@ export const createTestRun: CommandDefinition<CreateTestRunCommand> = {
   apply: create,
   repeat: (state, { id, origin }) => {
     const known = testRunWithKey(state, origin);
-    return known === undefined ? null : { ok: true, existed: known.id !== id };
+    return known === undefined ? null : (refuseOtherOrigin(known, origin) ?? { ok: true, existed: known.id !== id });
   },
 };
 
@@ -166,7 +166,8 @@ export function resultsNamedBy(
 
 function create(changes: ChangeSet, { id, origin, progress }: CreateTestRunCommand, by: Caller): CommandResult {
   const { state, now } = changes;
-  if (testRunWithKey(state, origin) !== undefined) return { ok: true, existed: true };
+  const known = testRunWithKey(state, origin);
+  if (known !== undefined) return refuseOtherOrigin(known, origin) ?? { ok: true, existed: true };
   if (state.testRuns.has(id)) return refuse('conflict', 'the id is already in use');
   const { project, key, suite, branch, command, framework, job, pipeline } = origin;
   const run: TestRunRecord = {
@@ -194,6 +195,12 @@ function create(changes: ChangeSet, { id, origin, progress }: CreateTestRunComma
   if (refusal !== null) return refusal;
   makeRoom(changes);
   return advance(changes, run, first);
+}
+
+function refuseOtherOrigin(known: TestRunOrigin, given: TestRunOrigin): Refusal | null {
+  const names = ['suite', 'branch', 'command', 'framework'] as const;
+  if (names.every((name) => known[name] === given[name]) && known.job?.id === given.job?.id) return null;
+  return refuse('conflict', 'key: another test run of the project has this key', 'key');
 }
 
 /** A run that is still to be recorded ends with the attempt that started it. */

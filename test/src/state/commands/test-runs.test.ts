@@ -40,6 +40,7 @@ describe('the record of a test run', () => {
     const again = [createTestRun('b', { key: 'a' }), updateTestRun('a', 1, results(1)), updateTestRun('a', 2)];
     expect(replica.local(...again)).toEqual([{ ok: true, existed: true }, { ok: true }, { ok: true }]);
     expect(replica.local(updateTestRun('a', 3, { result: 'passed' }))).toMatchObject([{ code: 'alreadyFinal' }]);
+    expect(replica.local(createTestRun('c', { key: 'a', suite: 'other' }))).toMatchObject([{ code: 'conflict' }]);
     replica.reload();
     expect([...replica.state.testRuns.values()]).toMatchObject([{ state: 'failed', results: { bytes: 2 } }]);
   });
