@@ -232,6 +232,8 @@ export const LIMITS = {
   testRunChunkBytes: 256 * 1024,
   /** The JUnit reports of one job of a pipeline that are read for its test run. */
   testJunitBytes: 128 * 1024 * 1024,
+  /** The cases that are read from them. */
+  testJunitCases: 250_000,
   /** The attempts and attachments of one recorded case. */
   testRunCaseEntries: 1000,
   /** The history of the tests of one branch, compressed. The oldest results are removed first. */

@@ -1,14 +1,17 @@
 import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import type { TestCaseView, TestRunView } from '../../../src/api/views/test-run-view.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/shorten.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { CallOptions } from '../../../src/client/http/calls.ts';
-import { isClientError } from '../../../src/client/http/client-error.ts';
-import type { TestRunResult } from '../../../src/test-runs/test-run.ts';
-import { countVerdicts } from '../../../src/testing/report.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
+import type { TestRunRequest } from '../../../src/client/resources/test-runs-client.ts';
+import type { TreeEntry } from '../../../src/content/cas/tree.ts';
+import { NO_PROGRESS, type TestRunResult } from '../../../src/test-runs/test-run.ts';
 import { numberRepeated } from '../../../src/testing/verdicts.ts';
-import { type JunitCase, readJunit } from '../results/read-junit.ts';
+import { type JunitCase, type JunitRoom, readJunit } from '../results/read-junit.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
 import { asNote, fileEntry, ResultsBuilder } from './results-builder.ts';
 
@@ -23,21 +26,29 @@ export interface JUnitReports {
   readonly branch?: string | undefined;
   /** Blobs of the cluster, as the list of the job's outputs has them. Their paths are unique. */
   readonly files: readonly { readonly path: string; readonly hash: string; readonly size: number }[];
+  /** Why files may be missing. */
+  readonly problem?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 const FRAMEWORK = 'junit';
+/** The thread serves other pipelines too. */
+const CASES_PER_TURN = 1000;
 
 /**
- * Records the JUnit reports of an attempt as one test run, once however often it is called. A damaged file makes the run
- * `incomplete`. It parses the files in the calling thread.
+ * Records the JUnit reports of an attempt as one test run, once however often it is called. A damaged or lost file makes
+ * the run `incomplete`. It parses the files in the calling thread.
  * @returns null if there are no files, or if the job has recorded these cases itself with `quorate test`
  * @throws the errors of the client
  */
-export async function recordJUnit(client: QuorateClient, reports: JUnitReports): Promise<TestRunView | null> {
-  const { project, job, name, branch, signal } = reports;
+export async function recordJUnit(
+  client: QuorateClient,
+  reports: JUnitReports,
+  room: JunitRoom = { cases: LIMITS.testJunitCases, suiteOutput: LIMITS.testJunitBytes / 4 },
+): Promise<TestRunView | null> {
+  const { project, job, name, branch, problem, signal } = reports;
   const call = signal === undefined ? {} : { signal };
-  if (reports.files.length === 0) return null;
+  if (reports.files.length === 0 && problem === undefined) return null;
   const attempt = reports.attempt ?? (await client.jobs.get(job, call)).attempts.at(-1)?.attempt ?? 1;
   const { items } = await client.testRuns.list({ project, job, limit: LIMITS.listMax }, call);
   const others = items.filter((run) => run.attempt === attempt);
@@ -45,58 +56,91 @@ export async function recordJUnit(client: QuorateClient, reports: JUnitReports):
   if (known !== undefined) return known;
   const recorded = await recordedReports(client, others, call);
   const files = reports.files.filter(({ hash }) => !recorded.includes(hash));
-  if (files.length === 0) return null;
-  const { cases, problems } = await readAll(client, { ...reports, files });
-  const builder = new ResultsBuilder();
-  builder.replace(
-    [...cases.entries()],
-    ([at]) => String(at),
-    ([, one]) => one,
-  );
-  const entries = files.map(({ path, hash, size }) => fileEntry(flatName(path), { function: 'sha256', hash, size }));
-  const unique = [...new Map(entries.map((entry) => [entry.path, entry])).values()];
-  const counts = countVerdicts(cases);
-  if (cases.length === 0 && problems.length === 0) problems.push('the reports contain no test cases');
-  const result: TestRunResult = counts.failed > 0 ? 'failed' : problems.length > 0 ? 'incomplete' : 'passed';
-  const progress = {
-    result,
-    counts,
-    openTests: 0,
-    results: await builder.upload(client, { entries: unique, files: new Map() }, call),
-    ...(problems.length > 0 && { problem: asNote(problems.join('; ')) }),
-  };
+  if (files.length === 0 && problem === undefined) return null;
   const names = { suite: shorten(name), branch: branch && shorten(branch), framework: FRAMEWORK };
-  return await client.testRuns.create(
-    { project, key: `junit ${job} ${attempt}`, ...names, job, attempt, progress },
-    call,
-  );
+  const origin = { project, key: `junit ${job} ${attempt}`, ...names, job, attempt };
+  return await createRun(client, origin, await readAll(client, { ...reports, files }, room), call);
 }
 
-async function readAll({ blobs }: QuorateClient, { files, signal }: JUnitReports) {
-  let all: readonly JunitCase[] = [];
-  const problems: string[] = [];
+/** Whether another try with the same token would fail too. One that has expired is replaced by resuming its pipeline. */
+export function isRefusal(error: unknown): error is Error {
+  return error instanceof Rejection || (error instanceof ApiError && error.status !== 401 && !error.retryable);
+}
+
+interface ReadReports {
+  readonly cases: readonly JunitCase[];
+  /** The files that the cluster has. */
+  readonly entries: readonly TreeEntry[];
+  readonly problems: readonly string[];
+}
+
+/** If the cluster refuses the files it stores the cases, and if it refuses those the counts. */
+async function createRun(
+  client: QuorateClient,
+  origin: TestRunRequest,
+  { cases, entries, problems }: ReadReports,
+  call: CallOptions,
+): Promise<TestRunView> {
+  const builder = new ResultsBuilder();
+  const counts = { ...NO_PROGRESS.counts };
+  for (const [at, one] of cases.entries()) {
+    if (at % CASES_PER_TURN === 0) await setImmediate(undefined, call);
+    const view = viewOf(one);
+    builder.add(view);
+    counts[view.verdict] += 1;
+  }
+  const result: TestRunResult = counts.failed > 0 ? 'failed' : problems.length > 0 ? 'incomplete' : 'passed';
+  const create = (results: string | undefined, omitted: readonly string[]): Promise<TestRunView> => {
+    const problem = asNote([...problems, ...omitted].join('; ')) || undefined;
+    return client.testRuns.create({ ...origin, progress: { result, counts, openTests: 0, results, problem } }, call);
+  };
+  let omitted: readonly string[] = [];
+  for (const [what, kept] of [
+    ['reports', entries],
+    ['cases', []],
+  ] as const) {
+    try {
+      return await create(await builder.upload(client, { entries: kept, files: new Map() }, call), omitted);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      omitted = [`the ${what} are not recorded: ${error.message}`];
+    }
+  }
+  return await create(undefined, omitted);
+}
+
+async function readAll({ blobs }: QuorateClient, reports: JUnitReports, room: JunitRoom): Promise<ReadReports> {
+  const { files, signal } = reports;
+  const read: (readonly JunitCase[])[] = [];
+  const entries = new Map<string, TreeEntry>();
+  const problems = reports.problem === undefined ? [] : [reports.problem];
   let bytes = 0;
   for (const { path, hash, size } of files) {
+    const entry = fileEntry(flatName(path), { function: 'sha256', hash, size });
+    entries.set(entry.path, entry);
     if ((bytes += size) > LIMITS.testJunitBytes) {
       problems.push(`${path} was not read: the reports have more than ${LIMITS.testJunitBytes} bytes (testJunitBytes)`);
       continue;
     }
-    let failure: unknown = null;
+    let failure: Error | undefined;
     async function* content(): AsyncGenerator<Uint8Array, void> {
       try {
         if (size > 0) yield* await blobs.get(hash, signal === undefined ? {} : { signal });
       } catch (error) {
-        throw (failure = error);
+        throw (failure = error as Error);
       }
     }
-    const { cases, problem } = await readJunit(path, content());
-    // A failed download says nothing about the file, and the caller can try again.
-    if (isClientError(failure)) throw failure;
+    const { cases, problem } = await readJunit(path, content(), room);
     signal?.throwIfAborted();
+    if (isRefusal(failure)) entries.delete(entry.path);
+    // A failed download says nothing about the file, and the caller can try again.
+    else if (failure !== undefined) throw failure;
     if (problem !== null) problems.push(problem);
-    all = all.concat(cases);
+    read.push(cases);
   }
-  return { cases: numberRepeated(all).map(viewOf), problems };
+  const cases = numberRepeated(read.flat());
+  if (cases.length === 0 && problems.length === 0) problems.push('the reports contain no test cases');
+  return { cases, entries: [...entries.values()], problems };
 }
 
 /** The hashes of the JUnit reports that `quorate test` has recorded with these runs. */
@@ -108,7 +152,11 @@ async function recordedReports(
   const withReport = runs.filter(({ reports }) => reports.includes(REPORT_FILES.junit));
   return await Array.fromAsync(withReport, async ({ id }) => {
     const hasher = createHash('sha256');
-    for await (const piece of await client.testRuns.file(id, REPORT_FILES.junit, call)) hasher.update(piece);
+    try {
+      for await (const piece of await client.testRuns.file(id, REPORT_FILES.junit, call)) hasher.update(piece);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+    }
     return hasher.digest('hex');
   });
 }

@@ -62,6 +62,11 @@ export class ResultsBuilder {
     }
   }
 
+  /** Adds a case that never changes, instead of `replace`. */
+  add(one: TestCaseView): void {
+    this.#placed.set(String(this.#placed.size), this.#append(one));
+  }
+
   /**
    * @param final null while the run continues, which leaves out the index
    * @returns the root of the tree, as `sha256:…`

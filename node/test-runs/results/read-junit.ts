@@ -26,9 +26,20 @@ export interface JunitFile {
   readonly at?: number;
 }
 
+/** What may still be kept of a set of files. Reading uses it up. */
+export interface JunitRoom {
+  cases: number;
+  /** The characters of the output of suites, which is copied to each of their failed cases. */
+  suiteOutput: number;
+}
+
 /** Reads JUnit XML of any size. Of a damaged file it returns the cases before the damage. */
-export async function readJunit(file: string, content?: AsyncIterable<Uint8Array>): Promise<JunitFile> {
-  const reader = new JunitReader();
+export async function readJunit(
+  file: string,
+  content?: AsyncIterable<Uint8Array>,
+  room: JunitRoom = { cases: Infinity, suiteOutput: Infinity },
+): Promise<JunitFile> {
+  const reader = new JunitReader(room);
   const problem = await readXml(file, reader, content).then(
     () => null,
     ({ code, message }: NodeJS.ErrnoException) =>
@@ -52,6 +63,11 @@ class JunitReader implements XmlReader {
   readonly cases: JunitCase[] = [];
   at = NaN;
   readonly #open: Element[] = [];
+  readonly #room: JunitRoom;
+
+  constructor(room: JunitRoom) {
+    this.#room = room;
+  }
 
   open(name: string, attributes: Attributes): void {
     if (this.#open.length === 0 && !SUITES.has(name)) throw new Error(`<${name}> is not the root of JUnit XML`);
@@ -70,8 +86,13 @@ class JunitReader implements XmlReader {
     if (element === undefined) return;
     if (SUITES.has(element.name)) this.#closeSuite(element);
     // Without a copy, each string could keep the whole piece of the file that it was cut from.
-    else if (element.name === 'testcase') this.cases.push(structuredClone(caseOf(element, parent?.attributes ?? {})));
+    else if (element.name === 'testcase') this.#add(structuredClone(caseOf(element, parent?.attributes ?? {})));
     else parent?.children.push(element);
+  }
+
+  #add(one: JunitCase): void {
+    if ((this.#room.cases -= 1) < 0) throw new Error('the reports have too many cases (testJunitCases)');
+    this.cases.push(one);
   }
 
   /** A failure that belongs to no case, as of a class that cannot be loaded, becomes a case of its own. */
@@ -79,7 +100,7 @@ class JunitReader implements XmlReader {
     const [failure, ...others] = childrenOf(suite, FAILURES);
     const { name = '', file } = suite.attributes;
     if (failure !== undefined)
-      this.cases.push({
+      this.#add({
         suite: name,
         name,
         ...(file && { file }),
@@ -94,8 +115,10 @@ class JunitReader implements XmlReader {
   #addSuiteOutput(suite: Element): void {
     const printed = outputOf(childrenOf(suite, STREAMS));
     if (printed === '') return;
-    for (const one of this.cases.splice(suite.casesBefore))
-      this.cases.push(one.status === 'failed' ? { ...one, output: joinOutput([one.output ?? '', printed]) } : one);
+    for (const one of this.cases.splice(suite.casesBefore)) {
+      const getsOutput = one.status === 'failed' && (this.#room.suiteOutput -= printed.length) >= 0;
+      this.cases.push(getsOutput ? { ...one, output: joinOutput([one.output ?? '', printed]) } : one);
+    }
   }
 }
 

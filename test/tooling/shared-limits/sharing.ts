@@ -67,7 +67,7 @@ const SEPARATE = [
   'pipelineRoomWaitMs', 'pipelineSettingsWaitMs',
   'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
-  'testRunCaseEntries', 'testJunitBytes',
+  'testRunCaseEntries', 'testJunitBytes', 'testJunitCases',
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',
   'testDependenciesTtlMs', 'testCachedProjects',
   'testFileBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',

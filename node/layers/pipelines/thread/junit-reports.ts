@@ -1,18 +1,16 @@
 import { posix } from 'node:path';
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { FOLDERS } from '../../../../src/gitlab/job/ci-job.ts';
 import { Variables } from '../../../../src/gitlab/job/variables.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
 import { outputFolder } from '../../../pipelines/run/job-outputs.ts';
 import { allJobs, fullName, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
-import { recordJUnit } from '../../../test-runs/record/record-junit.ts';
+import { isRefusal, type JUnitReports as Reports, recordJUnit } from '../../../test-runs/record/record-junit.ts';
 
 interface ReportOptions {
   readonly signal: AbortSignal;
-  /** A report that cannot be recorded does not change the result of the pipeline. It remains an output of its job. */
+  /** The cluster has refused even a run without cases. That does not change the result of the pipeline. */
   readonly onFailure: (job: string, reason: string) => void;
 }
 
@@ -58,18 +56,27 @@ export class JUnitReports {
   async #record(view: JobView, name: string, branch: string | undefined): Promise<void> {
     const { signal } = this.#options;
     signal.throwIfAborted();
-    const folder = await outputFolder(this.#client, view, posix.join(FOLDERS.reports, 'junit'));
-    const entries = folder === null ? [] : await Array.fromAsync(folder.entries());
-    const files = entries.flatMap((entry) =>
-      entry.kind === 'file' ? [{ path: entry.path, hash: entry.digest.hash, size: entry.digest.size }] : [],
-    );
+    const found = await this.#filesOf(view);
     const attempt = view.attempts.at(-1)?.attempt;
-    await recordJUnit(this.#client, { project: view.project, job: view.id, attempt, name, branch, files, signal });
+    await recordJUnit(this.#client, { project: view.project, job: view.id, attempt, name, branch, ...found, signal });
+  }
+
+  async #filesOf(view: JobView): Promise<Pick<Reports, 'files' | 'problem'>> {
+    try {
+      const folder = await outputFolder(this.#client, view, posix.join(FOLDERS.reports, 'junit'));
+      const entries = folder === null ? [] : await Array.fromAsync(folder.entries());
+      const files = entries.flatMap((entry) =>
+        entry.kind === 'file' ? [{ path: entry.path, hash: entry.digest.hash, size: entry.digest.size }] : [],
+      );
+      return { files };
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      return { files: [], problem: `the outputs of the job cannot be read: ${error.message}` };
+    }
   }
 
   #fail(job: string, error: Error): void {
-    const isRefusal = error instanceof ApiError && error.status !== 401 && !error.retryable;
-    if (isRefusal || error instanceof Rejection) this.#options.onFailure(job, error.message);
+    if (isRefusal(error)) this.#options.onFailure(job, error.message);
     else this.#failure ??= error;
   }
 }

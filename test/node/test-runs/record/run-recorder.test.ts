@@ -156,6 +156,21 @@ describe('a recorded test run', () => {
 });
 
 describe('the JUnit reports of a job', () => {
+  const FAILED = '<testcase name="a"><failure/></testcase>';
+
+  async function openJob(...texts: readonly string[]) {
+    const cluster = await openCluster();
+    const { core, blobs } = cluster;
+    const job = core.addJob('succeeded');
+    core.stored.set(job.id as never, { ...job, attempts: [{ attempt: 1 } as never] });
+    const files = texts.map((text, at) => ({
+      path: `out/${at}.xml`,
+      hash: blobs.add(Buffer.from(text)),
+      size: text.length,
+    }));
+    return { ...cluster, reports: { project: 'default', job: job.id, name: 'unit', files } };
+  }
+
   it.each([
     ['passed', '<testsuite><testcase name="a"/></testsuite>'],
     ['failed', '<testsuite><testcase name="a"><failure/></testcase></testsuite>'],
@@ -163,12 +178,43 @@ describe('the JUnit reports of a job', () => {
     ['incomplete', '<testsuite/>'],
     ['incomplete', ''],
   ])('are recorded once as %s (%#)', async (state, text) => {
-    const { core, blobs, client } = await openCluster();
-    const job = core.addJob('succeeded');
-    core.stored.set(job.id as never, { ...job, attempts: [{ attempt: 1 } as never] });
-    const files = [{ path: 'out/report.xml', hash: blobs.add(Buffer.from(text)), size: text.length }];
-    const reports = { project: 'default', job: job.id, name: 'unit', files };
+    const { client, reports } = await openJob(text);
     await Promise.all([recordJUnit(client, reports), recordJUnit(client, reports)]);
-    expect((await client.testRuns.list({ job: job.id })).items).toMatchObject([{ state, reports: ['out_report.xml'] }]);
+    expect((await client.testRuns.list({ job: reports.job })).items).toMatchObject([{ state, reports: ['out_0.xml'] }]);
+  });
+
+  it.each([
+    [500, 'the reports are not recorded', 1],
+    [1, 'the cases are not recorded', 0],
+  ])('keep their result if the project has room for only %d bytes', async (storageBytes, problem, cases) => {
+    const { core, client, reports, casesOf } = await openJob(`<testsuite>${FAILED}</testsuite>${' '.repeat(1000)}`);
+    core.replica.local(setProject('default', { limits: { storageBytes } }));
+    const run = await recordJUnit(client, reports);
+    expect(run).toMatchObject({ state: 'failed', counts: { failed: 1 }, problem: expect.stringContaining(problem) });
+    expect(await casesOf(run!.id)).toHaveLength(cases);
+  });
+
+  it('are incomplete if the cluster has lost one of them, or their list', async () => {
+    const { client, reports, casesOf } = await openJob('<testsuite><testcase name="a"/></testsuite>');
+    const files = [...reports.files, { path: 'lost.xml', hash: 'a'.repeat(64), size: 10 }];
+    const run = await recordJUnit(client, { ...reports, files });
+    expect(run).toMatchObject({ state: 'incomplete', problem: expect.stringMatching(/^lost.xml cannot be read/) });
+    expect(await casesOf(run!.id)).toHaveLength(1);
+
+    const other = await openJob();
+    const unlisted = await recordJUnit(other.client, { ...other.reports, problem: 'no list' });
+    expect(unlisted).toMatchObject({ state: 'incomplete', problem: 'no list' });
+  });
+
+  it('are read only up to a number of cases, and of characters that suites add to their cases', async () => {
+    const suite = `<testsuite>${FAILED.repeat(2)}<system-out>printed</system-out></testsuite>`;
+    const { client, reports, casesOf } = await openJob(suite, suite);
+    const run = await recordJUnit(client, reports, { cases: 3, suiteOutput: 'printed'.length });
+    expect(run).toMatchObject({ counts: { failed: 3 }, problem: expect.stringContaining('(testJunitCases)') });
+    expect((await casesOf(run!.id)).map(({ attempts }) => attempts[0]?.output)).toEqual([
+      'printed',
+      undefined,
+      undefined,
+    ]);
   });
 });
