@@ -5,11 +5,11 @@ import { BELOW_ALL } from '../jobs/nesting.ts';
 import { lendersAmong } from '../state/placement/lending.ts';
 import type { Command } from '../state/proposal.ts';
 import { type ClusterState, isLive } from '../state/tables/state.ts';
-import { Deadlocks, type Waits } from './deadlocks.ts';
+import { Deadlocks } from './deadlocks.ts';
 import { Loans } from './loans.ts';
 
-/** How long a deadlock must last before jobs are ended. A parent that does not wait has this long to end by itself. */
-export const PATIENCE_MS: Readonly<Record<Waits, number>> = { declared: 60_000, presumed: 3_600_000 };
+/** How long a deadlock must last before jobs are ended. */
+export const PATIENCE_MS = 60_000;
 /** The maximum number of jobs that one review tries to start, and that it ends. */
 const MOST_JOBS = 256;
 
@@ -18,19 +18,23 @@ type Blockers = (job: UnfinishedJob) => Iterable<UnfinishedJob>;
 /** Resolves the deadlocks that lending leaves. A new leader begins to count their time again. */
 export class DeadlockWatch {
   /** Since when each lender has been stuck. */
-  readonly #since: Record<Waits, ReadonlyMap<JobId, number>> = { declared: new Map(), presumed: new Map() };
+  #since: ReadonlyMap<JobId, number> = new Map();
 
-  /** @param nowMs of a monotonic clock */
+  /**
+   * Only jobs with `awaitedBy` are ended: a parent may end without waiting, and then its children run.
+   * @param nowMs of a monotonic clock
+   */
   review(state: ClusterState, nowMs: number): readonly Command[] {
-    const [declared, presumed] = (['declared', 'presumed'] as const).map((waits) => {
-      const deadlocks = new Deadlocks(state, waits);
-      const before = this.#since[waits];
-      const since = new Map([...deadlocks.stuck].map(({ id }) => [id, before.get(id) ?? nowMs]));
-      this.#since[waits] = since;
-      const isDue = ({ id }: UnfinishedJob): boolean => nowMs - (since.get(id) ?? nowMs) >= PATIENCE_MS[waits];
-      return startBlocker(state, deadlocks) ?? endNestedJobs(deadlocks, isDue);
-    });
-    return declared ?? presumed ?? [];
+    const declared = new Deadlocks(state, 'declared');
+    const since = new Map([...declared.stuck].map(({ id }) => [id, this.#since.get(id) ?? nowMs]));
+    this.#since = since;
+    const isDue = ({ id }: UnfinishedJob): boolean => nowMs - (since.get(id) ?? nowMs) >= PATIENCE_MS;
+    return (
+      startBlocker(state, declared) ??
+      endNestedJobs(declared, isDue) ??
+      startBlocker(state, new Deadlocks(state, 'presumed')) ??
+      []
+    );
   }
 }
 

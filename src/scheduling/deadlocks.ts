@@ -14,7 +14,7 @@ import { type ClusterState, isLive, settingsOf } from '../state/tables/state.ts'
  * Which jobs count as waiting. `declared`: those that `awaitedBy` names. `presumed`: also parents of children that are
  * not detached, although a parent may end without waiting for them.
  */
-export type Waits = 'declared' | 'presumed';
+type Waits = 'declared' | 'presumed';
 
 /** What keeps a job from starting or ending, however long it waits. */
 export interface Obstacle {

@@ -207,23 +207,18 @@ describe('what cannot be lent', () => {
     const why = `it needs memory, but the jobs in the way wait for nested jobs that cannot start: ${jobId(1)}`;
     expect(explain(replica.state, jobId(2))).toMatchObject({ deadlock: why });
     expect(isAllHeldByParents(replica.state)).toBe(true);
-    expect([watch.review(replica.state, 0), watch.review(replica.state, PATIENCE_MS.declared - 1)]).toEqual([[], []]);
-    replica.system(...watch.review(replica.state, PATIENCE_MS.declared));
+    expect([watch.review(replica.state, 0), watch.review(replica.state, PATIENCE_MS - 1)]).toEqual([[], []]);
+    replica.system(...watch.review(replica.state, PATIENCE_MS));
     expect(replica.job(2)).toMatchObject({ state: 'expired', reason: `deadlock: ${why}` });
   });
 
-  it('is waited for much longer by a child, and for ever by one that is detached or depends on its parent', () => {
+  it.each(['own', 'project'] as const)('is waited for by a child until its parent ends (access %s)', (access) => {
     const [replica, watch] = [clusterOf(1), new DeadlockWatch()];
-    const child = { ...large, parent: jobId(1) };
-    play(replica, job(1, large));
-    play(
-      replica,
-      job(2, child),
-      job(3, { ...child, detach: true }),
-      job(4, { ...child, dependsOn: [{ job: jobId(1) }] }),
-    );
-    expect([watch.review(replica.state, 0), watch.review(replica.state, PATIENCE_MS.presumed - 1)]).toEqual([[], []]);
-    expect(watch.review(replica.state, PATIENCE_MS.presumed)).toMatchObject([{ job: jobId(2) }]);
+    play(replica, job(1, { ...large, access }));
+    play(replica, job(2, { ...large, parent: jobId(1) }));
+    expect(explain(replica.state, jobId(2))).toHaveProperty('deadlock');
+    expect([watch.review(replica.state, 0), watch.review(replica.state, 1e12)]).toEqual([[], []]);
+    expect(play(replica, ended(1, 1))).toEqual([2]);
   });
 
   it('is no deadlock while another runner could take the job', () => {
@@ -239,10 +234,10 @@ describe('what cannot be lent', () => {
     play(replica, nested(6, 3, { resourceGroup: 'x' }), nested(4, 1, { resourceGroup: 'y' }));
     play(replica, nested(5, 2, { resourceGroup: 'x' }));
     watch.review(replica.state, 0);
-    const commands = watch.review(replica.state, PATIENCE_MS.declared);
+    const commands = watch.review(replica.state, PATIENCE_MS);
     expect(commands).toMatchObject([{ job: jobId(5), reason: expect.stringMatching(/needs the resource group x/) }]);
     replica.system(...commands);
-    expect(watch.review(replica.state, 2 * PATIENCE_MS.declared)).toEqual([]);
+    expect(watch.review(replica.state, 2 * PATIENCE_MS)).toEqual([]);
   });
 
   it('does not include the processors for a queued job that holds the resource group of a nested one', () => {

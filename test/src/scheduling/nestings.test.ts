@@ -5,6 +5,7 @@ import type { LiveJob } from '../../../src/jobs/job.ts';
 import { BELOW_ALL } from '../../../src/jobs/nesting.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { DeadlockWatch, PATIENCE_MS } from '../../../src/scheduling/deadlock-watch.ts';
+import { Deadlocks } from '../../../src/scheduling/deadlocks.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
@@ -101,16 +102,30 @@ class Run {
       idle = job === undefined ? idle + 1 : 0;
       expect(idle, 'rounds without progress').toBeLessThan(5);
       if (job !== undefined) this.#act(job);
+      else if (idle === 4 && this.#giveUp()) idle = 0;
       // Large jobs get reservations as time passes.
-      if (job === undefined || this.#choose(7) === 0)
-        this.replica.pass(job === undefined ? PATIENCE_MS.presumed : 40_000);
+      if (job === undefined || this.#choose(7) === 0) this.replica.pass(job === undefined ? PATIENCE_MS : 40_000);
       const commands = this.#watch.review(this.replica.state, this.replica.at);
       if (commands.length === 0) continue;
       // The end of the first job may release the others, which are then spared.
       expectAccepted(this.replica.system(...commands).slice(0, 1));
-      this.deadlocks += commands.filter(({ kind }) => kind === 'endDeadlock').length;
+      const expired = commands.filter((command) => command.kind === 'endDeadlock');
+      for (const { job: id } of expired) expect(this.#programs.get(id)?.program.link).toBe('awaitedBy');
+      this.deadlocks += expired.length;
       idle = 0;
     }
+  }
+
+  /** The cluster ends no child without `awaitedBy`, so a parent that is reported as deadlocked stops waiting. */
+  #giveUp(): boolean {
+    const deadlocks = new Deadlocks(this.replica.state, 'presumed');
+    const parent = deadlocks.stuck
+      .values()
+      .find((job) => deadlocks.awaitedBy(job).some(({ plan }) => plan.parent !== null));
+    if (parent === undefined) return false;
+    this.#progress.set(`${parent.id} ${parent.current.attempt}`, { ...this.#progressOf(parent), awaited: [] });
+    this.deadlocks += 1;
+    return true;
   }
 
   #schedule(): void {
