@@ -86,6 +86,8 @@ export interface Identity {
   readonly project?: string;
   /** Only for the token of a job that has asked for access to its project. */
   readonly access?: JobAccess;
+  /** Only for such a job without limits: the scopes that it has for its own children and groups in all projects. */
+  readonly ownScopes?: readonly Scope[];
 }
 
 export function allows(scopes: readonly Scope[], needed: Scope): boolean {

@@ -7,7 +7,7 @@ import type { isolationOf } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
 
 /** What the spec of a job allows its children. */
-export interface Enclosure extends Pick<JobSpec, 'network' | 'secrets'> {
+export interface Enclosure extends Pick<JobSpec, 'network' | 'secrets'>, Pick<Job, 'inCi'> {
   readonly isolation: ReturnType<typeof isolationOf>;
 }
 

@@ -182,6 +182,11 @@ interface JobBase {
   readonly limits?: JobLimits;
   /** With access to its project: the token whose rights it uses, by the id that it had before any rotation. */
   readonly submitterToken?: TokenId | 'local';
+  /**
+   * With access to its project: it is a job of a pipeline or of a GitLab server, or descends from one. It passes on only
+   * the stored private variables that it has itself.
+   */
+  readonly inCi?: true;
   /** Against other projects it has the default priority, not the higher one of its spec. Absent: that counts everywhere. */
   readonly priorityScope?: 'project';
   /** The log index of the entry that last changed it. */

@@ -47,6 +47,7 @@ export interface Submission {
   readonly fromOtherProject?: true;
   readonly limits?: JobLimits;
   readonly submitterToken?: NonNullable<Job['submitterToken']>;
+  readonly inCi?: true;
   readonly priorityScope?: 'project';
 }
 
@@ -365,7 +366,7 @@ function finish(job: Job, state: FinalState, reason: string | null, now: Moment)
 
 function baseOf(job: Job, now: Moment) {
   const { id, spec, plan, submittedBy, submittedAt, sequence, depth = 0, past, revivals = 0 } = job;
-  const { schedule, shared, fromOtherProject, limits, submitterToken, priorityScope } = job;
+  const { schedule, shared, fromOtherProject, limits, submitterToken, inCi, priorityScope } = job;
   const base = { id, spec, plan, submittedBy, submittedAt, sequence, depth, past, revivals, index: now.index };
   return {
     ...base,
@@ -374,6 +375,7 @@ function baseOf(job: Job, now: Moment) {
     ...(fromOtherProject && { fromOtherProject }),
     ...(limits && { limits }),
     ...(submitterToken && { submitterToken }),
+    ...(inCi && { inCi }),
     ...(priorityScope && { priorityScope }),
   };
 }

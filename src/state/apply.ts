@@ -10,7 +10,7 @@ import type { EntryPayload, Proposal } from './proposal.ts';
 import { type Command, definitionOf, neededLevel } from './commands/command.ts';
 import type { CommandDefinition } from './commands/definition.ts';
 import { carryOutFollowUps } from './jobs/follow-ups.ts';
-import { type Caller, identify, NOT_OWN, permit } from './access/permissions.ts';
+import { type Caller, identify, NOT_OWN, permit, withoutAccess } from './access/permissions.ts';
 import { classifyProposal, noteApplied, repeatedResults } from './repeats.ts';
 import { startBuffered } from './commands/schedule-firings.ts';
 import type { ClusterState } from './tables/state.ts';
@@ -92,13 +92,12 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, ca
       return refuse('invalidRequest', 'the command is malformed');
     }
     const founding = !hadCluster && state.cluster !== null ? 'founding' : 'founded';
-    const refusal =
-      permit(state, caller, definition, command, founding) ??
-      permitOwn(state, caller, definition, command) ??
-      refuseBelow(neededLevel(command), state);
+    const acting = authorize(state, caller, definition, command, founding);
+    if ('code' in acting) return acting;
+    const refusal = refuseBelow(neededLevel(command), state);
     if (refusal !== null) return refusal;
     const described = describeCommand(state, definition, command, caller);
-    const result = definition.apply(changes, command, caller);
+    const result = definition.apply(changes, command, acting);
     if (described !== null) noteCommand(changes, by, described, result);
     return result;
   });
@@ -113,6 +112,21 @@ function expectNotNewer(state: ClusterState, command: Command): void {
   if (levelOf(state) === 1) return;
   const what = JSON.stringify(command).slice(0, 100);
   throw new Rejection('wrongVersion', `the log contains a command that this program does not know: ${what}`);
+}
+
+/** The caller for whom a command is applied. Where the access of a job does not reach, it has the rights of `own`. */
+function authorize(
+  state: ClusterState,
+  caller: Caller,
+  definition: CommandDefinition<Command>,
+  command: Command,
+  founding: 'founding' | 'founded',
+): Caller | Refusal {
+  const refusal = permit(state, caller, definition, command, founding) ?? permitOwn(state, caller, definition, command);
+  if (refusal === null) return caller;
+  if (caller.kind !== 'job' || caller.access === undefined) return refusal;
+  const plain = authorize(state, withoutAccess(caller.job), definition, command, founding);
+  return 'code' in plain ? refusal : plain;
 }
 
 /** A job may do with its own token only what the definition of the command allows it. */

@@ -72,7 +72,10 @@ export class JobStarter {
         run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)),
       });
     } catch (error) {
-      await this.#run.submit(common, failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error)}`));
+      await this.#run.submit(
+        common,
+        failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`),
+      );
     }
   }
 
@@ -167,10 +170,20 @@ function isInfeasible(error: unknown): error is ApiError {
 }
 
 /** @throws the error if the job is not its cause, so that a retry or another token may succeed */
-function reasonOf(error: unknown): string {
+function reasonOf(error: unknown, { secrets }: RunRecord): string {
+  // Below level 3 they are deleted when the pipeline ends, and a restored backup lacks their key.
+  if (
+    error instanceof ApiError &&
+    error.code === 'unknownSecret' &&
+    secrets.some((name) => error.message.includes(name))
+  )
+    return 'the private variables of the pipeline are no longer stored; start a new pipeline';
   if (isInfeasible(error)) return `${error.message}; see --no-images and --wait-for-runners`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;
+  // The job that started the pipeline lacks a stored variable. Limits of tokens name the field `secrets[N]`.
+  if (error instanceof ApiError && error.code === 'forbidden' && error.problem.field === 'secrets')
+    return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
 }

@@ -4,6 +4,7 @@ import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../
 import {
   type Identity,
   type JobAttempt,
+  JOB_SCOPES,
   jobPrincipal,
   LOCAL,
   type Principal,
@@ -238,7 +239,9 @@ function createdView(record: TokenRecord, token: NewToken): CreatedToken {
 }
 
 export function jobIdentity(state: Pick<ClusterState, 'tokens' | 'cluster'>, attempt: JobAttempt, job: Job): Identity {
-  return { principal: jobPrincipal(attempt), project: job.plan.project, ...rightsOfJob(state, job, Date.now()) };
+  const rights = rightsOfJob(state, job, Date.now());
+  const own = rights.access !== undefined && job.limits === undefined && { ownScopes: JOB_SCOPES };
+  return { principal: jobPrincipal(attempt), project: job.plan.project, ...rights, ...own };
 }
 
 /** The job, while the token of this attempt is valid. At a hosted runner that ends with the token of the runner. */

@@ -102,3 +102,6 @@ export const SCRIPT_TIMED_OUT = 124;
 export function selectsFiles({ paths = [], untracked = false }: Partial<KeptFiles>): boolean {
   return paths.length > 0 || untracked;
 }
+
+/** The label with the id that a job has at its GitLab server. */
+export const GITLAB_JOB_LABEL = 'gitlab.job';

@@ -83,9 +83,13 @@ function identifyJob(state: ClusterState, { job: attempt }: Principal, at: Times
   if (!isLive || job.current.attempt !== attempt?.attempt) {
     return refuse('unauthenticated', 'the attempt that this token belongs to has ended');
   }
-  // Without access, `permitJob` of each command keeps a job in its project.
-  const rights = job.spec.access === 'project' ? rightsOfJob(state, job, at) : { scopes: JOB_SCOPES };
-  return { kind: 'job', id: jobPrincipalId(job.id), ...rights, until: null, job };
+  if (job.spec.access !== 'project') return withoutAccess(job);
+  return { kind: 'job', id: jobPrincipalId(job.id), ...rightsOfJob(state, job, at), until: null, job };
+}
+
+/** A job with the rights of `own`. The `permitJob` of each command limits it. */
+export function withoutAccess(job: LiveJob): JobCaller {
+  return { kind: 'job', id: jobPrincipalId(job.id), scopes: JOB_SCOPES, until: null, job };
 }
 
 export const NOT_OWN = refuse('forbidden', 'a job may do this only to its own children and groups');
@@ -133,18 +137,14 @@ export function isLimited(caller: Caller): boolean {
   return caller.kind === 'token' && (caller.grants ?? []).length > 0 && !allows(caller.scopes, 'jobs:read');
 }
 
-/** Whether the caller has the scope in a project. What a job without access to its project may do is decided elsewhere. */
+/** Whether the caller has the scope in a project. What a job may do is decided elsewhere. */
 export function mayIn(caller: Caller, scope: Scope, project: string): boolean {
-  return !hasOwnRights(caller) || allowsIn(caller, scope, project);
+  return caller.kind !== 'token' || allowsIn(caller, scope, project);
 }
 
 /** Whether the caller may learn that a project is in use. */
 export function mayKnow(caller: Caller, project: string): boolean {
-  return !hasOwnRights(caller) || isVisibleTo(caller, project);
-}
-
-function hasOwnRights(caller: Caller): caller is Caller & Rights {
-  return caller.kind === 'token' || (caller.kind === 'job' && caller.access !== undefined);
+  return caller.kind !== 'token' || isVisibleTo(caller, project);
 }
 
 /** A token can create only tokens with scopes that it has itself, and none that outlives it. */

@@ -80,15 +80,21 @@ export function limitedRightsOf(caller: Caller, project: string): Author | undef
   return { scopes: caller.scopes, grants: caller.grants ?? [] };
 }
 
-/** Limits of any kind keep a job and its descendants in their project. */
+/** Limits of any kind keep the jobs of a pipeline that a job starts, and their descendants, in its project. */
 const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...SEPARATED, 'process'] };
 
 /** What is submitted on behalf of a job may do no more than its children. */
-function rightsOfParent({ spec, limits, depth = 0 }: Job, project: string): Author | undefined {
+function rightsOfParent({ spec, limits, depth = 0, inCi }: Job, project: string): Author | undefined {
   const grant = { projects: [project], scopes: ROLES.submitter };
   if (spec.access !== 'project') return limits && { scopes: [], grants: [{ ...grant, ...limits, access: 'own' }] };
   const { network, secrets } = spec;
-  const job = { depth, isolation: isolationOf(spec), ...(network && { network }), ...(secrets && { secrets }) };
+  const job = {
+    depth,
+    isolation: isolationOf(spec),
+    ...(network && { network }),
+    ...(secrets && { secrets }),
+    ...(inCi && { inCi }),
+  };
   return { scopes: [], grants: [{ ...grant, ...(limits ?? NO_LIMITS) }], job };
 }
 
@@ -119,8 +125,11 @@ function narrowerOf(
 
 /** A child could otherwise do what its parent may not. */
 function limitChild({ job, access }: JobCaller, child: JobSpec): LimitedJob | Refusal {
-  const { limits = access && NO_LIMITS, plan, spec: parent } = job;
-  if (child.access === 'project' && access?.state !== 'granted') return refuseWithoutAccess(access);
+  const { limits, plan, spec: parent } = job;
+  if (child.access === 'project' && access?.state !== 'granted') {
+    if (access !== undefined || parent.access !== 'project') return refuseWithoutAccess(access);
+    return refuse('forbidden', `access: this job can give "project" only in its own project ${plan.project}`, 'access');
+  }
   if (limits === undefined) return { spec: child };
   const malformed = refuseMalformed(child);
   if (malformed !== null) return malformed;

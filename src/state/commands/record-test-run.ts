@@ -92,7 +92,11 @@ export const createTestRun: CommandDefinition<CreateTestRunCommand> = {
   ...RULE,
   isValid: fieldsOf<CreateTestRunCommand>({ id: isKeyPart, origin: isOrigin, progress: orNull(isProgress) }),
   projectsOf: (_, { origin }) => [origin.project],
-  permitJob: permitWorkers,
+  permitJob: (state, caller, command) =>
+    permitWorkers(state, caller, command) ??
+    ((command.origin.job?.id ?? caller.job.id) === caller.job.id
+      ? null
+      : refuse('forbidden', 'job: a job can record a test run only in its own name', 'job')),
   audit: ({ id }) => ({ action: 'createTestRun', kind: 'testRun', objects: [id], effect: 'createOnly' }),
   apply: create,
   repeat: (state, { id, origin }) => {

@@ -77,6 +77,7 @@ const isFinalJob = shape({
   shared: optional(shape({ key: isId, holders: isPositive } satisfies ChecksOf<Shared>)),
   limits: optional(isJobLimits),
   submitterToken: optional(isId),
+  inCi: optional(oneOf(true)),
   fromOtherProject: optional(oneOf(true)),
   index: isCount,
   state: oneOf(...FINAL_STATES),

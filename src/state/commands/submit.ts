@@ -1,5 +1,6 @@
 import type { Moment } from '../../base/time.ts';
 import type { JobId } from '../../base/ids.ts';
+import { GITLAB_JOB_LABEL } from '../../gitlab/job/ci-job.ts';
 import type { Author } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import { FINAL_STATES, type FinalState, type Job, type LiveJob, type Placement } from '../../jobs/job.ts';
@@ -173,6 +174,7 @@ export function submitAs(
       ...origin,
       ...shared,
       ...submitterOf(state, by, spec),
+      ...(spec.access === 'project' && isInCi(command, by) && { inCi: true }),
     },
     now,
   );
@@ -182,6 +184,13 @@ export function submitAs(
   state.cluster = { ...cluster, submissions: sequence };
   changes.putJob(null, placeAtOnce(changes, changes.admit(null, job), command.placement));
   return { ok: true, job: id };
+}
+
+/** Pipelines submit under the keys of their group. A client that imitates these signs only restricts its job. */
+function isInCi({ spec, keyScope }: SubmitCommand, by: Caller): boolean {
+  return (
+    keyScope === 'group' || spec.labels?.[GITLAB_JOB_LABEL] !== undefined || (by.kind === 'job' && by.job.inCi === true)
+  );
 }
 
 /** Answers a submission that the state knows already, by its id or its key. @returns the id of a new one */
@@ -226,7 +235,8 @@ function permitChild(state: ClusterState, caller: JobCaller, { spec: given }: Su
   const mayJoin =
     group === undefined || group === caller.job.plan.group || state.groups.get(group)?.createdBy === caller.id;
   if (!mayJoin) return refuse('forbidden', 'a job can submit only to its own group or to one that it created', 'group');
-  if (caller.access?.state === 'granted') return refusePrivateSecrets(caller.job.spec, spec);
+  if (caller.access?.state === 'granted')
+    return refusePrivateSecrets({ ...caller.job.spec, inCi: caller.job.inCi }, spec);
   if (!sharesSecrets(caller.job, spec)) {
     return refuse(
       'forbidden',

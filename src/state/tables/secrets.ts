@@ -1,3 +1,5 @@
+import type { Job } from '../../jobs/job.ts';
+import { isSecretOfVariable } from '../../pipelines/pipeline-settings.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { type Secret, secretKey } from '../../access/secrets/secret.ts';
@@ -28,11 +30,21 @@ export function secretsOf({ secrets = [], image, services: given }: JobSpec): re
 /** The names under which the private variables of one GitLab job or of one pipeline are stored. */
 const PRIVATE_SECRET = /^(GITLAB_JOB_|PIPELINE_[0-9a-f]{16}$)/;
 
+interface Parent extends Pick<JobSpec, 'secrets'> {
+  readonly inCi?: Job['inCi'] | undefined;
+}
+
 /** A job with access to its project may use its secrets, but not read the variables of other jobs through them. */
-export function refusePrivateSecrets({ secrets = [] }: Pick<JobSpec, 'secrets'>, child: JobSpec): Refusal | null {
-  const other = secretsOf(child).find(({ name }) => PRIVATE_SECRET.test(name) && !secrets.includes(name));
-  if (other === undefined) return null;
-  return refuse('forbidden', `secrets: ${other.name} has the variables of another job or pipeline`, other.field);
+export function refusePrivateSecrets({ secrets = [], inCi }: Parent, child: JobSpec): Refusal | null {
+  const lacking = secretsOf(child).filter(({ name }) => !secrets.includes(name));
+  const other = lacking.find(({ name }) => PRIVATE_SECRET.test(name));
+  if (other !== undefined)
+    return refuse('forbidden', `secrets: ${other.name} has the variables of another job or pipeline`, other.field);
+  const denied = inCi && lacking.find(({ name }) => isSecretOfVariable(name));
+  if (denied === undefined) return null;
+  const why =
+    'a job of a pipeline or of a GitLab server passes on only the stored private variables that it has itself';
+  return refuse('forbidden', `secrets: ${why}, not ${denied.name}; see --no-settings of pipeline run`, 'secrets');
 }
 
 /** Refuses to set or delete a secret that belongs to something else. */

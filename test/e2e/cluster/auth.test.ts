@@ -150,8 +150,16 @@ describe('a node started with up', () => {
     const closed = ['/v1/tokens', '/v1/schedules', '/v1/runners', '/v1/stats', '/v1/queues', '/v1/audit'];
     expect(await statuses(...partsOf(neighbour.id), ...partsOf(stranger.id), ...closed)).toEqual(Array(12).fill(403));
     expect((await job.api.jobs('')).items.map(({ id }) => id).toSorted()).toEqual([child.id, adopted.id].toSorted());
-    const elsewhere = await child.api.http.post('/v1/jobs', { command: ['true'], project: 'team-c' });
-    expect(elsewhere.status).toBe(403);
+
+    // As a job without access, it can follow its own children in another project, and sees nothing else there.
+    const elsewhere = await job.api.submit({ command: ['true'], project: 'team-c', resources: { cpu: 0 } });
+    expect((await job.api.waitFinal(elsewhere.id)).state).toBe('succeeded');
+    expect(await statuses(...partsOf(elsewhere.id))).toEqual([200, 200, 200]);
+    expect((await job.api.jobs(`parent=${job.id}`)).items.map(({ id }) => id)).toContain(elsewhere.id);
+    expectStatus(await strangers.http.post('/v1/groups', { name: 'of strangers' }), 201);
+    expect((await job.api.http.get('/v1/groups')).text).not.toContain('of strangers');
+    const asking = await job.api.http.post('/v1/jobs', { command: ['true'], project: 'team-c', access: 'project' });
+    expect(asking.status).toBe(403);
 
     const { http } = await cluster().node(0).requireFile();
     const env = { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: job.token };

@@ -119,9 +119,9 @@ export class Serving {
       admitted.chargeTo(identity);
       expectScope(route, identity);
       if (route.scope !== 'public') this.#dependencies.core.rates.count(identity);
-      await this.#checkOwn(route, identity, exchange.params);
-      await this.#checkProject(route, identity, exchange.params);
-      const answer = await route.handle(await inputOf(route, exchange, identity, abort));
+      const acting = await this.#checkOwn(route, identity, exchange.params);
+      await this.#checkProject(route, acting, exchange.params);
+      const answer = await route.handle(await inputOf(route, exchange, acting, abort));
       if (isOver(response)) return await discardAnswer(answer);
       await sendAnswer(response, answer, {
         index: this.#dependencies.core.appliedIndex(),
@@ -201,9 +201,13 @@ export class Serving {
   }
 
   /** The token of a job is valid only for what belongs to that job, whatever its scopes allow. */
-  async #checkOwn({ own, scope }: Route, identity: Identity, params: unknown): Promise<void> {
-    if (identity.principal.job === undefined || own === 'handler' || own === 'project' || scope === 'anyToken') return;
-    await this.#dependencies.core.jobTokenAccess.check(identity, own === undefined ? null : namedBy(own, params));
+  async #checkOwn({ own, scope }: Route, identity: Identity, params: unknown): Promise<Identity> {
+    if (identity.principal.job === undefined || own === 'handler' || own === 'project' || scope === 'anyToken')
+      return identity;
+    const { jobTokenAccess } = this.#dependencies.core;
+    const named = own === undefined ? null : namedBy(own, params);
+    await jobTokenAccess.check(identity, named);
+    return await jobTokenAccess.identityFor(identity, named);
   }
 
   /** A token that is limited to projects needs the scope in the project of the object in the path. */

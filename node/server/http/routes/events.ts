@@ -32,7 +32,7 @@ export function eventRoutes(core: Core, followers: SharedLimit): readonly Route[
       // Events contain no specs, so a job with access to its project may follow all of that project.
       if (identity.access?.state !== 'granted') await core.jobTokenAccess.check(identity, ownPart(query));
       const after = lastEventId(headers, parsePosition) ?? query.after ?? null;
-      const filter = filterOf(query, identity);
+      const filter = filterOf(query, await core.jobTokenAccess.identityFor(identity, ownPart(query)));
       const ended = signal();
       followers.takeUntil(holderOf(identity), ended);
       return serverSentEvents(encodeBatches(core.events.follow(after, filter, ended), encode, ended), requestId);

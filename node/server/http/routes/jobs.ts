@@ -28,9 +28,10 @@ import { type Answer, handle, json, type Route, type RouteInput } from '../reque
 export function jobRoutes(core: Core): readonly Route[] {
   return [
     handle(submitJob, async ({ body, query, ...request }) => await submitOne(core, body, request, query.keyScope)),
-    handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...given }, identity }) => {
-      const filter = withinOwn(identity, given);
-      await core.jobTokenAccess.check(identity, ownPart(filter));
+    handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...given }, identity: caller }) => {
+      const filter = withinOwn(caller, given);
+      await core.jobTokenAccess.check(caller, ownPart(filter));
+      const identity = await core.jobTokenAccess.identityFor(caller, ownPart(filter));
       const project = filter.project ?? onlyProject(identity, 'jobs:read');
       const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
       return json(await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency));

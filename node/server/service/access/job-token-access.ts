@@ -34,6 +34,13 @@ export class JobTokenAccess {
     throw new Rejection('forbidden', 'the token of a job is valid only for its own children and groups');
   }
 
+  /** The identity for a request: access to its project does not keep a job from what it owns in other projects. */
+  async identityFor(identity: Identity, named: Named | null): Promise<Identity> {
+    const { principal, ownScopes } = identity;
+    if (principal.job === undefined || ownScopes === undefined || named === null) return identity;
+    return (await this.#isOwn(principal.job, named)) ? { ...identity, scopes: ownScopes } : identity;
+  }
+
   async #isBelow(own: JobId, named: Named): Promise<boolean> {
     if (named.kind === 'new') return true;
     let above = named.kind === 'job' ? named.id : this.#creatorOf(named.id);

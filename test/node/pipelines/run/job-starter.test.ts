@@ -16,7 +16,7 @@ const OLD_CLUSTER = { status: 409, code: 'needsUpgrade' };
  * @param refusal what the cluster answers to a spec with `access`
  * @returns the `access` of each submission
  */
-async function submissions(template: Pick<JobSpec, 'access'>, refusal: object | null) {
+async function submissions(template: Pick<JobSpec, 'access'>, refusal: object | null, specs: JobSpec[] = []) {
   const variables = { predefined: [{ key: 'CI_COMMIT_BRANCH', value: 'main' }], project: [], pipeline: [] };
   const { plan } = await planPipeline({
     root: { kind: 'file', path: 'ci.yml' },
@@ -28,8 +28,14 @@ async function submissions(template: Pick<JobSpec, 'access'>, refusal: object | 
   });
   const sent: string[] = [];
   const run = {
-    record: { settings: { template, images: 'use', defaultImage: null }, sources: `sha256:${'0'.repeat(64)}` },
-    async submit(_job: unknown, { access }: JobSpec) {
+    record: {
+      settings: { template, images: 'use', defaultImage: null },
+      sources: `sha256:${'0'.repeat(64)}`,
+      secrets: ['PIPELINE_1'],
+    },
+    async submit(_job: unknown, spec: JobSpec) {
+      const { access } = spec;
+      specs.push(spec);
       sent.push(access ?? 'none');
       if (access !== undefined && refusal !== null) throw new ApiError({ detail: 'no', ...refusal } as Problem, '');
     },
@@ -42,6 +48,15 @@ async function submissions(template: Pick<JobSpec, 'access'>, refusal: object | 
   return sent;
 }
 
+it.each([
+  ['PIPELINE_1', 'start a new pipeline'],
+  ['KEY', 'no secret KEY'],
+])('says what to do if the secret %s is missing', async (name, advice) => {
+  const specs: JobSpec[] = [];
+  await submissions({}, { status: 422, code: 'unknownSecret', detail: `no secret ${name}` }, specs);
+  expect(JSON.stringify(specs[1])).toContain(advice);
+});
+
 describe('access to the project', () => {
   it('is the default, unless the pipeline was started without it', async () => {
     expect(await submissions({}, null)).toEqual(['project', 'project']);
@@ -51,6 +66,11 @@ describe('access to the project', () => {
   it('is left out where the token or the level of the cluster does not allow it', async () => {
     expect(await submissions({}, FORBIDDEN)).toEqual(['project', 'none', 'none']);
     expect(await submissions({}, OLD_CLUSTER)).toEqual(['project', 'none', 'project', 'none']);
+  });
+
+  it('makes a job fail that needs a stored variable which the starting job lacks, but not for a limit of the token', async () => {
+    expect(await submissions({}, { ...FORBIDDEN, field: 'secrets' })).toEqual(['project', 'none', 'project', 'none']);
+    await expect(submissions({}, { ...FORBIDDEN, field: 'secrets[0]' })).rejects.toMatchObject({ code: 'forbidden' });
   });
 
   it('is not left out if the user has asked for it', async () => {

@@ -101,6 +101,7 @@ export class FakeCore implements Core {
   };
 
   readonly jobTokenAccess: Mutable<Core['jobTokenAccess']> = {
+    identityFor: async (identity) => identity,
     /** The fake knows of no job's children: such a token is valid only for its own job. */
     check: async ({ principal }: Identity, named: Named | null): Promise<void> => {
       this.calls.push({ method: 'jobTokenAccess.check', arguments: [principal, named] });

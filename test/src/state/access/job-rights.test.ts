@@ -5,6 +5,7 @@ import type { GroupId, TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { FinalJob } from '../../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { secretOfVariable } from '../../../../src/pipelines/pipeline-settings.ts';
 import { ownerFor } from '../../../../src/state/access/delegation.ts';
 import { type Caller, identify } from '../../../../src/state/access/permissions.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -82,11 +83,64 @@ describe('a job with access to its project', () => {
     const inProject = (project: string): Command[] => [
       changeNames(['cache', project, 'deps']),
       { ...noteInvocation('build', 0, 1), project } as Command,
-      createGroup(project === 'a' ? 1 : 2, { project }),
-      submit(project === 'a' ? 2 : 3, { spec: { project, parent: jobId(1) } }),
+      submit(project === 'a' ? 4 : 5, { spec: { project, parent: jobId(1), access: 'project' } }),
+      submit(project === 'a' ? 6 : 7, { spec: { project, parent: jobId(1), secrets: ['KEY'] } }),
     ];
     expect(replica.propose(job, inProject('a'))).toEqual(Array(4).fill(OK));
     expect(replica.propose(job, inProject('b'))).toEqual(Array(4).fill(refused('forbidden')));
+  });
+
+  it('submits and cancels children in other projects if it could do so without access', () => {
+    const replica = withTeam();
+    const job = run(replica, ADMIN, 1);
+    expect(ask(replica, job, 2, { project: 'b' })).toEqual(OK);
+    expect(replica.job(2)).toMatchObject({ fromOtherProject: true });
+    expect(ask(replica, job, 3, { dependsOn: [{ job: jobId(2) }] })).toEqual(OK);
+    const commands: Command[] = [createGroup(1, { project: 'b' }), { kind: 'cancel', job: jobId(2), mode: 'any' }];
+    expect(replica.propose(job, commands)).toEqual([OK, OK]);
+    expect(ask(replica, run(replica, TEAM, 4), 5, { project: 'b' })).toEqual(refused('forbidden'));
+  });
+
+  describe('and the stored variables of pipelines', () => {
+    const variables = [false, true].map((isProtected) => {
+      const flags = { protected: isProtected, file: false, raw: false };
+      return { key: isProtected ? 'DEPLOY' : 'TEST', scope: '*', value: null, sealed: 'x', ...flags };
+    });
+    const [given = '', denied = ''] = variables.map(secretOfVariable);
+    const inGroup = (n: number, group: number, spec: Partial<JobSpec>) => {
+      const idempotency = { key: String(n), bodyHash: 'h' };
+      const whole = { project: 'a', resources: { cpu: 0 }, group: groupId(group), ...spec };
+      return { ...submit(n, { spec: whole, idempotency }), keyScope: 'group' } as Command;
+    };
+    const spec: Partial<JobSpec> = { access: 'project', secrets: [given] };
+    const STARTS = {
+      pipeline(replica: TestReplica) {
+        replica.propose(TEAM, [createGroup(9, { project: 'a' }), inGroup(1, 9, spec)]);
+        replica.system(assign(1, 1));
+        return jobPrincipal({ id: jobId(1), attempt: 1 });
+      },
+      gitlab: (replica: TestReplica) => run(replica, TEAM, 1, { ...spec, labels: { 'gitlab.job': '7' } }),
+      plain: (replica: TestReplica) => run(replica, TEAM, 1, spec),
+    };
+
+    it.each([
+      ['pipeline', refused('forbidden', 'secrets')],
+      ['gitlab', refused('forbidden', 'secrets')],
+      ['plain', OK],
+    ] as const)('passes on those that it lacks only if it is no CI job (%s)', (origin, answer) => {
+      const replica = withTeam();
+      replica.propose(ADMIN, [{ kind: 'setPipelineSettings', project: 'a', set: variables, remove: [] }]);
+      const job = STARTS[origin](replica);
+      const child = run(replica, job, 2, spec);
+      replica.reload();
+      for (const [at, by] of [job, child].entries()) {
+        const n = 10 * (at + 1);
+        expect(ask(replica, by, n, { secrets: [denied] })).toEqual(answer);
+        replica.propose(by, [createGroup(n, { project: 'a' })]);
+        const next = [inGroup(n + 1, n, { secrets: [denied] }), inGroup(n + 2, n, { secrets: [given] })];
+        expect(replica.propose(TEAM, next)).toEqual([answer, OK]);
+      }
+    });
   });
 
   it('creates nothing that would work with its rights later, and touches no job of others', () => {
@@ -170,6 +224,18 @@ describe('a job with access to its project', () => {
     const forbidden = refused('forbidden');
     expect(replica.propose(job, [create('own', groupId(1)), cancel('other')])).toEqual([forbidden, forbidden]);
     expect(replica.propose(job, [create('own', null), cancel('own')])).toEqual([OK, OK]);
+  });
+
+  it('records test runs only in its own name', () => {
+    const replica = withTeam();
+    const job = run(replica, TEAM, 1);
+    run(replica, TEAM, 2);
+    const creates = [1, 2].map((n): Command => {
+      const origin = { project: 'a', key: `${n}`, suite: 's', branch: null, command: null, framework: null };
+      const links = { job: { id: jobId(n), attempt: 1 }, pipeline: null };
+      return { kind: 'createTestRun', id: `${n}`, origin: { ...origin, ...links }, progress: null };
+    });
+    expect(replica.propose(job, creates)).toEqual([OK, refused('forbidden', 'job')]);
   });
 
   it('is in the audit log with the token of its submitter', () => {

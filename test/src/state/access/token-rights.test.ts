@@ -167,6 +167,20 @@ function runJob(replica: TestReplica, by: Principal, n: number, spec: Partial<Jo
   return jobPrincipal({ id: jobId(n), attempt: 1 });
 }
 
+interface Generation {
+  readonly access: 'own' | 'project';
+  readonly spec: Partial<JobSpec>;
+}
+
+/** What the last of these jobs may do after the commands. Each is a child of the one before. */
+function abilitiesOfLine(held: Rights, line: readonly Generation[], after: Command[] = []): ReadonlySet<string> {
+  const replica = clusterWith(held);
+  let by: Principal | null = bearer('t');
+  for (const [n, { spec, access }] of line.entries()) by &&= runJob(replica, by, n, { ...spec, access });
+  replica.propose(bearer('admin'), after);
+  return by === null ? new Set() : tryAll(replica, by);
+}
+
 describe('delegation', () => {
   it('only narrows what a token and its jobs may do', () => {
     fc.assert(
@@ -180,7 +194,7 @@ describe('delegation', () => {
     );
   });
 
-  it('gives a job no more than its submitter, and with access to its project nothing in others', () => {
+  it('gives a job no more than its submitter, and with access to its project nothing more in others', () => {
     const access = fc.constantFrom('project', 'project', 'own');
     const line = fc.array(fc.record({ access, spec: fc.constantFrom({}, ...SPECS) }), { minLength: 1, maxLength: 3 });
     let withAccess = 0;
@@ -195,7 +209,10 @@ describe('delegation', () => {
           expect(abilities.difference(above)).toEqual(new Set());
           if (wanted.access === 'project') {
             withAccess += 1;
-            expect([...abilities].filter((one) => !/"project":"a"| in a$/.test(one))).toEqual([]);
+            const added = abilities.difference(
+              abilitiesOfLine(held, generations.slice(0, n + 1).with(n, { ...wanted, access: 'own' })),
+            );
+            expect([...added].filter((one) => !/"project":"a"| in a$/.test(one))).toEqual([]);
           }
           [submitter, above] = [job, abilities];
         }
@@ -205,6 +222,22 @@ describe('delegation', () => {
       { numRuns: randomRuns(200) },
     );
     expect(withAccess).toBeGreaterThan(20);
+  });
+
+  it('takes nothing from a job or its descendants by giving it access to its project', () => {
+    const specs = fc.array(fc.constantFrom({}, ...SPECS), { minLength: 1, maxLength: 2 });
+    const submitters = fc.oneof(rights, fc.constant<Rights>({ scopes: ['admin'], grants: [] }));
+    fc.assert(
+      fc.property(submitters, specs, fc.boolean(), (held, wanted, isRevoked) => {
+        const [own, project] = (['own', 'project'] as const).map((access) => {
+          const line = wanted.map((spec, n): Generation => ({ spec, access: n === 0 ? access : 'own' }));
+          return abilitiesOfLine(held, line, isRevoked ? [{ kind: 'revokeToken', id: 't' as TokenId }] : []);
+        }) as [ReadonlySet<string>, ReadonlySet<string>];
+        const mayAsk = runJob(clusterWith(held), bearer('t'), 0, { ...wanted[0], access: 'project' }) !== null;
+        if (mayAsk) expect(own.difference(project)).toEqual(new Set());
+      }),
+      { numRuns: randomRuns(60) },
+    );
   });
 });
 

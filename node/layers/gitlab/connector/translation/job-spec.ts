@@ -12,6 +12,7 @@ import {
   selectsFiles,
   type Service,
   type Sources,
+  GITLAB_JOB_LABEL,
 } from '../../../../../src/gitlab/job/ci-job.ts';
 import { withheldWarnings } from '../../../../../src/gitlab/job/containers.ts';
 import { withRunnerVariables } from '../../../../../src/gitlab/job/runner-variables.ts';
@@ -105,7 +106,7 @@ export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, leve
     spec: checkJobSpec({
       ...spec,
       name: shorten(job.job_info?.name || 'job'),
-      labels: { gitlab: name, 'gitlab.job': String(job.id) },
+      labels: { gitlab: name, [GITLAB_JOB_LABEL]: String(job.id) },
       ...(dependencies !== null && { inputs: { rootDigest: dependencies, writable: true } }),
       infeasible: 'refuse',
     }),
