@@ -1,3 +1,4 @@
+import { wokenPipeline } from '../../pipelines/pipeline.ts';
 import { projectsOfGroup } from '../access/projects.ts';
 import type { GroupId } from '../../base/ids.ts';
 import { closeGroup as close } from '../../jobs/group.ts';
@@ -24,6 +25,9 @@ export const closeGroup: CommandDefinition<CloseGroupCommand> = {
     if ('code' in group) return group;
     const closed = close(group, changes.now);
     if (closed !== group) changes.putGroup(closed);
+    // Its jobs can no longer be played, so the driver must compute another status.
+    const pipeline = changes.state.pipelines.get(id);
+    if (pipeline?.status === 'manual') changes.putPipeline(wokenPipeline(pipeline));
     return DONE;
   },
 };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { FINAL_STATES, isUnmet } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { randomRuns } from '../../support/random-runs.ts';
-import { History, type Step, steps } from './histories/history.ts';
+import { History, type Step, steps, stepsWithPipelines } from './histories/history.ts';
 
 /** @returns the transitions that jobs went through, how their attempts ended, what became of firings, and the like */
 function play(history: readonly Step[]): Set<string> {
@@ -24,6 +24,8 @@ function play(history: readonly Step[]): Set<string> {
 function describeEvent(event: ChangeEvent): string[] {
   if (event.kind === 'schedule') return [`firing ${event.schedule?.firings.at(-1)?.outcome}`];
   if (event.kind === 'group' && event.group === null) return ['group expired'];
+  if (event.kind === 'pipeline') return [`pipeline ${event.pipeline?.status ?? 'removed'}`];
+  if (event.kind === 'testRun') return [`test run ${event.run?.state ?? 'removed'}`];
   if (event.kind !== 'job') return [event.kind];
   const { before, job } = event;
   const change = `${before} → ${job.state}`;
@@ -71,6 +73,25 @@ describe('any history', () => {
       );
     },
   );
+
+  it('gives pipelines and test runs only states that their jobs allow', { timeout: 300_000 }, () => {
+    fc.assert(
+      fc.property(stepsWithPipelines, (history) => void play(history)),
+      { numRuns: randomRuns(40) },
+    );
+  });
+
+  it('reaches the states of pipelines and test runs', { timeout: 300_000 }, () => {
+    const missing = new Set([
+      ...['manual', 'success', 'canceled', 'removed'].map((status) => `pipeline ${status}`),
+      ...['passed', 'interrupted', 'lost', 'removed'].map((state) => `test run ${state}`),
+    ]);
+    for (const history of fc.sample(stepsWithPipelines, { seed: 4, numRuns: 30 })) {
+      for (const change of play(history)) missing.delete(change);
+      if (missing.size === 0) break;
+    }
+    expect([...missing]).toEqual([]);
+  });
 
   it('submits a buffered firing also after the time was set back to before it', () => {
     const history = [

@@ -193,6 +193,13 @@ describe('the summary', () => {
     expect(pipelineOf(replica, 2)).toMatchObject({ status: 'running', finishedAt: null });
   });
 
+  it('is computed again when the group of a pipeline that waits for a manual job is closed', () => {
+    const replica = withPipeline();
+    replica.system(notePipeline(replica, 1, { status: 'manual', counts: { manual: 1 } }));
+    expect(replica.propose(ANN, [{ kind: 'closeGroup', id: groupId(1) }])).toEqual(OK);
+    expect(pipelineOf(replica, 1).status).toBe('running');
+  });
+
   it('is refused if a newer one was written, or if it ends the pipeline although a job has changed', () => {
     const replica = withPipeline();
     const [early, final] = [notePipeline(replica, 1, { status: 'running' }), notePipeline(replica, 1)];

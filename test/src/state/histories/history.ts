@@ -12,9 +12,11 @@ import { LOCAL, picture, setQueue } from '../../builders.ts';
 import { ATTEMPT_STEPS } from './attempt-steps.ts';
 import { CLUSTER_STEPS } from './cluster-steps.ts';
 import { JOB_STEPS } from './job-steps.ts';
+import { PIPELINE_STEPS } from './pipeline-steps.ts';
 import { Promises } from './promises.ts';
 import { finishAllJobs } from './recovery.ts';
 import { SCHEDULE_STEPS } from './schedule-steps.ts';
+import { TEST_RUN_STEPS } from './test-run-steps.ts';
 import { TIME_STEPS } from './time-steps.ts';
 import { type Draw, pick, type StepKind, World } from './world.ts';
 
@@ -24,6 +26,8 @@ const STEPS: Readonly<Record<string, StepKind>> = {
   ...SCHEDULE_STEPS,
   ...CLUSTER_STEPS,
   ...TIME_STEPS,
+  ...PIPELINE_STEPS,
+  ...TEST_RUN_STEPS,
   garbage: { by: 'cluster', weight: 1, commands: garbage },
 };
 /** `repeat`: an earlier proposal comes once more. `reload`: the replica starts from its database. */
@@ -42,15 +46,25 @@ export interface Step extends Draw {
   readonly ms: number;
 }
 
-export const steps: fc.Arbitrary<Step[]> = fc.array(
-  fc.record({
-    kind: fc.constantFrom(...KINDS),
-    n: fc.nat({ max: 1_000_000 }),
-    m: fc.nat({ max: 1_000_000 }),
-    ms: fc.nat({ max: 5_000 }),
-  }),
-  { minLength: 20, maxLength: 150, size: 'max' },
-);
+export const steps = stepsOf(KINDS);
+
+/** Histories at the latest level in which a third of the steps concern pipelines and test runs. */
+export const stepsWithPipelines = stepsOf([
+  ...KINDS,
+  ...Object.keys({ ...PIPELINE_STEPS, ...TEST_RUN_STEPS }).flatMap((kind) => Array.from({ length: 7 }, () => kind)),
+]).map((later) => [{ kind: 'raiseLevel', n: 0, m: 0, ms: 0 }, ...later]);
+
+function stepsOf(kinds: readonly string[]): fc.Arbitrary<Step[]> {
+  return fc.array(
+    fc.record({
+      kind: fc.constantFrom(...kinds),
+      n: fc.nat({ max: 1_000_000 }),
+      m: fc.nat({ max: 1_000_000 }),
+      ms: fc.nat({ max: 5_000 }),
+    }),
+    { minLength: 20, maxLength: 150, size: 'max' },
+  );
+}
 
 /**
  * A random history of a cluster: what clients, runners and leaders propose, in any order, repeated and late. Two replicas

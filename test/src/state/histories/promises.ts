@@ -9,6 +9,8 @@ import { add, fits } from '../../../../src/resources/resources.ts';
 import { jobTotals } from '../../../../src/state/tables/queries.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
 import type { TestReplica } from '../../builders.ts';
+import { checkPipelines } from './pipeline-steps.ts';
+import { checkTestRuns } from './test-run-steps.ts';
 
 /** What a cluster promises about jobs over a whole history, and not only about one state. */
 export class Promises {
@@ -28,6 +30,8 @@ export class Promises {
     this.#noteTime(replica);
     this.#checkTotals(replica);
     checkStoredBytes(replica);
+    checkPipelines(replica);
+    checkTestRuns(replica);
     for (const { buffered } of replica.state.schedules.values()) {
       if (buffered !== null) this.#bufferedAt.getOrInsert(buffered.job, this.#clock);
     }

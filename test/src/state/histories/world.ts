@@ -43,6 +43,10 @@ export class World {
   readonly read: { readonly job: PurgedJob; readonly at: number }[] = [];
   /** Commands of firings, which late leaders may propose again. */
   readonly firings: Command[] = [];
+  /** The groups that were created for pipelines. */
+  readonly pipelines: GroupId[] = [];
+  /** What drivers have computed, which may arrive late. */
+  readonly summaries: Command[] = [];
   #submitted = 0;
   /** How far the clocks of the members are ahead. */
   #aheadMs = 0;
