@@ -1,3 +1,4 @@
+import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { UsageError } from '../client/usage-error.ts';
@@ -15,12 +16,11 @@ import { StoredRun } from './run/stored-run.ts';
 import { type Driver, originOf, subjectOf } from './start-pipeline.ts';
 import type { Variable } from '../../src/gitlab/job/variables.ts';
 
-/** The most recent pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
-export async function findLastPipeline(client: QuorateClient, directory: string): Promise<StoredRun | null> {
+/** The id of the last pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
+export async function findLastPipeline(client: QuorateClient, directory: string): Promise<string | null> {
   const origin = originOf(await findProject(directory));
   const { items } = await client.groups.list({ limit: LIMITS.listMax });
-  const last = items.find(({ labels }) => labels[LABELS.origin]?.startsWith(origin));
-  return last === undefined ? null : StoredRun.open(client, last.id);
+  return items.find(({ labels }) => labels[LABELS.origin]?.startsWith(origin))?.id ?? null;
 }
 
 /**
@@ -85,9 +85,12 @@ export async function startDueChildren({ run, starter }: ActivePipeline): Promis
     if (job.planned.kind === 'trigger') await starter.start(pipeline, job);
 }
 
-/** Cancels a pipeline, and waits until all its jobs have ended. */
-export async function cancelPipeline(run: StoredRun): Promise<void> {
-  await stopPipeline(run);
-  await run.client.groups.wait(run.group.id);
-  await run.reload();
+/** Cancels a pipeline, and waits until all its jobs have ended. @returns null if its plan or its jobs are gone */
+export async function cancelPipeline(client: QuorateClient, id: string): Promise<StoredRun | null> {
+  await stopPipeline(client, id);
+  await client.groups.wait(id);
+  return await StoredRun.open(client, id).catch((error: unknown) => {
+    if (error instanceof Rejection && error.code === 'gone') return null;
+    throw error;
+  });
 }

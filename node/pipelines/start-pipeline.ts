@@ -53,7 +53,7 @@ export async function startPipeline(
   signal.throwIfAborted();
   const { run, driver } = await create(client, source, uploaded, request.job);
   await cancelSuperseded(run, onEvent);
-  if (signal.aborted) await stopPipeline(run);
+  if (signal.aborted) await stopPipeline(client, run.group.id);
   signal.throwIfAborted();
   const { others, changes: changesSince } = source.request;
   return { run, driver, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };

@@ -2,6 +2,7 @@ import { addAbortListener } from 'node:events';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isFinal } from '../../../src/jobs/job.ts';
 import { CHILD_LABEL, type Pipeline } from '../../../src/pipelines/pipeline.ts';
@@ -100,14 +101,15 @@ export class PipelineDriver {
     const { signal } = this.#stop;
     for (let failures = 0; !signal.aborted;) {
       const ownerProblem = this.#ownerProblem();
-      if (ownerProblem !== null) return this.#reportProblem(ownerProblem);
+      if (ownerProblem !== null) return this.#reportProblem(this.#withResume(ownerProblem));
       try {
         await this.#driveToEnd();
         failures = 0;
         await sleepOrAbort(AGAIN_MS, { signal });
       } catch (error) {
         if (signal.aborted || this.#ownerProblem() !== null) continue;
-        this.#reportProblem((error as Error).message);
+        const { message } = error as Error;
+        this.#reportProblem(error instanceof Rejection && error.code === 'gone' ? message : this.#withResume(message));
         if (error instanceof Unevaluable) return;
         await sleepOrAbort(backoffMs(failures, RETRY), { signal });
         failures += 1;
@@ -141,9 +143,12 @@ export class PipelineDriver {
     }
   }
 
-  #reportProblem(why: string): void {
+  #withResume(why: string): string {
+    return `${why}; continue it with: quorate pipeline resume ${this.pipeline.id}`;
+  }
+
+  #reportProblem(problem: string): void {
     const { counts } = this.#latest ?? this.#stored();
-    const problem = `${why}; continue it with: quorate pipeline resume ${this.pipeline.id}`;
     this.report({ status: 'running', counts, problem, asOf: this.#parts.replica.applier.applied });
   }
 

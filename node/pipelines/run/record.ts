@@ -4,6 +4,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
 import { checked, putBlob } from '../../client/stored-content.ts';
@@ -90,12 +91,12 @@ export async function keep(
   return await names.set({ space: SPACE, project, name: digest, digest, content, ttl: RETENTION });
 }
 
-/** @throws Rejection `wrongVersion` or `tooLarge` */
+/** @throws Rejection `gone`, `wrongVersion` or `tooLarge` */
 export async function readRecord<Stored extends object>(client: QuorateClient, digest: string): Promise<Stored> {
   const { hash } = parseName(digest);
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of checked(await client.blobs.get(hash), hash)) {
+  for await (const chunk of checked(await client.blobs.get(hash).catch(throwGone), hash)) {
     expectSize((bytes += chunk.length));
     chunks.push(chunk);
   }
@@ -103,6 +104,12 @@ export async function readRecord<Stored extends object>(client: QuorateClient, d
   const record = JSON.parse(text) as Stored & { readonly version: number };
   if (record.version === VERSION) return record;
   throw new Rejection('wrongVersion', 'the pipeline was started by a newer version of quorate');
+}
+
+function throwGone(error: unknown): never {
+  if (!(error instanceof ApiError) || error.code !== 'notFound') throw error;
+  const why = 'the cluster no longer has the plan of the pipeline, as after a backup was restored';
+  throw new Rejection('gone', `${why}: cancel the pipeline and start a new one`);
 }
 
 /** Parsing cannot be interrupted, so the limit on the memory of a node's thread would come too late. */

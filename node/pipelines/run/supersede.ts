@@ -54,7 +54,7 @@ async function interrupt(run: StoredRun): Promise<boolean> {
     case 'conservative':
       if (jobs.some(({ planned, view }) => planned.kind === 'script' && !planned.interruptible && hasStarted(view)))
         return false;
-      await stopPipeline(run);
+      await stopPipeline(run.client, run.group.id);
       return true;
     case 'interruptible': {
       const ids = jobs.flatMap(({ planned, view }) =>

@@ -112,6 +112,15 @@ describe('a pipeline without a client', () => {
     await client.pipelines.cancel(id);
   });
 
+  it('can be cancelled although its record is gone, as after a restore', async () => {
+    const { id } = await client.groups.create({ labels: { pipeline: `sha256:${'a'.repeat(64)}` } });
+    await client.pipelines.resume(id);
+    const problem = await waitUntil('a problem', async () => (await client.pipelines.get(id)).problem);
+    expect(problem).toMatch(/^the cluster no longer has the plan of the pipeline.*start a new one$/);
+    const cancelled = await startHere(['pipeline', 'cancel', id], env).ended;
+    expect(cancelled).toMatchObject({ code: 0, stdout: `pipeline ${id}: canceled\n` });
+  });
+
   it('runs each job once and records its reports although the leader is killed', async () => {
     const note = 'echo $CI_JOB_NAME >> $HERE/ran';
     const { id, path, write, started, ended, jobs } = await detach(

@@ -1,5 +1,6 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isGroupId } from '../../../../src/base/ids.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type ClientError, isClientError } from '../../../../src/client/http/client-error.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
@@ -122,9 +123,12 @@ export const pipeline: Action<typeof PIPELINE> = {
     return statusResult(await openRun(context, id, options));
   },
   async cancel(context, { id }, options) {
-    const run = await openRun(context, id, options);
-    await cancelPipeline(run);
-    return statusResult(run);
+    const client = connect(context, options);
+    const found = await pipelineIdOf(client, id);
+    const run = await cancelPipeline(client, found);
+    if (run !== null) return statusResult(run);
+    const { status } = await client.pipelines.get(found);
+    return { value: { pipeline: { id: found, status } }, text: `pipeline ${found}: ${status}` };
   },
   settings: (context, _, options) => atLevel3('pipeline settings', changeSettings(context, options)),
 };
@@ -197,7 +201,7 @@ async function continueRun(
 }
 
 async function statusResult(run: StoredRun): Promise<Result> {
-  const summary = await findSummary(run);
+  const summary = await findSummary(run.client, run.group.id);
   return runResult(run, { driver: summary === null ? 'command' : 'cluster', problem: summary?.problem });
 }
 
@@ -210,7 +214,11 @@ function atLevel3<Answer>(command: string, request: Promise<Answer>): Promise<An
 
 async function openRun(context: ActionContext, id: string | undefined, options: ConnectionOptions): Promise<StoredRun> {
   const client = connect(context, options);
-  if (id !== undefined) return StoredRun.open(client, await groupIdOf(client, id));
+  return StoredRun.open(client, await pipelineIdOf(client, id));
+}
+
+async function pipelineIdOf(client: QuorateClient, id: string | undefined): Promise<string> {
+  if (id !== undefined) return groupIdOf(client, id);
   const last = await findLastPipeline(client, '.');
   if (last !== null) return last;
   throw new UsageError(
