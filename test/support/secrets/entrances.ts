@@ -173,6 +173,28 @@ export const ENTRANCES: Readonly<Record<string, (site: Site) => Promise<void>>> 
     expect(run.stdout).toContain(control);
   },
 
+  async 'stored settings of pipelines'({ canaries, api, env, control }) {
+    const project = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({
+        a: { stage: 'build', script: [print('STORED'), 'env', 'test -e "$SHARED/again"'] },
+        t: { trigger: { include: 'child.yml', strategy: 'depend' } },
+      }),
+      'child.yml': JSON.stringify({ inner: { script: [print('STORED'), 'test -n "$STORED"', `echo ${control}`] } }),
+    });
+    const stdin = JSON.stringify({ STORED: { value: canaries.plant('a stored private variable'), masked: true } });
+    const settings = ['pipeline', 'settings', '--project', 'stored', '--variables-file', '-'];
+    see(canaries, 'pipeline settings', await runQuorate(settings, { env, stdin }), 0);
+    canaries.see('the settings', expectStatus(await api.http.get('/v1/pipeline-settings?project=stored'), 200).text);
+    const flags = ['-C', project.path, '--cpu', '0.1', '--project', 'stored', '--variable', `SHARED=${project.path}`];
+    const run = await startHere(['pipeline', 'run', ...flags], env).ended;
+    see(canaries, 'pipeline run', run, 1);
+    project.write({ again: '' });
+    const retried = await startHere(['pipeline', 'retry', /pipeline (\S+): failed/.exec(run.stdout)?.[1] ?? ''], env)
+      .ended;
+    see(canaries, 'pipeline retry', retried, 0);
+    expect(retried.stdout).toContain(control);
+  },
+
   async 'a test run'({ canaries, api, env, control }) {
     await setSecret(api, 'TESTS', canaries.plant('a secret of tests'));
     const script = `${print('TESTS')}; echo $QUORATE_TOKEN | tee "$SHARED/token"; echo ${control}; exit 1`;
