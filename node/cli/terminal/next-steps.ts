@@ -24,6 +24,16 @@ const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>>
   diskFull: 'free space on the disk of the data folder',
 };
 
+/** Where the general remedy, which is about jobs, would mislead: by command and code. */
+const FOR_COMMAND: Readonly<Record<string, Partial<Record<string, string>>>> = {
+  status: { notFound: 'list the existing ones: quorate jobs; for a pipeline, group, test run or build, add --tree' },
+  pipeline: {
+    alreadyFinal: 'if it did not succeed, `quorate pipeline retry ID` runs its failed jobs again',
+    wrongState: 'check its jobs: quorate pipeline status ID',
+    unknownGroup: 'list the existing ones: quorate pipeline list',
+  },
+};
+
 /** For each command, the one that lists its objects. */
 const LISTS: Readonly<Record<string, string>> = {
   drain: 'quorate runners',
@@ -35,6 +45,7 @@ const LISTS: Readonly<Record<string, string>> = {
   secret: 'quorate secret list',
   'identity-provider': 'quorate identity-provider list',
   cache: 'quorate cache list',
+  tests: 'quorate tests runs',
 };
 const JOB_COMMANDS: readonly string[] = [
   'status',
@@ -59,6 +70,8 @@ const JOB_COMMANDS: readonly string[] = [
  * @param command the first word after `quorate`
  */
 export function nextAfterResponse(code: string, command: string | null): string | null {
+  const specific = command === null ? undefined : FOR_COMMAND[command]?.[code];
+  if (specific !== undefined) return specific;
   if (code !== 'notFound' || command === null) return GUIDE[code]?.remedy ?? CLIENT_ERRORS[code] ?? null;
   const list = JOB_COMMANDS.includes(command) ? 'quorate jobs' : LISTS[command];
   return list === undefined ? null : `list the existing ones: ${list}`;

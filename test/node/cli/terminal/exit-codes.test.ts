@@ -71,7 +71,7 @@ describe('the exit code', () => {
 
 describe('a refusal', () => {
   it.each([
-    ['status', ['status', 'x'], 'quorate jobs'],
+    ['status', ['status', 'x'], 'quorate jobs; for a pipeline, group, test run or build, add --tree'],
     ['logs', ['logs', 'x'], 'quorate jobs'],
     ['drain', ['drain', 'x'], 'quorate runners'],
     ['group status', ['group', 'status', 'x'], 'quorate group list'],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nextOnThisMachine } from '../../../../node/cli/terminal/next-steps.ts';
+import { nextAfterResponse, nextOnThisMachine } from '../../../../node/cli/terminal/next-steps.ts';
 import { listenError } from '../../../../node/platform/net/listen-error.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 
@@ -12,6 +12,17 @@ it.each([
   const next = nextOnThisMachine(listenError(what, '127.0.0.1:1', new Error('EADDRINUSE')) as Rejection);
   expect(next).toContain('quorate cluster status');
   expect(next).toContain(flag);
+});
+
+it.each([
+  ['pipeline', 'alreadyFinal', 'quorate pipeline retry ID'],
+  ['pipeline', 'wrongState', 'quorate pipeline status ID'],
+  ['pipeline', 'unknownGroup', 'quorate pipeline list'],
+  ['tests', 'notFound', 'quorate tests runs'],
+  ['status', 'notFound', '--tree'],
+  ['cancel', 'alreadyFinal', 'quorate retry ID'],
+])('after %s was refused with %s, the next step is %s', (command, code, next) => {
+  expect(nextAfterResponse(code, command)).toContain(next);
 });
 
 it('other conflicts are explained by their messages', () => {
