@@ -360,7 +360,7 @@ t: {stage: deploy, trigger: {include: child.yml}}`,
   });
 
   it('is listed, and retried with its later stages', async () => {
-    const { run, commit, git, write } = await project(`
+    const { run, commit, git, write, path } = await project(`
       a: {script: test -e $HERE/a}
       b: {script: test -e $HERE/b}
       ship: {stage: deploy, script: echo shipped}`);
@@ -372,13 +372,14 @@ t: {stage: deploy, trigger: {include: child.yml}}`,
       new RegExp(`^ID .*\\n${id} +${sha.slice(0, 8)} +listed +failed +\\S+ +\\d\\S*s .*\\n$`),
     );
     expect((await pipeline('list', '--ref', 'listed', '--status', 'success', '--json').ended).stdout).toBe('');
+    expect((await pipeline('status', '-C', path).ended).stdout).toContain(`pipeline ${id}: failed`);
     expect((await pipeline('retry', 'absent', id).ended).code).toBe(2);
     expect((await pipeline('retry', 'ship', id).ended).code).toBe(4);
     write({ a: '' });
     expect((await pipeline('retry', 'a', id).ended).code).toBe(1);
     expect(await statusOf(id)).toEqual({ a: 'success', b: 'failed', ship: 'skipped' });
     write({ b: '' });
-    expect(await pipeline('retry', id).ended).toMatchObject({
+    expect(await pipeline('retry', '-C', path).ended).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('| shipped\n'),
     });
@@ -404,6 +405,15 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
       code: 0,
       stdout: expect.stringContaining('| from b\n'),
     });
+  });
+
+  it('refers to its project while it waits for a quota, and is listed without a commit', async () => {
+    await client.projects.set('full', { limits: { queued: 0 } });
+    const id = await detached((await project('a: {script: echo}')).run('--detach', '--project', 'full'));
+    await waitUntil('the problem', async () => (await client.pipelines.get(id)).problem);
+    expect((await pipeline('status', id).ended).stdout).toMatch(/has room: .*\n {2}next: quorate project show full\n$/);
+    expect((await pipeline('list', '--project', 'full').ended).stdout).toMatch(new RegExp(`${id} +main +stuck `));
+    await client.pipelines.cancel(id);
   });
 
   it('reports that the token of its owner was revoked, and continues with another one', async () => {

@@ -50,6 +50,10 @@ const JOB_FLAGS = defineFlags({
   '--wait-for-runners': 'keep a job queued if no runner has its tags or meets its requirements',
 });
 
+const WORKING_COPY = defineFlags({
+  '-C, --directory <DIR>': 'working copy of the pipeline (default: the current folder)',
+});
+
 const ID = { '[ID]': 'id of the pipeline (default: the last one started in this working copy)' };
 
 export const PIPELINE = defineCommand({
@@ -83,6 +87,7 @@ Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed, is 
       flags: {
         '--variable <K=V>': { help: 'set a variable for this job', repeatable: true },
         '--yes': "accept the job's manual_confirmation",
+        ...WORKING_COPY,
         ...SOURCE_FLAGS,
         ...FOLLOW_FLAGS,
       },
@@ -90,12 +95,12 @@ Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed, is 
     retry: {
       description: 'run a job again, or all that failed or were cancelled, and then the later stages',
       operands: { '[JOB]': 'name of the job; a full id alone stands for its pipeline', ...ID },
-      flags: { ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
+      flags: { ...WORKING_COPY, ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
     },
     resume: {
       description: 'watch a pipeline, and let it continue with your token',
       operands: ID,
-      flags: { ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
+      flags: { ...WORKING_COPY, ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
     },
     list: {
       description: 'list pipelines, newest first',
@@ -108,8 +113,8 @@ Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed, is 
         '--limit <N>': { help: 'maximum number of pipelines', parse: atLeastOne, default: 20 },
       },
     },
-    status: { description: 'show the jobs of a pipeline', operands: ID },
-    cancel: { description: 'cancel a pipeline and all its jobs', operands: ID },
+    status: { description: 'show the jobs of a pipeline', operands: ID, flags: WORKING_COPY },
+    cancel: { description: 'cancel a pipeline and all its jobs', operands: ID, flags: WORKING_COPY },
     settings: {
       description: 'show or change what all pipelines of a project get',
       flags: {

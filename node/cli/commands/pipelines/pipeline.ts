@@ -124,7 +124,7 @@ export const pipeline: Action<typeof PIPELINE> = {
   },
   async cancel(context, { id }, options) {
     const client = connect(context, options);
-    const found = await pipelineIdOf(client, id);
+    const found = await pipelineIdOf(client, id, options.directory);
     const run = await cancelPipeline(client, found);
     if (run !== null) return statusResult(run);
     const { status } = await client.pipelines.get(found);
@@ -189,7 +189,7 @@ async function continueRun(
   if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
   const { stored } = await readStoredSettings(run.client, { project: run.group.project });
   const sources = await readSourceSettings(context, options, stored);
-  await using active = await activatePipeline(run, { ...sources, directory: '.' }, context.env);
+  await using active = await activatePipeline(run, { ...sources, directory: options.directory ?? '.' }, context.env);
   const before = run.state();
   const driver = await change(active);
   const hasSources = (options.variablesFile ?? options.allowInclude ?? options.includeProject) !== undefined;
@@ -212,17 +212,21 @@ function atLevel3<Answer>(command: string, request: Promise<Answer>): Promise<An
   });
 }
 
-async function openRun(context: ActionContext, id: string | undefined, options: ConnectionOptions): Promise<StoredRun> {
+async function openRun(
+  context: ActionContext,
+  id: string | undefined,
+  options: ConnectionOptions & Pick<ResumeOptions, 'directory'>,
+): Promise<StoredRun> {
   const client = connect(context, options);
-  return StoredRun.open(client, await pipelineIdOf(client, id));
+  return StoredRun.open(client, await pipelineIdOf(client, id, options.directory));
 }
 
-async function pipelineIdOf(client: QuorateClient, id: string | undefined): Promise<string> {
+async function pipelineIdOf(client: QuorateClient, id: string | undefined, directory = '.'): Promise<string> {
   if (id !== undefined) return groupIdOf(client, id);
-  const last = await findLastPipeline(client, '.');
+  const last = await findLastPipeline(client, directory);
   if (last !== null) return last;
   throw new UsageError(
     'no pipeline was started in this working copy recently',
-    'specify its id; see quorate pipeline list',
+    'specify its id, or its folder with -C; see quorate pipeline list',
   );
 }

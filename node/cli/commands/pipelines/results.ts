@@ -7,6 +7,7 @@ import type { Planned } from '../../../pipelines/plan/plan.ts';
 import { flatten, type PipelineJobView, type PipelineView } from '../../../pipelines/results/pipeline-view.ts';
 import { type Coverage, readCoverage, viewOfRun } from '../../../pipelines/results/run-view.ts';
 import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
+import { waitsForRoom } from '../../../pipelines/run/problems.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { Driver } from '../../../pipelines/start-pipeline.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
@@ -15,6 +16,8 @@ import type { Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
 
 const COMMIT_CHARACTERS = 8;
+/** What a folder without commits has. */
+const NO_COMMIT = /^0+$/;
 
 /** Only those about the configuration have a position. */
 export type Warning = Problem | Pick<Problem, 'message'>;
@@ -41,15 +44,16 @@ export async function runResult(run: StoredRun, { driver, problem = null, warnin
       job.view?.id ?? '',
       notesOf(job, coverage),
     ]);
-    const next = jobs.filter(isPlayable).map((job) => ['play', fullName(job), id]);
+    const next = jobs.filter(isPlayable).map((job) => ['pipeline', 'play', fullName(job), id]);
     const isLeftDue = driver === 'command' && jobs.some(({ status }) => status === 'ready');
-    if (isLeftDue || problem !== null) next.push(['resume', id]);
-    else if (driver === 'cluster' && state.status === 'failed') next.push(['retry', id]);
+    if (problem !== null && waitsForRoom(problem)) next.push(['project', 'show', run.group.project]);
+    else if (isLeftDue || problem !== null) next.push(['pipeline', 'resume', id]);
+    else if (driver === 'cluster' && state.status === 'failed') next.push(['pipeline', 'retry', id]);
     const status = state.status === 'manual' ? 'waits for a manual job' : state.status;
     return [
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
       `\npipeline ${id}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
-      ...next.map((words) => `  next: quorate pipeline ${plain(formatCommand(words))}`),
+      ...next.map((words) => `  next: quorate ${plain(formatCommand(words))}`),
     ].join('\n');
   };
   return {
@@ -66,7 +70,7 @@ export async function runResult(run: StoredRun, { driver, problem = null, warnin
 export function listOfPipelines(page: Page<SummaryView>): Result {
   const rowOf = (one: SummaryView): readonly string[] => [
     one.id,
-    one.commit?.slice(0, COMMIT_CHARACTERS) ?? '',
+    one.commit === null || NO_COMMIT.test(one.commit) ? '' : one.commit.slice(0, COMMIT_CHARACTERS),
     one.ref ?? '',
     one.problem === null ? one.status : 'stuck',
     one.createdAt,
@@ -78,7 +82,7 @@ export function listOfPipelines(page: Page<SummaryView>): Result {
   const result = pageResult(page, { heading, rowOf, optional: ['PROJECT', 'STARTED', 'NOTES'] });
   return page.items.length > 0
     ? result
-    : { ...result, note: 'For pipelines from below level 3, see quorate group list' };
+    : { ...result, note: 'No pipelines found. For those from before an upgrade to level 3, see quorate group list' };
 }
 
 /** Waiting for a manual job has no end that is known. */
