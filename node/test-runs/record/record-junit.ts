@@ -63,7 +63,7 @@ export async function recordJUnit(
 }
 
 /** Whether another try with the same token would fail too. One that has expired is replaced by resuming its pipeline. */
-export function isRefusal(error: unknown): error is Error {
+export function isRefusal(error: unknown): error is Rejection | ApiError {
   return error instanceof Rejection || (error instanceof ApiError && error.status !== 401 && !error.retryable);
 }
 

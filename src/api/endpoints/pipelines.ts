@@ -129,7 +129,7 @@ export const listPipelineJobs = endpoint({
   scope: 'jobs:read',
   own: 'project',
   project: 'group',
-  summary: 'List the stages and jobs of a pipeline, also those that have not started',
+  summary: 'List the stages and jobs of a pipeline, also those that have not started; also needs blobs:read',
   params: groupParams,
   query: z.strictObject({
     limit: pageQuery.limit,

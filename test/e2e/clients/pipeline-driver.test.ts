@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { putBlob } from '../../../node/client/stored-content.ts';
 import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
-import type { QuorateClient } from '../../../src/client/client.ts';
+import { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -63,6 +63,9 @@ describe('a pipeline without a client', () => {
     const first = await client.pipelines.jobs(id, { limit: 3 });
     const rest = await client.pipelines.jobs(id, { limit: 3, cursor: first.nextCursor! });
     expect(rest).toMatchObject({ items: [{ name: 'ship', exitCode: 0 }], nextCursor: null });
+    const { token } = await client.tokens.create({ name: 'without-blobs', scopes: ['jobs:read'] });
+    const reader = new QuorateClient({ urls: env['QUORATE_URL']!.split(','), token });
+    await expect(reader.pipelines.jobs(id)).rejects.toThrow('blobs:read');
   });
 
   it('stops when its token is revoked, and continues when it is resumed, or cancelled and retried', async () => {

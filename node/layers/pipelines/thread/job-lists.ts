@@ -3,7 +3,9 @@ import type { PipelineJobsView, PipelineJobView } from '../../../../src/api/view
 import { isFinalView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
+import { parseName } from '../../../../src/content/cas/digest.ts';
 import { allJobs, fullName, type JobState } from '../../../pipelines/run/pipeline-state.ts';
+import { LABELS } from '../../../pipelines/run/record.ts';
 import { combine } from '../../../pipelines/run/status.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { JobsPage } from '../../../server/service/jobs/pipeline-evaluation.ts';
@@ -24,10 +26,10 @@ export class JobLists {
     const { limit, cursor = '0' } = page;
     if (!/^\d{1,9}$/.test(cursor))
       throw new Rejection('invalidRequest', 'cursor: must be the nextCursor of a page', { field: 'cursor' });
-    // This also checks the rights of the caller.
-    const { index } = await client.groups.get(id);
+    const { index, labels } = await client.groups.get(id);
     const known = this.#lists.get(id);
-    const listed = known?.index === index ? known : listOf(await StoredRun.open(client, id));
+    const isCached = known?.index === index && (await canRead(client, labels[LABELS.record] ?? ''));
+    const listed = isCached ? known : listOf(await StoredRun.open(client, id));
     this.#lists.set(id, listed);
     const { status, stages, items } = listed;
     const end = Number(cursor) + limit;
@@ -38,6 +40,14 @@ export class JobLists {
       nextCursor: end < items.length ? `${end}` : null,
     };
   }
+}
+
+/** The list that another caller has left must not decide who gets an answer. */
+function canRead({ blobs }: QuorateClient, record: string): Promise<boolean> {
+  return blobs.stat(parseName(record).hash).then(
+    () => true,
+    () => false,
+  );
 }
 
 function listOf(run: StoredRun): Listed {
