@@ -30,6 +30,7 @@ export type AuditKind = (typeof AUDIT_KINDS)[number];
 const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
   ['*', 'name'],
   ['_catalog', 'name'],
+  ['capacity', 'job'],
   ['gitlab-connection', 'gitlabConnection'],
   ['identity-provider', 'identityProvider'],
   ['identity-token', 'audience'],

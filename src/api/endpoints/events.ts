@@ -20,7 +20,9 @@ export const followEvents = endpoint({
   project: 'each',
   summary: 'Follow the changes of jobs and of the cluster',
   query: z.strictObject({
-    kind: several(z.enum(EVENT_KINDS)).optional().describe('Default: all kinds that the token may read.'),
+    kind: several(z.enum(EVENT_KINDS))
+      .optional()
+      .describe('Default: all kinds that the token may read, except `pipeline` and `testRun`.'),
     state: several(z.enum(JOB_STATES)).optional().describe('Only jobs that changed to one of these states.'),
     job: z.string().transform(jobId).optional(),
     project: identifier.optional(),

@@ -3,7 +3,9 @@ import type { TestRunView } from './test-run-view.ts';
 import type { PipelineView } from './pipeline-view.ts';
 import type { GroupView, MemberView, QueueView, RunnerView } from './views.ts';
 
-export const EVENT_KINDS = ['job', 'group', 'pipeline', 'queue', 'runner', 'member', 'testRun'] as const;
+/** Further kinds are sent only on request, because programs rely on getting no others. */
+export const DEFAULT_EVENT_KINDS = ['job', 'group', 'queue', 'runner', 'member'] as const;
+export const EVENT_KINDS = [...DEFAULT_EVENT_KINDS, 'pipeline', 'testRun'] as const;
 export type EventKind = (typeof EVENT_KINDS)[number];
 
 /** The new state of a job, without its spec and its earlier attempts. */

@@ -15,7 +15,7 @@ export type PipelineSettingsChange = BodyOf<'PATCH /v1/pipeline-settings'>;
 
 /**
  * Pipelines, which the cluster advances. The id of a pipeline is that of its group, so
- * `events.follow({ group: id })` yields the changes of the pipeline and of its jobs.
+ * `events.follow({ group: id, kinds: ['pipeline', 'job'] })` yields the changes of the pipeline and of its jobs.
  */
 export class PipelinesClient {
   readonly #calls: Calls;

@@ -42,7 +42,7 @@ const PARSER = [
   /^node\/cli\/flags\/(add-command|define-command|define-flags|hide-tokens|options|raw-arguments)\.ts$/,
   /^node\/cli\/terminal\/(command-context|exit-codes|output|pipe-reader|result)\.ts$/,
   /^node\/(client\/usage-error|server\/config\/config)\.ts$/,
-  /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|state\/cluster\/voter-policy)\.ts$/,
+  /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|pipelines\/statuses|state\/cluster\/voter-policy)\.ts$/,
 ];
 
 describe('the help', () => {
@@ -60,7 +60,7 @@ describe('a client command', () => {
     const files = await loadedBy(['status', JOB_ID]);
     expect(files).toContain('src/client/client.ts');
     expect([...packagesIn(files)]).toEqual(['commander']);
-    const shared = /^src\/|^node\/cli\/(flags|terminal)\/|^node\/client\/(format|job-exit)\.ts$/;
+    const shared = /^src\/|^node\/cli\/(flags|terminal)\/|^node\/client\/(format|job-exit|light-fetch)\.ts$/;
     expect(ownFilesOutside(files, [...PARSER, shared]).toSorted()).toEqual([
       'node/cli/commands/jobs/describe-wait.ts',
       'node/cli/commands/jobs/status.ts',

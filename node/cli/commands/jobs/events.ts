@@ -1,4 +1,4 @@
-import { EVENT_KINDS, type EventView, type JobEventView } from '../../../../src/api/views/event-view.ts';
+import { DEFAULT_EVENT_KINDS, type EventView, type JobEventView } from '../../../../src/api/views/event-view.ts';
 import type { EventOptions } from '../../../../src/client/streams/follow-events.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
@@ -10,7 +10,7 @@ import { formatCounts } from '../../terminal/format-values.ts';
 import { printStream } from '../../terminal/print-stream.ts';
 import type { EVENTS } from './job-commands.ts';
 
-const KIND_WIDTH = Math.max(...EVENT_KINDS.map((kind) => kind.length));
+const KIND_WIDTH = Math.max(...DEFAULT_EVENT_KINDS.map((kind) => kind.length));
 
 export const events: Action<typeof EVENTS> = async (context, _, options) => {
   const client = connect(context, options);

@@ -128,7 +128,10 @@ export const EVENTS = defineCommand({
   name: 'events',
   description: 'stream job and cluster events until interrupted',
   flags: {
-    '--kind <KIND...>': { help: 'filter by kind of event', choices: EVENT_KINDS },
+    '--kind <KIND...>': {
+      help: 'filter by kind of event (default: all but pipeline and testRun)',
+      choices: EVENT_KINDS,
+    },
     '--state <STATE...>': { help: 'show only jobs that enter one of these states', choices: JOB_STATES },
     '--job <ID>': 'filter by job',
     '--project <NAME>': 'filter by project',

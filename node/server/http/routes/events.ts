@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import { holderOf } from '../../../../src/access/holder.ts';
 import { followEvents } from '../../../../src/api/endpoints/events.ts';
 import type { EventFilter } from '../../../../src/api/event-filter.ts';
-import { EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';
+import { DEFAULT_EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';
 import { parsePosition } from '../../../../src/api/views/to-event-view.ts';
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
@@ -75,9 +75,10 @@ function filterOf(
       field: 'kind',
     });
   }
+  const byDefault: readonly EventKind[] = given.testRun === undefined ? DEFAULT_EVENT_KINDS : ['testRun'];
   return {
     ...given,
-    kinds: new Set(kinds ?? EVENT_KINDS.filter((kind) => mayFollow(identity, kind))),
+    kinds: new Set(kinds ?? byDefault.filter((kind) => mayFollow(identity, kind))),
     states: state && new Set(state),
     ...projectFilter(identity, 'jobs:read'),
     labels,
