@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
 import type { FeedItem } from '../../../../../src/api/views/event-view.ts';
-import { EVENT_KINDS } from '../../../../../src/api/views/event-view.ts';
 import { jobPrincipal } from '../../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
@@ -56,7 +55,10 @@ describe('GET /v1/events', () => {
   });
 
   it('follows all new events by default', async () => {
-    expect((await asked('')).query).toEqual({ after: null, filter: { kinds: new Set(EVENT_KINDS) } });
+    expect((await asked('')).query).toEqual({
+      after: null,
+      filter: { kinds: new Set(['job', 'group', 'queue', 'runner', 'member']) },
+    });
   });
 
   it('filters by the query', async () => {
@@ -101,7 +103,7 @@ describe('GET /v1/events', () => {
   it('omits kinds that the token may not read, and refuses explicit requests for them', async () => {
     const headers = { authorization: 'Bearer jobs' };
     expect((await asked('', { headers })).query).toMatchObject({
-      filter: { kinds: new Set(['job', 'group', 'pipeline', 'testRun', 'queue']) },
+      filter: { kinds: new Set(['job', 'group', 'queue']) },
     });
     const { answer } = await asked('?kind=runner', { headers });
     expect(answer?.problem()).toMatchObject({ status: 403, code: 'forbidden', field: 'kind' });
