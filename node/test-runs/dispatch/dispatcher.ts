@@ -110,8 +110,11 @@ export class Dispatcher {
       return 'done';
     } catch (error) {
       if (!(error instanceof WorkerLost)) throw error;
-      this.#lastLoss = error;
-      if (!signal.aborted) onEvent({ kind: 'workerLost', worker: id, machine, reason: error.message });
+      if (this.#lastLoss?.next !== 'endRun') this.#lastLoss = error;
+      // Before the tests are listed, `run` throws the refusal.
+      const isThrown = error.next === 'endRun' && typeof this.#scheduler === 'string';
+      if (!signal.aborted && !isThrown) onEvent({ kind: 'workerLost', worker: id, machine, reason: error.message });
+      if (error.next === 'endRun') this.#finish();
       return error.next;
     } finally {
       this.#starting.delete(slot);

@@ -15,7 +15,7 @@ import { jobWorkspace, type Naming, outputIn } from './job-workspace.ts';
 import { layOut, layOutUnlisted, type Platform, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
 import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
-import { type Site, type Slot, WorkerLost } from './workspace.ts';
+import { lossOfAccess, type Site, type Slot, WorkerLost } from './workspace.ts';
 
 const QUEUE_TIMEOUT = '30m';
 /** The outputs of these jobs are large, and useless after their run. */
@@ -170,7 +170,7 @@ function openerOf(
       if (!isClientError(error)) throw error;
       throw isTemporary(error)
         ? new WorkerLost(error.message)
-        : new WorkerLost(error.message, 'giveUp', { cause: error });
+        : (lossOfAccess(error) ?? new WorkerLost(error.message, 'giveUp', { cause: error }));
     }
   };
 }

@@ -8,7 +8,7 @@ import { CopyWorkspace, type Sink, type WorkerHost } from './copy-workspace.ts';
 import { fillFromInputs, scriptInJob } from './job-layout.ts';
 import type { Shell } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
-import { WorkerLost, type Workspace } from './workspace.ts';
+import { lossOfAccess, WorkerLost, type Workspace } from './workspace.ts';
 
 /** @param device the labels of the device of the job */
 export type Naming = (runner: string, device: Readonly<Record<string, string>>) => Pick<Workspace, 'machine' | 'pool'>;
@@ -167,5 +167,5 @@ async function readFields(session: ExecSession, count: number): Promise<readonly
 }
 
 function asLoss(error: unknown): unknown {
-  return isClientError(error) ? new WorkerLost(error.message) : error;
+  return isClientError(error) ? (lossOfAccess(error) ?? new WorkerLost(error.message)) : error;
 }

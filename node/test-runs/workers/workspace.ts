@@ -1,3 +1,4 @@
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { Step, StepResult } from '../frameworks/common/framework.ts';
 import type { Listing } from './listing.ts';
 
@@ -68,14 +69,20 @@ export interface StepFiles {
 /** The machine or the connection has failed, which says nothing about the tests. */
 export class WorkerLost extends Error {
   override readonly name = 'WorkerLost';
-  /** Whether to start a replacement. */
-  readonly next: 'replace' | 'giveUp';
+  /** Whether to start a replacement. `endRun`: no other worker can continue either. */
+  readonly next: 'replace' | 'giveUp' | 'endRun';
 
   /** @param options the `cause` is a refusal by the cluster, with which the run ends if it gets no worker at all */
   constructor(message: string, next: WorkerLost['next'] = 'replace', options: ErrorOptions = {}) {
     super(message, options);
     this.next = next;
   }
+}
+
+/** Null unless the cluster has refused the token, which all workers of a run share. */
+export function lossOfAccess(error: unknown): WorkerLost | null {
+  const isDenied = error instanceof ApiError && (error.status === 401 || error.status === 403);
+  return isDenied ? new WorkerLost(error.message, 'endRun', { cause: error }) : null;
 }
 
 /** Preparing, compiling or listing has failed because of the project. */

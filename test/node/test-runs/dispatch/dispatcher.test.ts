@@ -5,10 +5,12 @@ import { Steps } from '../../../../node/test-runs/dispatch/steps.ts';
 import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import {
   type FinishedStep,
+  lossOfAccess,
   type Slot,
   type StepLimits,
   WorkerLost,
 } from '../../../../node/test-runs/workers/workspace.ts';
+import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { fixedSize, isolate } from '../../../../src/testing/batching.ts';
 import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
 import { times } from '../../../../src/testing/strategies.ts';
@@ -65,22 +67,42 @@ interface Options extends Omit<SchedulerOptions, 'tests'> {
   readonly signal?: AbortSignal;
   readonly framework?: Partial<Framework>;
   readonly now?: () => number;
+  readonly onEvent?: (event: { readonly kind: string }) => void;
 }
 
 /** @returns the conclusion, and how each batch has ended */
 async function dispatch(
   slots: readonly Slot[],
-  { length = 1, setup, device, signal, framework, now = () => 0, ...options }: Options = {},
+  { length = 1, setup, device, signal, framework, now = () => 0, onEvent = () => undefined, ...options }: Options = {},
 ) {
   const scheduler = await new Dispatcher({
     site: { pools: [''], slots },
     steps: new Steps({ ...frameworkOf(length), ...framework }, new CoverageMerger(), { setup, device }),
     schedule: (tests) => new Scheduler({ tests, batching: isolate(), ...options }),
     now,
-    onEvent: () => undefined,
+    onEvent,
   }).run(signal ?? new AbortController().signal);
   return [scheduler.conclusion(), ...scheduler.report().batches.map(({ end }) => end)];
 }
+
+describe('a refusal of the token', () => {
+  const refusal = (status: number) => new ApiError({ code: 'forbidden', status, detail: 'no access' } as never, '');
+
+  it.each([401, 403])('ends the run with one message (%d)', async (status) => {
+    const denied = () => Promise.reject(lossOfAccess(refusal(status))!);
+    const kinds: string[] = [];
+    const options = { length: 4, onEvent: ({ kind }: { readonly kind: string }) => void kinds.push(kind) };
+    const unopened = { pool: '', open: denied };
+    await expect(dispatch([unopened, { ...unopened }], options)).rejects.toMatchObject({ status });
+    expect(kinds).toEqual([]);
+    const [conclusion] = await dispatch([slotOf('a', denied), slotOf('b', denied)], options);
+    expect([conclusion, kinds]).toEqual(['incomplete', ['workerLost']]);
+  });
+
+  it('is not assumed for other errors', () => {
+    expect(lossOfAccess(refusal(409))).toBeNull();
+  });
+});
 
 describe('Dispatcher', () => {
   const twice = { repetition: times(2), passes: 'all', dropsUnneeded: false, lostRetries: 0 } as const;
