@@ -27,6 +27,7 @@ const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>>
 /** Where the general remedy, which is about jobs, would mislead: by command and code. */
 const FOR_COMMAND: Readonly<Record<string, Partial<Record<string, string>>>> = {
   status: { notFound: 'list the existing ones: quorate jobs; for a pipeline, group, test run or build, add --tree' },
+  tests: { gone: 'a backup has no cases and reports; `quorate tests runs` still shows the result and the counts' },
   pipeline: {
     alreadyFinal: 'if it did not succeed, `quorate pipeline retry ID` runs its failed jobs again',
     wrongState: 'check its jobs: quorate pipeline status ID',
@@ -47,6 +48,8 @@ const LISTS: Readonly<Record<string, string>> = {
   cache: 'quorate cache list',
   tests: 'quorate tests runs',
 };
+/** Only these have the flag that the remedy for `gone` names. */
+const SUBMITTING_COMMANDS: readonly string[] = ['submit', 'batch'];
 const JOB_COMMANDS: readonly string[] = [
   'status',
   'explain',
@@ -72,6 +75,7 @@ const JOB_COMMANDS: readonly string[] = [
 export function nextAfterResponse(code: string, command: string | null): string | null {
   const specific = command === null ? undefined : FOR_COMMAND[command]?.[code];
   if (specific !== undefined) return specific;
+  if (code === 'gone' && command !== null && !SUBMITTING_COMMANDS.includes(command)) return null;
   if (code !== 'notFound' || command === null) return GUIDE[code]?.remedy ?? CLIENT_ERRORS[code] ?? null;
   const list = JOB_COMMANDS.includes(command) ? 'quorate jobs' : LISTS[command];
   return list === undefined ? null : `list the existing ones: ${list}`;

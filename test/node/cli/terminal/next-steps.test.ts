@@ -28,3 +28,9 @@ it.each([
 it('other conflicts are explained by their messages', () => {
   expect(nextOnThisMachine(new Rejection('conflict', 'x exists: choose another name'))).toBeNull();
 });
+
+it('suggests another idempotency key only to commands that have one', () => {
+  expect(nextAfterResponse('gone', 'submit')).toContain('--idempotency-key');
+  expect(nextAfterResponse('gone', 'tests')).toContain('quorate tests runs');
+  expect(nextAfterResponse('gone', 'get')).toBeNull();
+});
