@@ -18,7 +18,7 @@ import { cancelSuperseded } from './run/supersede.ts';
 import { uploadSources } from './upload-sources.ts';
 import { deleteSecrets, type Packed, packPrivate, storeSecrets } from './variables/private-variables.ts';
 
-export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings'> & {
+export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached'> & {
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
@@ -73,7 +73,7 @@ export function subjectOf({ variables }: RunRecord): Pick<PipelineRequest, 'comm
 async function upload(
   client: QuorateClient,
   source: Project,
-  { plan, played, settings }: RunRequest,
+  { plan, played, settings, detached }: RunRequest,
   options: PipelineOptions,
 ): Promise<Uploaded> {
   const uploaded = await uploadSources(client, source, { plan, at: FOLDERS.project }, options);
@@ -85,6 +85,7 @@ async function upload(
     plan,
     played,
     settings,
+    detached,
     variables: { ...source.request.variables, project: [...packed.variables, ...source.variables.secrets] },
     secrets: [...packed.secrets.keys()],
     changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,

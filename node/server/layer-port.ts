@@ -30,7 +30,7 @@ export interface PipelineContext {
   readonly replica: Pick<Replica, 'isLeader' | 'state' | 'propose' | 'barrier'> & {
     readonly applier: { readonly applied: number };
   };
-  readonly tokens: Pick<TokenService, 'lend'>;
+  readonly tokens: Pick<TokenService, 'lend' | 'lendReader'>;
   readonly sealer: Pick<SecretSealer, 'open'>;
   readonly logger: Logger;
   /** Of this node's HTTP API, for programs of this machine. */

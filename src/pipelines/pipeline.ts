@@ -60,6 +60,8 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
    * its group and jobs again: summaries of an earlier epoch are refused.
    */
   readonly epoch: number;
+  /** It was cancelled, and the driver has not counted its jobs since. */
+  readonly isEstimate?: true;
   /** The log index up to which the summary reflects its jobs. */
   readonly asOf: number;
   /** The log index of the entry that last changed it. */
@@ -85,17 +87,18 @@ export function expiryOfPipeline({ createdAt }: Pick<Pipeline, 'createdAt'>): Ti
 
 /**
  * Jobs that have not ended count as cancelled at once, although they may take their grace period to stop. A pipeline that
- * has ended keeps its status, and only its optional manual jobs are cancelled.
+ * has ended keeps its status, and only its optional manual jobs are cancelled. Only the plan says which jobs are skipped
+ * instead, so the driver corrects the counts when all have ended.
  */
 export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
   const { blocked = 0, ready = 0, running = 0, manual = 0, canceled = 0, ...ended } = pipeline.counts;
   const stopped = blocked + ready + running + manual + canceled;
   const counts = stopped === 0 ? ended : { ...ended, canceled: stopped };
   const end = isFinished(pipeline) ? {} : ({ status: 'canceled', finishedAt: at } as const);
-  return { ...pipeline, ...end, counts, problem: null, epoch: pipeline.epoch + 1 };
+  return { ...pipeline, ...end, counts, isEstimate: true, problem: null, epoch: pipeline.epoch + 1 };
 }
 
 /** The driver looks at it again, and then writes its real status. */
-export function wokenPipeline(pipeline: Pipeline): Pipeline {
+export function wokenPipeline({ isEstimate: _, ...pipeline }: Pipeline): Pipeline {
   return { ...pipeline, status: 'running', problem: null, finishedAt: null, epoch: pipeline.epoch + 1 };
 }

@@ -44,6 +44,8 @@ export interface TestRunOrigin {
   readonly job: { readonly id: JobId; readonly attempt: number } | null;
   /** That of the job, or of a job above it. */
   readonly pipeline: GroupId | null;
+  /** Of a run that was recorded after its end. */
+  readonly durationMs?: number;
 }
 
 /** What each update replaces. */

@@ -11,7 +11,7 @@ import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { type Activity, type PipelineThreads, Unevaluable } from './pipeline-threads.ts';
-import type { Progress, ThreadCalls } from './thread/calls.ts';
+import type { Driving, Progress, ThreadCalls } from './thread/calls.ts';
 
 /** After an error, which may have been temporary. */
 const RETRY = { minMs: 1000, maxMs: 5 * 60_000 };
@@ -24,7 +24,7 @@ export interface DriverDependencies extends PipelineContext {
   register(driver: PipelineDriver): Disposable & { readonly number: number };
 }
 
-/** The main thread's side of one running pipeline, for one epoch. */
+/** The main thread's side of one pipeline, for one epoch. Without an owner, and after a cancellation, it only reads. */
 export class PipelineDriver {
   readonly pipeline: Pipeline;
   readonly #parts: DriverDependencies;
@@ -35,6 +35,7 @@ export class PipelineDriver {
   /** The log index of the last change that the thread must know. */
   #changedAt = 0;
   #isOpen: boolean;
+  #observes: Driving['observes'];
   /** What is known of it while it runs. */
   #latest: Progress | null = null;
 
@@ -70,7 +71,7 @@ export class PipelineDriver {
 
   /** A pipeline that waits for its jobs makes no request by which it would notice that its token has ended. */
   checkOwner(): void {
-    if (this.#task !== null && this.#ownerProblem() !== null) this.#task.end.abort();
+    if (this.#task !== null && this.#hasLostOwner()) this.#task.end.abort();
   }
 
   setActivity(activity: 'working' | 'waiting'): void {
@@ -80,6 +81,7 @@ export class PipelineDriver {
 
   /** Only another problem is written at once. */
   report(progress: Progress): void {
+    if (this.pipeline.status !== 'running') return;
     const before = this.#latest ?? this.#stored();
     this.#latest = progress;
     const command = progress.problem === before.problem ? null : this.summary();
@@ -96,21 +98,26 @@ export class PipelineDriver {
     return isSame ? null : command;
   }
 
-  /** Without an owner, or if it ends every thread, a pipeline waits to be resumed or for another leader. */
+  /** If it ends every thread, a pipeline waits to be resumed or for another leader. */
   async #driveUntilStopped(): Promise<void> {
     const { signal } = this.#stop;
+    if (this.pipeline.status !== 'running') this.#observes = { problem: null };
     for (let failures = 0; !signal.aborted;) {
-      const ownerProblem = this.#ownerProblem();
-      if (ownerProblem !== null) return this.#reportProblem(this.#withResume(ownerProblem));
+      const ownerProblem = this.#observes === undefined ? this.#ownerProblem() : null;
+      if (ownerProblem !== null) {
+        const problem = this.#withResume(ownerProblem);
+        this.#observes = { problem };
+        this.#reportProblem(problem);
+      }
       try {
         await this.#driveToEnd();
         failures = 0;
         await sleepOrAbort(AGAIN_MS, { signal });
       } catch (error) {
-        if (signal.aborted || this.#ownerProblem() !== null) continue;
+        if (signal.aborted || this.#hasLostOwner()) continue;
         const { message } = error as Error;
         this.#reportProblem(error instanceof Rejection && error.code === 'gone' ? message : this.#withResume(message));
-        if (error instanceof Unevaluable) return;
+        if (error instanceof Unevaluable || (error instanceof Rejection && this.pipeline.status !== 'running')) return;
         await sleepOrAbort(backoffMs(failures, RETRY), { signal });
         failures += 1;
       }
@@ -123,20 +130,28 @@ export class PipelineDriver {
     const work = { pipeline: this.pipeline.id, activity: this.#activity, run: this.#runIn.bind(this) };
     const last = await threads.run(work, this.#stop.signal);
     this.#latest = null;
-    if (this.#changedAt <= last.asOf) await this.#write(this.#noteOf({ ...last, asOf: replica.applier.applied }));
+    const status = this.pipeline.status === 'running' ? last.status : this.pipeline.status;
+    if (this.#changedAt <= last.asOf)
+      await this.#write(this.#noteOf({ ...last, status, asOf: replica.applier.applied }));
   }
 
   async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<Progress> {
-    const { id: pipeline, owner, job } = this.pipeline;
+    const { id: pipeline, project, owner, job } = this.pipeline;
+    const [{ tokens }, observes] = [this.#parts, this.#observes];
     using registered = this.#parts.register(this);
-    using lent = this.#parts.tokens.lend(owner);
+    using lent = observes === undefined ? tokens.lend(owner) : tokens.lendReader(project);
     const task = { calls, number: registered.number, end: new AbortController() };
     const ended = AbortSignal.any([signal, task.end.signal]);
     // Requests that are under way or being repeated end with the token.
     using _ = addAbortListener(ended, () => lent[Symbol.dispose]());
     this.#task = task;
     try {
-      const driving = { number: task.number, job, index: this.#parts.replica.applier.applied };
+      const driving = {
+        number: task.number,
+        job,
+        index: this.#parts.replica.applier.applied,
+        ...(observes && { observes }),
+      };
       return await calls.drive({ pipeline, token: lent.token }, driving, ended);
     } finally {
       if (this.#task === task) this.#task = null;
@@ -150,6 +165,10 @@ export class PipelineDriver {
   #reportProblem(problem: string): void {
     const { counts } = this.#latest ?? this.#stored();
     this.report({ status: 'running', counts, problem, asOf: this.#parts.replica.applier.applied });
+  }
+
+  #hasLostOwner(): boolean {
+    return this.#observes === undefined && this.#ownerProblem() !== null;
   }
 
   #ownerProblem(): string | null {

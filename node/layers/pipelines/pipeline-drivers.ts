@@ -1,6 +1,8 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { secretKey } from '../../../src/access/secrets/secret.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
+import type { Pipeline } from '../../../src/pipelines/pipeline.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
@@ -12,13 +14,14 @@ const REVIEW_MS = 1000;
 /** The counts of running pipelines are written in turn, at most this many at each review. */
 const SUMMARIES_PER_REVIEW = 20;
 
-/** While this node leads, it has a driver for each pipeline with the status `running`. */
+/** While this node leads, it has a driver for each pipeline with the status `running` or with estimated counts. */
 export class PipelineDrivers {
   /** What the thread may ask for. A run that has ended gets nothing. */
   readonly calls: NodeCalls = {
     activity: async (task, activity) => this.#tasks.get(task)?.setActivity(activity),
     progress: async (task, progress) => this.#tasks.get(task)?.report(progress),
     childSources: async (task) => this.#childSources(task),
+    jobSecrets: async (task, names, since) => this.#jobSecrets(task, names, since),
     warn: async (task, job, reason) => {
       const pipeline = this.#tasks.get(task)?.pipeline.id;
       this.#parts.logger.warn({ pipeline, job, reason }, 'a JUnit report could not be recorded');
@@ -81,11 +84,11 @@ export class PipelineDrivers {
   #follow(id: GroupId): void {
     const pipeline = this.#parts.replica.state.pipelines.get(id);
     const known = this.#drivers.get(id);
-    const isRunning = pipeline?.status === 'running';
-    if (isRunning && known?.pipeline.epoch === pipeline.epoch) return;
+    const needsDriver = pipeline !== undefined && (pipeline.status === 'running' || pipeline.isEstimate === true);
+    if (needsDriver && known?.pipeline.epoch === pipeline.epoch) return;
     known?.stop();
     this.#drivers.delete(id);
-    if (!isRunning) return;
+    if (!needsDriver) return;
     const driver = new PipelineDriver(this.#parts, pipeline);
     this.#drivers.set(id, driver);
     // Starting a thread takes too long for the application of an entry.
@@ -113,10 +116,29 @@ export class PipelineDrivers {
     return { number, [Symbol.dispose]: () => void this.#tasks.delete(number) };
   }
 
-  /** Only the secrets that the state lists for the pipeline: its record could name any. */
-  #childSources(task: number): ChildSources {
+  #pipelineOf(task: number): Pipeline {
     const pipeline = this.#tasks.get(task)?.pipeline;
     if (pipeline === undefined) throw new Rejection('notFound', 'the pipeline is no longer driven here');
+    return pipeline;
+  }
+
+  #jobSecrets(task: number, names: readonly string[], since: number): readonly string[] | 'unknown' {
+    const { project } = this.#pipelineOf(task);
+    const {
+      replica: { state },
+      sealer,
+    } = this.#parts;
+    const values = names.flatMap((name) => {
+      const { changedAt = Infinity } = state.secrets.get(secretKey({ project, name })) ?? {};
+      const secret = changedAt > since ? null : revealSecret({ state, sealer }, { project, name });
+      return secret?.kind === 'ready' ? [secret.value] : [];
+    });
+    return values.length === names.length ? values : 'unknown';
+  }
+
+  /** Only the secrets that the state lists for the pipeline: its record could name any. */
+  #childSources(task: number): ChildSources {
+    const pipeline = this.#pipelineOf(task);
     const { replica, sealer } = this.#parts;
     const { project } = pipeline;
     const secrets = pipeline.secrets.flatMap((name) => {

@@ -54,11 +54,24 @@ export async function advance({ run, start, changes, onState }: Advancing): Prom
     });
     if (untried.length > 0) continue;
     if (due.length === 0 && !allJobs(state).some(({ status }) => status === 'running')) return state;
-    const changed = await changes(state);
-    await (changed === 'all' ? retryRequest(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id)));
+    await reload(run, await changes(state));
     started.clear();
     postponed.clear();
   }
+}
+
+/** Only reads, until no job is due, running or to be cancelled. @returns the last state */
+export async function observe({ run, changes }: Pick<Advancing, 'run' | 'changes'>): Promise<PipelineState> {
+  for (;;) {
+    const state = run.state();
+    const hasWork = dueJobs(state, run.record.played).length + obsoleteJobs(state).length > 0;
+    if (!hasWork && !allJobs(state).some(({ status }) => status === 'running')) return state;
+    await reload(run, await changes(state));
+  }
+}
+
+function reload(run: StoredRun, changed: readonly string[] | 'all'): Promise<void> {
+  return changed === 'all' ? retryRequest(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id));
 }
 
 /** @param played the manual jobs that start automatically */

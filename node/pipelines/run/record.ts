@@ -57,6 +57,8 @@ export interface RunRecord extends PipelineRecord {
   readonly secrets: readonly string[];
   /** Manual jobs that start automatically. */
   readonly played: readonly string[];
+  /** The job that has started it, if any, does not wait for it. */
+  readonly detached?: true | undefined;
   readonly settings: JobSettings;
 }
 

@@ -96,7 +96,7 @@ export class TokenService {
   readonly #jobTokens: JobTokens;
   readonly #formatJoinToken: JoinTokenFormat;
   /** By the hash of the token. */
-  readonly #lent = new Map<string, Principal>();
+  readonly #lent = new Map<string, Principal | Identity>();
   #catchingUp = 0;
 
   constructor(
@@ -120,14 +120,29 @@ export class TokenService {
    * memory of this node, and valid until it is disposed.
    */
   lend(principal: Principal): Disposable & { readonly token: string } {
+    return this.#lend(principal);
+  }
+
+  /** Like `lend`, but it can only read the jobs and blobs of a project. `apply` accepts no command of its principal. */
+  lendReader(project: string): Disposable & { readonly token: string } {
+    const principal = { id: 'system:reader', token: null, kind: 'token' } as const;
+    return this.#lend({
+      principal,
+      scopes: [],
+      grants: [{ projects: [project], scopes: ['jobs:read', 'blobs:read'] }],
+    });
+  }
+
+  #lend(holder: Principal | Identity): Disposable & { readonly token: string } {
     const token = `${LENT_START}${makeToken().secret}`;
     const hash = hashSecret(token);
-    this.#lent.set(hash, principal);
+    this.#lent.set(hash, holder);
     return { token, [Symbol.dispose]: () => void this.#lent.delete(hash) };
   }
 
   async #authenticateLent(bearer: string): Promise<Identity> {
     const principal = this.#lent.get(hashSecret(bearer));
+    if (principal !== undefined && 'scopes' in principal) return principal;
     if (principal?.job !== undefined) return this.#authenticateJob(principal.job);
     if (principal?.kind === 'local') return this.#authenticateClient(null);
     const record = principal?.token ? this.#replica.state.tokens.get(principal.token) : undefined;

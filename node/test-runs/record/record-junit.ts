@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { basename } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import type { TestCaseView, TestRunView } from '../../../src/api/views/test-run-view.ts';
 import { Rejection } from '../../../src/base/errors.ts';
@@ -11,8 +12,11 @@ import type { TestRunRequest } from '../../../src/client/resources/test-runs-cli
 import type { TreeEntry } from '../../../src/content/cas/tree.ts';
 import { NO_PROGRESS, type TestRunResult } from '../../../src/test-runs/test-run.ts';
 import { numberRepeated } from '../../../src/testing/verdicts.ts';
+import { putBlob } from '../../client/stored-content.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts } from '../../platform/masking/secret-mask.ts';
 import { type JunitCase, type JunitRoom, readJunit } from '../results/read-junit.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
+import { maskXml } from './mask-xml.ts';
 import { asNote, fileEntry, ResultsBuilder } from './results-builder.ts';
 
 export interface JUnitReports {
@@ -26,14 +30,18 @@ export interface JUnitReports {
   readonly branch?: string | undefined;
   /** Blobs of the cluster, as the list of the job's outputs has them. Their paths are unique. */
   readonly files: readonly { readonly path: string; readonly hash: string; readonly size: number }[];
+  /** The values to mask, besides identity tokens. If they are `unknown`, only counts are recorded. Absent: the job has neither. */
+  readonly secrets?: readonly string[] | 'unknown' | undefined;
   /** Why files may be missing. */
   readonly problem?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 const FRAMEWORK = 'junit';
+const NOT_MASKABLE = 'the cases are not recorded: a secret of the job was changed or removed, so it cannot be masked';
 /** The thread serves other pipelines too. */
 const CASES_PER_TURN = 1000;
+const BYTES_PER_TURN = 64 * 1024;
 
 /**
  * Records the JUnit reports of an attempt as one test run, once however often it is called. A damaged or lost file makes
@@ -59,7 +67,8 @@ export async function recordJUnit(
   if (files.length === 0 && problem === undefined) return null;
   const names = { suite: shorten(name), branch: branch && shorten(branch), framework: FRAMEWORK };
   const origin = { project, key: `junit ${job} ${attempt}`, ...names, job, attempt };
-  return await createRun(client, origin, await readAll(client, { ...reports, files }, room), call);
+  const read = await readAll(client, { ...reports, files }, room);
+  return await createRun(client, { ...origin, durationMs: durationOf(read.cases) }, read, call);
 }
 
 /** Whether another try with the same token would fail too. One that has expired is replaced by resuming its pipeline. */
@@ -71,6 +80,10 @@ interface ReadReports {
   readonly cases: readonly JunitCase[];
   /** The files that the cluster has. */
   readonly entries: readonly TreeEntry[];
+  /** Those among them that were changed by masking, and are not uploaded yet. */
+  readonly masked: readonly Buffer<ArrayBuffer>[];
+  /** False: they may contain secrets that could not be masked. */
+  readonly mayShow: boolean;
   readonly problems: readonly string[];
 }
 
@@ -78,7 +91,7 @@ interface ReadReports {
 async function createRun(
   client: QuorateClient,
   origin: TestRunRequest,
-  { cases, entries, problems }: ReadReports,
+  { cases, entries, masked, mayShow, problems }: ReadReports,
   call: CallOptions,
 ): Promise<TestRunView> {
   const builder = new ResultsBuilder();
@@ -94,12 +107,14 @@ async function createRun(
     const problem = asNote([...problems, ...omitted].join('; ')) || undefined;
     return client.testRuns.create({ ...origin, progress: { result, counts, openTests: 0, results, problem } }, call);
   };
+  if (!mayShow) return await create(undefined, [NOT_MASKABLE]);
   let omitted: readonly string[] = [];
   for (const [what, kept] of [
     ['reports', entries],
     ['cases', []],
   ] as const) {
     try {
+      if (what === 'reports') for (const bytes of masked) await putBlob(client, bytes);
       return await create(await builder.upload(client, { entries: kept, files: new Map() }, call), omitted);
     } catch (error) {
       if (!isRefusal(error)) throw error;
@@ -110,7 +125,10 @@ async function createRun(
 }
 
 async function readAll({ blobs }: QuorateClient, reports: JUnitReports, room: JunitRoom): Promise<ReadReports> {
-  const { files, signal } = reports;
+  const { files, secrets, signal } = reports;
+  const texts =
+    secrets === undefined || secrets === 'unknown' ? null : new MaskedTexts(secrets, [IDENTITY_TOKEN_START]);
+  const masked: Buffer<ArrayBuffer>[] = [];
   const read: (readonly JunitCase[])[] = [];
   const entries = new Map<string, TreeEntry>();
   const problems = reports.problem === undefined ? [] : [reports.problem];
@@ -120,6 +138,7 @@ async function readAll({ blobs }: QuorateClient, reports: JUnitReports, room: Ju
     entries.set(entry.path, entry);
     if ((bytes += size) > LIMITS.testJunitBytes) {
       problems.push(`${path} was not read: the reports have more than ${LIMITS.testJunitBytes} bytes (testJunitBytes)`);
+      if (texts !== null) entries.delete(entry.path);
       continue;
     }
     let failure: Error | undefined;
@@ -130,17 +149,35 @@ async function readAll({ blobs }: QuorateClient, reports: JUnitReports, room: Ju
         throw (failure = error as Error);
       }
     }
-    const { cases, problem } = await readJunit(path, content(), room);
+    // Masking comes first, because reading shortens texts and could leave a part of a secret.
+    const { bytes: changed = null, damage = null } = texts === null ? {} : await maskXml(content(), texts);
+    const { cases, problem } = await readJunit(path, changed === null ? content() : piecesOf(changed), room);
+    if (changed !== null) {
+      masked.push(changed);
+      const digest = { function: 'sha256', hash: createHash('sha256').update(changed).digest('hex') } as const;
+      entries.set(entry.path, fileEntry(entry.path, { ...digest, size: changed.length }));
+    }
     signal?.throwIfAborted();
     if (isRefusal(failure)) entries.delete(entry.path);
     // A failed download says nothing about the file, and the caller can try again.
     else if (failure !== undefined) throw failure;
-    if (problem !== null) problems.push(problem);
+    if (damage !== null) problems.push(`${basename(path)} cannot be read: ${damage}`);
+    else if (problem !== null) problems.push(problem);
     read.push(cases);
   }
   const cases = numberRepeated(read.flat());
   if (cases.length === 0 && problems.length === 0) problems.push('the reports contain no test cases');
-  return { cases, entries: [...entries.values()], problems };
+  return { cases, entries: [...entries.values()], masked, mayShow: secrets !== 'unknown', problems };
+}
+
+async function* piecesOf(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  for (let at = 0; at < bytes.length; at += BYTES_PER_TURN)
+    yield await setImmediate(bytes.subarray(at, at + BYTES_PER_TURN));
+}
+
+function durationOf(cases: readonly JunitCase[]): number {
+  const total = cases.flatMap((one) => [one, ...(one.earlier ?? [])]).reduce((sum, { ms }) => sum + ms, 0);
+  return Math.min(total, Number.MAX_SAFE_INTEGER);
 }
 
 /** The hashes of the JUnit reports that `quorate test` has recorded with these runs. */

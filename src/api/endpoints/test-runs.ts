@@ -51,6 +51,9 @@ export const createTestRun = endpoint({
       framework: shortText.optional(),
       job: jobReference.optional().describe('Default: the calling job.'),
       attempt: z.int().min(1).optional().describe('Default: the last attempt of that job.'),
+      durationMs: count
+        .optional()
+        .describe('For a run that is recorded after its end. Default: the time until its result.'),
       progress: progress.optional().describe('The first update. With a `result`, the run is recorded at once.'),
     }),
   ),

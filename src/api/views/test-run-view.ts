@@ -97,6 +97,6 @@ export function toTestRunView(run: TestRunRecord): TestRunView {
     startedAt: new Date(createdAt).toISOString(),
     changedAt: new Date(changedAt).toISOString(),
     finishedAt: finishedAt === null ? null : new Date(finishedAt).toISOString(),
-    durationMs: finishedAt === null ? null : Math.max(0, finishedAt - createdAt),
+    durationMs: finishedAt === null ? null : (run.durationMs ?? Math.max(0, finishedAt - createdAt)),
   };
 }

@@ -13,6 +13,7 @@ import { type CommandDefinition, fieldsOf } from './definition.ts';
 /**
  * The summary of a running pipeline, from its driver. A final status also closes the group, unless a job can still be
  * played. The driver must not close the group itself, because a late request would cancel a pipeline that was retried.
+ * Of a cancelled pipeline it replaces only the estimated counts, once; it must repeat the status.
  *
  * It is refused with `conflict` if it is outdated; the driver then reads the pipeline, its group and its jobs again, in
  * this order. To report only a problem, repeat the other fields of the stored pipeline.
@@ -49,10 +50,18 @@ function note(changes: ChangeSet, { id, epoch, asOf, status, counts, problem }: 
   const { state, now } = changes;
   const found = findPipeline(state, id);
   if ('code' in found) return found;
-  const { pipeline, group } = found;
-  const isCurrent = pipeline.status === 'running' && epoch === pipeline.epoch && asOf >= pipeline.asOf;
+  const {
+    pipeline: { isEstimate, ...pipeline },
+    group,
+  } = found;
+  const isExpected = isEstimate ? status === pipeline.status : pipeline.status === 'running';
+  const isCurrent = isExpected && epoch === pipeline.epoch && asOf >= pipeline.asOf;
   if (!isCurrent || (status !== 'running' && asOf < group.index))
     return refuse('conflict', 'the pipeline has changed since this summary was computed');
+  if (isEstimate) {
+    changes.putPipeline({ ...pipeline, counts, asOf });
+    return DONE;
+  }
   const hasEnded = isFinished({ status });
   changes.putPipeline({ ...pipeline, status, counts, problem, asOf, finishedAt: hasEnded ? now.at : null });
   if (hasEnded && (counts.manual ?? 0) === 0 && group.state === 'open') changes.putGroup(closeGroup(group, now));

@@ -25,6 +25,7 @@ import {
   isPositive,
   listOf,
   oneOf,
+  optional,
   orNull,
   shape,
   textOf,
@@ -70,6 +71,7 @@ const isOrigin = shape({
   framework: orNull(isName),
   job: orNull(shape({ id: isId, attempt: isCount })),
   pipeline: orNull(isId),
+  durationMs: optional(isCount),
 } satisfies ChecksOf<TestRunOrigin>);
 const isResults = shape({
   digest: isName,
@@ -173,7 +175,7 @@ function create(changes: ChangeSet, { id, origin, progress }: CreateTestRunComma
   const known = testRunWithKey(state, origin);
   if (known !== undefined) return refuseOtherOrigin(known, origin) ?? { ok: true, existed: true };
   if (state.testRuns.has(id)) return refuse('conflict', 'the id is already in use');
-  const { project, key, suite, branch, command, framework, job, pipeline } = origin;
+  const { project, key, suite, branch, command, framework, job, pipeline, durationMs } = origin;
   const run: TestRunRecord = {
     id,
     project,
@@ -183,6 +185,7 @@ function create(changes: ChangeSet, { id, origin, progress }: CreateTestRunComma
     command,
     framework,
     pipeline,
+    ...(durationMs !== undefined && { durationMs }),
     ...NO_PROGRESS,
     job: job && { id: job.id, attempt: job.attempt },
     owner: by.id,

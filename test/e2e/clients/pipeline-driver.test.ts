@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { putBlob } from '../../../node/client/stored-content.ts';
@@ -33,6 +33,7 @@ async function detach(config: string, flags: readonly string[] = [], files: Reco
     ...folder,
     id,
     jobs,
+    until,
     ended: () => until('the pipeline to end', ({ status }) => status !== 'running'),
     problem: async () => (await until('a problem', ({ problem }) => problem !== null)).problem,
     statuses: async () => Object.fromEntries((await jobs()).map(({ name, status }) => [name, status])),
@@ -84,6 +85,68 @@ describe('a pipeline without a client', () => {
     write({ go: '' });
     await client.pipelines.retry(id);
     expect([(await ended()).status, await statuses()]).toEqual(['success', { a: 'success', b: 'success' }]);
+  });
+
+  it('shows true counts and its result without an owner, but starts nothing', async () => {
+    const { id: tokenId, token } = await client.tokens.create({ name: 'left', scopes: ['admin'] });
+    const first = `a: {script: '${waitFor('go')}'}`;
+    const whole = await detach(first, ['--token', token]);
+    const half = await detach(`${first}\nb: {stage: deploy, script: echo}`, ['--token', token]);
+    for (const { started } of [whole, half]) await started('a');
+    await client.tokens.revoke(tokenId);
+    for (const { problem, write } of [whole, half]) await problem().then(() => write({ go: '' }));
+    expect(await whole.ended()).toMatchObject({ status: 'success', problem: null, counts: { success: 1 } });
+    const stuck = await half.until('new counts', ({ counts }) => counts.success === 1);
+    expect(stuck).toMatchObject({
+      status: 'running',
+      counts: { ready: 1 },
+      problem: expect.stringContaining('revoked'),
+    });
+    await client.pipelines.cancel(half.id);
+  });
+
+  it('counts the jobs that a cancellation has skipped', async () => {
+    const { id, started, until } = await detach(`a: {script: '${waitFor('never')}'}\nb: {stage: deploy, script: echo}`);
+    await started('a');
+    await client.pipelines.cancel(id);
+    const counted = await until('exact counts', ({ counts }) => counts.skipped === 1);
+    expect(counted).toMatchObject({ status: 'canceled', counts: { canceled: 1 } });
+  });
+
+  it('is linked to the job that has detached it, which does not wait for it', async () => {
+    const outer = await detach(
+      `a: {script: ['echo $QUORATE_TOKEN > $HERE/t', 'mv $HERE/t $HERE/token', '${waitFor('go')}']}`,
+    );
+    const file = join(outer.path, 'token');
+    const token = await waitUntil('the token', async () => (existsSync(file) ? readFileSync(file, 'utf8') : null));
+    const inner = await detach('b: {script: echo}', ['--token', token.trim()]);
+    expect(await inner.ended()).toMatchObject({ status: 'success', job: (await outer.jobs())[0]!.job });
+    expect(await client.jobs.get((await inner.jobs())[0]!.job!)).not.toHaveProperty('awaitedBy');
+    outer.write({ go: '' });
+  });
+
+  it('masks private variables in the test runs of its reports, or leaves the cases out', async () => {
+    const write = `echo "<testsuite><testcase name='t'><failure>is $KEY $OTHER</failure></testcase></testsuite>" > j.xml`;
+    const variables = await projectFolder({ 'v.yml': 'KEY: {value: a-masked-value, masked: true}' });
+    await client.secrets.set({ name: 'OTHER' }, 'the-first-value');
+    const config = `a: {script: [sh report.sh, 'touch $HERE/ran', '${waitFor('go')}'], artifacts: {reports: {junit: j.xml}}}`;
+    const flags = ['--variables-file', join(variables.path, 'v.yml'), '--secret', 'OTHER'];
+    const runOf = async (meanwhile: () => Promise<unknown>) => {
+      const pipeline = await detach(config, flags, { 'report.sh': write });
+      await waitUntil('the report', async () => existsSync(join(pipeline.path, 'ran')) || null);
+      await meanwhile();
+      pipeline.write({ go: '' });
+      await pipeline.ended();
+      return (await client.testRuns.list({ pipeline: pipeline.id })).items[0]!;
+    };
+    const { id } = await runOf(async () => undefined);
+    expect((await client.testRuns.cases(id)).items).toMatchObject([{ attempts: [{ output: 'is *** ***' }] }]);
+    const unmaskable = await runOf(() => client.secrets.set({ name: 'OTHER' }, 'the-second-value'));
+    expect(unmaskable).toMatchObject({
+      state: 'failed',
+      bytes: 0,
+      problem: expect.stringContaining('cannot be masked'),
+    });
   });
 
   it('waits while its project has no room for jobs', async () => {

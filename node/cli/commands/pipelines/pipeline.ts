@@ -169,7 +169,13 @@ async function runPlanned(
   }
   const client = connect(context, options);
   const { awaitedBy: job } = options.detach ? {} : await awaitedHere(client, context.env);
-  const request = { plan, played, settings: jobSettingsOf(options, settings.stored), job };
+  const request = {
+    plan,
+    played,
+    settings: jobSettingsOf(options, settings.stored),
+    job,
+    detached: options.detach || undefined,
+  };
   if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
   const started = await undoneByInterrupt(context, 'the start of the pipeline was cancelled', (signal) =>
     startPipeline(client, project, request, { signal, onEvent: eventPrinter(context, warnings) }),

@@ -26,6 +26,8 @@ export interface Driving {
   readonly number: number;
   /** The job that has started the pipeline. */
   readonly job: string | null;
+  /** The token can only read, so the task only follows the jobs. It reports this problem until they have ended. */
+  readonly observes?: { readonly problem: string | null };
   /** The log index that the node has applied. */
   readonly index: number;
 }
@@ -60,6 +62,8 @@ export interface NodeCalls {
   progress(task: number, progress: Progress): Promise<void>;
   /** The values of the pipeline's own secrets by their names, and the hosts in the settings of its project. */
   childSources(task: number): Promise<ChildSources>;
+  /** The values of secrets of the pipeline's project, to mask them. `unknown`: one has changed since that time. */
+  jobSecrets(task: number, names: readonly string[], since: number): Promise<readonly string[] | 'unknown'>;
   warn(task: number, job: string, reason: string): Promise<void>;
 }
 

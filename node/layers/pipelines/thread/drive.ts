@@ -3,7 +3,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
 import { NotRecorded } from '../../../pipelines/run/recorded-sources.ts';
-import { advance } from '../../../pipelines/run/advance.ts';
+import { advance, observe } from '../../../pipelines/run/advance.ts';
 import { JobStarter } from '../../../pipelines/run/job-starter.ts';
 import {
   allJobs,
@@ -50,6 +50,7 @@ export class Drive {
     this.#asOf = options.index;
     this.#reports = new JUnitReports(parts.client, {
       signal: options.signal,
+      secretsOf: (names, since) => parts.node.jobSecrets(options.number, names, since),
       onFailure: (job, reason) => void parts.node.warn(options.number, job, reason),
     });
   }
@@ -63,6 +64,8 @@ export class Drive {
     const { id, signal } = this.#options;
     using _ = addAbortListener(signal, () => this.#wake.resolve());
     const run = await retryRequest(() => StoredRun.open(this.#parts.client, id), signal);
+    if (this.#options.observes !== undefined)
+      return this.#progressOf(await observe({ run, changes: (state) => this.#nextChanges(state) }));
     const starter = await this.#starterFor(run);
     const last = await advance({
       run,
@@ -82,7 +85,7 @@ export class Drive {
     return new JobStarter(
       run,
       clusterSources(run.record, sources, { env, signal }),
-      job === null ? {} : { awaitedBy: job },
+      job === null || run.record.detached === true ? {} : { awaitedBy: job },
     );
   }
 
@@ -102,10 +105,10 @@ export class Drive {
 
   async #nextChanges(state: PipelineState): Promise<readonly string[] | 'all'> {
     const { node } = this.#parts;
-    const { number, signal } = this.#options;
+    const { number, observes, signal } = this.#options;
     // Only now that the successors are submitted.
-    this.#reports.record(state);
-    void node.progress(number, this.#progressOf(state));
+    if (observes === undefined) this.#reports.record(state);
+    void node.progress(number, { ...this.#progressOf(state), ...observes });
     const wake = this.#wake;
     // Parsing a report can end the thread too.
     void this.#reports.settled().then(() => (wake === this.#wake ? node.activity(number, 'waiting') : undefined));

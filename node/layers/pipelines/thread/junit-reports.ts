@@ -10,9 +10,12 @@ import { isRefusal, type JUnitReports as Reports, recordJUnit } from '../../../t
 
 interface ReportOptions {
   readonly signal: AbortSignal;
+  readonly secretsOf: (names: readonly string[], since: number) => Promise<readonly string[] | 'unknown'>;
   /** The cluster has refused even a run without cases. That does not change the result of the pipeline. */
   readonly onFailure: (job: string, reason: string) => void;
 }
+
+type Described = Pick<Reports, 'name' | 'branch'> & { readonly hasIdentity: boolean };
 
 /** Records `artifacts:reports:junit` of the jobs of one pipeline as test runs, one after the other. */
 export class JUnitReports {
@@ -35,7 +38,8 @@ export class JUnitReports {
       if (view === null || !isFinalView(view) || this.#seen.has(attemptOf(view))) continue;
       this.#seen.add(attemptOf(view));
       const branch = new Variables(state.variables.predefined).expand('$CI_COMMIT_REF_NAME') || undefined;
-      const step = (): Promise<void> => this.#record(view, fullName(job), branch);
+      const hasIdentity = Object.keys(planned.idTokens).length > 0;
+      const step = (): Promise<void> => this.#record(view, { name: fullName(job), branch, hasIdentity });
       this.#queue = this.#queue
         .then(() => retryRequest(step, this.#options.signal))
         .catch((error: Error) => this.#fail(view.id, error));
@@ -53,12 +57,23 @@ export class JUnitReports {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  async #record(view: JobView, name: string, branch: string | undefined): Promise<void> {
-    const { signal } = this.#options;
+  async #record(view: JobView, { name, branch, hasIdentity }: Described): Promise<void> {
+    const { signal, secretsOf } = this.#options;
     signal.throwIfAborted();
     const found = await this.#filesOf(view);
-    const attempt = view.attempts.at(-1)?.attempt;
-    await recordJUnit(this.#client, { project: view.project, job: view.id, attempt, name, branch, ...found, signal });
+    const { attempt, assignedAt = view.submittedAt } = view.attempts.at(-1) ?? {};
+    const { secrets: names = [] } = view.spec;
+    const secrets = names.length > 0 || hasIdentity ? await secretsOf(names, Date.parse(assignedAt)) : undefined;
+    await recordJUnit(this.#client, {
+      project: view.project,
+      job: view.id,
+      attempt,
+      name,
+      branch,
+      ...found,
+      secrets,
+      signal,
+    });
   }
 
   async #filesOf(view: JobView): Promise<Pick<Reports, 'files' | 'problem'>> {

@@ -48,9 +48,19 @@ export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: Store
     );
   return [
     handle(createTestRun, async ({ body, identity }) => {
-      const { project, key, suite, branch = null, command = null, framework = null } = body;
+      const { project, key, suite, branch = null, command = null, framework = null, durationMs } = body;
       expectScope(identity, 'jobs:write', project);
-      const origin = { project, key, suite, branch, command, framework, ...(await linksOf(core, identity, body)) };
+      const links = await linksOf(core, identity, body);
+      const origin = {
+        project,
+        key,
+        suite,
+        branch,
+        command,
+        framework,
+        ...links,
+        ...(durationMs !== undefined && { durationMs }),
+      };
       const progress = body.progress === undefined ? null : await progressOf(identity, project, body.progress);
       const proposal = { kind: 'createTestRun', id: uuidv7(), origin, progress } as const;
       return await core.state.propose(identity, proposal, (state, { result, sees }) => {

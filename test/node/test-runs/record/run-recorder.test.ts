@@ -194,6 +194,32 @@ describe('the JUnit reports of a job', () => {
     expect(await casesOf(run!.id)).toHaveLength(cases);
   });
 
+  it.each([
+    ['escapes', '<failure message="p&lt;ss&amp;w&#111;rd!">is p&lt;ss&amp;w&#x6f;rd! &lt;é</failure>', ''],
+    ['CDATA', '<failure message="p&lt;ss&amp;word!">is <![CDATA[p<ss&]]>word! &lt;é</failure>', '<!-- p<ss&word! -->'],
+    ['damage', '<failure message="p&lt;ss&amp;word!">is p&lt;ss&amp;word! &lt;é</failure>', '</no>p&lt;ss&amp;word!'],
+  ])('have secrets masked in cases and files despite %s', async (kind, failure, rest) => {
+    const text = `<testsuite><testcase name="a p&lt;ss&amp;word!">${failure}</testcase>${rest}</testsuite>`;
+    const { client, reports, casesOf } = await openJob(text);
+    const files = reports.files.map((file) => ({ ...file, size: Buffer.byteLength(text) }));
+    const run = (await recordJUnit(client, { ...reports, files, secrets: ['p<ss&word!'] }))!;
+    expect(await casesOf(run.id)).toMatchObject([
+      { name: 'a ***', attempts: [{ message: '***', output: 'is *** <é' }] },
+    ]);
+    const stored = Buffer.concat(await Array.fromAsync(await client.testRuns.file(run.id, 'out_0.xml'))).toString();
+    expect(stored).toContain('is *** &lt;é');
+    expect(stored).not.toContain('rd!');
+    expect(run.problem).toEqual(kind === 'damage' ? expect.stringContaining('not valid XML') : null);
+  });
+
+  it('keep a file without secrets as it is, and take as long as their cases', async () => {
+    const text = `<testsuite><!-- c --><testcase name='a' time="1.5"/><testcase name="b" time="0.25"/></testsuite>`;
+    const { client, reports } = await openJob(text);
+    const run = (await recordJUnit(client, { ...reports, secrets: [SECRET] }))!;
+    expect(run.durationMs).toBe(1750);
+    expect(Buffer.concat(await Array.fromAsync(await client.testRuns.file(run.id, 'out_0.xml'))).toString()).toBe(text);
+  });
+
   it('are incomplete if the cluster has lost one of them, or their list', async () => {
     const { client, reports, casesOf } = await openJob('<testsuite><testcase name="a"/></testsuite>');
     const files = [...reports.files, { path: 'lost.xml', hash: 'a'.repeat(64), size: 10 }];

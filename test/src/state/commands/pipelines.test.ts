@@ -231,6 +231,19 @@ describe('cancelling', () => {
     expect(replica.propose(BOB, [CANCEL])).toEqual(OK);
   });
 
+  it('lets the driver correct the counts once, but not the status', () => {
+    const replica = withPipeline();
+    replica.propose(ANN, [CANCEL]);
+    const counts = { canceled: 1, skipped: 3 };
+    const note = (status: 'canceled' | 'success') => replica.system(notePipeline(replica, 1, { status, counts }));
+    expect([note('success'), note('canceled'), note('canceled')]).toEqual([
+      refused('conflict'),
+      OK,
+      refused('conflict'),
+    ]);
+    expect(pipelineOf(replica, 1)).toMatchObject({ status: 'canceled', counts });
+  });
+
   it('does not change the result of a pipeline that has ended', () => {
     const replica = withPipeline();
     replica.system(notePipeline(replica, 1));
