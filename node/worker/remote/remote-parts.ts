@@ -1,0 +1,35 @@
+import type { Logger } from 'pino';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { RunnerHost } from '../attempts/runner-host.ts';
+import type { Assignments, Control } from '../control/control.ts';
+import type { InputWaits } from '../files/input-waits.ts';
+import type { WorkerDependencies } from '../open-worker.ts';
+import type { MemberLink } from './member-link.ts';
+
+/** What each subject of a worker's side receives. `start-worker.ts` opens each with one line. */
+export interface RemoteContext {
+  readonly self: NodeId;
+  readonly link: MemberLink;
+  readonly assignments: Assignments;
+  readonly waits: InputWaits;
+  readonly logger: Logger;
+  /** Disposed after the jobs are reported, and before the link closes. */
+  readonly shutdown: AsyncDisposableStack;
+  readonly dataDir: string;
+  /** The space for the local cache of inputs and layers. */
+  readonly blobSpaceBytes: number;
+  /** Whether clients may start commands in running jobs. */
+  readonly exec: 'allowed' | 'disabled';
+}
+
+/** Inputs, outputs, caches and images. */
+export type RemoteFiles = Pick<WorkerDependencies, 'blobs' | 'findJob'> & Pick<Control, 'caches' | 'images' | 'mirror'>;
+
+/** Logs and exec. */
+export interface RemoteStreams {
+  readonly logs: Control['logs'];
+  /** Called once, before the host starts. */
+  connectRunner(host: RunnerHost): void;
+  /** Resolves once the cluster has the logs of all ended attempts, or after this time. The worker then exits. */
+  flush(timeoutMs: number): Promise<void>;
+}
