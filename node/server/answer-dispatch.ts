@@ -34,6 +34,10 @@ export async function answerDispatch(
       const isHosted = replica.state.runners.get(runner)?.hosted !== undefined;
       return duties.leases.renew(isHosted ? runner : from, incarnation, jobs, lostAfterMs);
     }
+    case 'renewLeases':
+      return duties.leases.renewAll(from, request.renewals);
+    case 'locateSession':
+      return duties.leases.memberOf(request.worker);
     case 'reportMembers':
       return duties.memberReport();
     case 'getPosition':

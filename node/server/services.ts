@@ -13,6 +13,8 @@ import { formatJoinToken } from './cluster/founding.ts';
 import { CronLines } from './cron/cron-line.ts';
 import { ClockComparison } from './leader/clock-comparison.ts';
 import { LeaderDuties, type LeaderDutiesDependencies } from './leader/duties.ts';
+import { LeaseBatcher } from './leader/lease-batcher.ts';
+import { SessionLocator } from './leader/session-locator.ts';
 import { MemberSearch } from './cluster/member-search.ts';
 import { Membership } from './cluster/membership.ts';
 import { RemovalWatch } from './cluster/removal-watch.ts';
@@ -77,6 +79,8 @@ export interface Services {
   readonly execHere: ExecHere;
   readonly membership: Membership;
   readonly duties: LeaderDuties;
+  readonly renewals: LeaseBatcher;
+  readonly locator: SessionLocator;
   readonly upgrades: UpgradeService;
   readonly waits: InputWaits;
   readonly comparison: StateComparison;
@@ -132,6 +136,9 @@ export async function createServices(
   const compareClocks = (): Promise<void> => clocks.compare();
   const leading = { self, replica, logger, registry, clock, compareClocks, loadOf, room, prepareLevel, comparison };
   const duties: LeaderDuties = new LeaderDuties(leading, config.timing);
+  const leasing = { self, replica, network, leases: duties.leases, logger };
+  const renewals = new LeaseBatcher(leasing);
+  const locator = new SessionLocator(leasing);
   const metrics = new JobMetrics(registry, () => replica.state);
   registerScheduleMetrics(registry, () => replica.state);
   registerPipelineMetrics(registry, () => replica.state);
@@ -214,7 +221,7 @@ export async function createServices(
   });
   shutdown.defer(() => access.stop());
   const settling = { removed: removed.promise, wrong: wrong.promise };
-  const others = { execHere, reader, membership, duties, upgrades, waits, comparison };
+  const others = { execHere, reader, membership, duties, renewals, locator, upgrades, waits, comparison };
   return { core, jobs, jobTokens, tokens, sealer, blobs, mirror, ...others, ...settling };
 }
 

@@ -16,6 +16,7 @@ interface Lease {
   readonly registeredAt: Timestamp;
   readonly renewedAt: number;
   readonly lostAfterMs: number;
+  via?: NodeId;
 }
 
 /**
@@ -69,6 +70,24 @@ export class Leases {
     this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));
     this.#attempts.renew(jobs, performance.now());
     return 'renewed';
+  }
+
+  /** Renews the leases of workers and hosted runners that a member has heard from. */
+  renewAll(
+    via: NodeId,
+    renewals: readonly { runner: NodeId; incarnation: Incarnation; jobs?: readonly JobId[] | undefined }[],
+  ): readonly ReturnType<Leases['renew']>[] {
+    return renewals.map(({ runner, incarnation, jobs }) => {
+      const answer = this.renew(runner, incarnation, jobs);
+      const lease = this.#leases.get(runner);
+      if (answer === 'renewed' && lease !== undefined) lease.via = via;
+      return answer;
+    });
+  }
+
+  /** The member through which a runner last renewed its lease in a list. */
+  memberOf(runner: NodeId): NodeId | null {
+    return this.#state === 'off' ? null : (this.#leases.get(runner)?.via ?? null);
   }
 
   /** Restarts all leases. No runner could renew while the leader itself was suspended. */

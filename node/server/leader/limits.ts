@@ -5,6 +5,10 @@ export const LEADER_LIMITS = {
   purgesPerRound: JOBS_PER_PURGE,
   /** Placements in one proposal. */
   placementsPerRound: 512,
+  /** Renewals of leases in one request to the leader. */
+  renewalsPerRequest: 2_000,
+  /** Lost runners in one proposal. */
+  lossesPerRound: 256,
   /** Firings of schedules in one proposal. */
   firingsPerRound: 512,
   /**
@@ -18,6 +22,10 @@ export const LEADER_LIMITS = {
 export const LEADER_TIMES = {
   /** Interval of the reviews of leases and of the membership. */
   reviewMs: 500,
+  /** Least time between two requests of a member to renew the leases of its workers and hosted runners. */
+  renewalBatchMs: 100,
+  /** How long a member waits for the answer to such a request. */
+  renewalTimeoutMs: 2_000,
   /** Pause after a proposal of the leader that was not committed. */
   retryPauseMs: 100,
   /** Pause before jobs are considered that a round had to leave out, if nothing else happens. */

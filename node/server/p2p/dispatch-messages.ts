@@ -24,6 +24,13 @@ const request = z.discriminatedUnion('kind', [
     jobs: z.array(jobId).optional(),
     lostAfterMs: count.optional(),
   }),
+  /** To the leader, for the workers and hosted runners that the sender has heard from. */
+  z.object({
+    kind: z.literal('renewLeases'),
+    renewals: z.array(z.object({ runner: nodeId, incarnation, jobs: z.array(jobId).readonly().optional() })).readonly(),
+  }),
+  /** To the leader: the member through which a worker last renewed its lease. */
+  z.object({ kind: z.literal('locateSession'), worker: nodeId }),
   /** To the leader. */
   z.object({ kind: z.literal('reportMembers') }),
   /** To any member. */
@@ -95,6 +102,9 @@ const BULK_ADDRESSES_MAX = 64;
 /** The answer to each kind of request. */
 const ANSWERS = {
   renewLease: renewal,
+  /** In the order of the request. */
+  renewLeases: z.array(renewal).readonly(),
+  locateSession: nodeId.nullable(),
   /** Null if the member is not the leader. */
   reportMembers: report.nullable(),
   getPosition: position,
