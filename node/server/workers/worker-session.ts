@@ -1,0 +1,28 @@
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import type { Connection } from '../../worker/protocol/connection.ts';
+import type { Handlers } from '../../worker/protocol/handlers.ts';
+
+/** A worker that is connected to this member. Nothing that it sends is trusted. */
+export interface WorkerSession {
+  /** Its id as a runner, from its credential. */
+  readonly id: NodeId;
+  readonly connection: Pick<Connection, 'call' | 'notify' | 'open' | 'signal'>;
+  /** The jobs that are assigned to it or run on it, according to this replica. */
+  jobs(): readonly LiveJob[];
+  /** @throws Rejection `staleAttempt` unless this is a current attempt of this worker */
+  jobOf(attempt: AttemptKey): LiveJob;
+}
+
+/** What a subject, such as files or logs, uses to add its part of the protocol. */
+export interface WorkerPort {
+  /** For calls, notifications and streams from workers. */
+  readonly handlers: Handlers<WorkerSession>;
+  /** Undefined if the worker has no session at this member. */
+  sessionOf(worker: NodeId): WorkerSession | undefined;
+  /** Adds `extras[name]` to each assignment, unless the value is undefined. It must be quick. */
+  addToAssignments(name: string, describe: (job: LiveJob) => unknown): void;
+  /** Called after each `hello`. The signal of the connection reports the end. */
+  onSession(listener: (session: WorkerSession) => void): void;
+}

@@ -1,0 +1,123 @@
+import { z } from 'zod';
+import { jobReference, labelValue, shortText } from '../../../src/base/fields.ts';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { AttemptEnd, Job, LiveJob } from '../../../src/jobs/job.ts';
+import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
+import type { Resources } from '../../../src/resources/resources.ts';
+import type { ReportResult, RevealedSecret } from '../control/control.ts';
+import { defineCall, defineNotification } from './messages.ts';
+
+/** The messages with which a worker gets its jobs and reports on them. All calls go to the member. */
+
+/** A member serves the versions from `oldest` on. New calls and fields need no new version. */
+export const PROTOCOL_VERSIONS = { oldest: 1, current: 1 } as const;
+/** The most items in one report. */
+export const REPORTS_MAX = 256;
+
+/** A worker trusts its members, so what they send is not checked in depth. */
+const fromMember = <Value>() => z.custom<Value>((value) => typeof value === 'object' && value !== null);
+
+const count = z.int().nonnegative();
+const time = z.number().nonnegative();
+const job = jobReference as z.ZodType<JobId>;
+const incarnation = shortText.min(1) as unknown as z.ZodType<Incarnation>;
+const attemptKey = { job, attempt: z.int().positive() };
+const nothing = z.object({});
+const results = z.array(fromMember<ReportResult>()).readonly();
+const listOf = <Item>(item: z.ZodType<Item>) => z.array(item).max(REPORTS_MAX).readonly();
+
+export interface Welcome {
+  readonly protocol: number;
+  readonly member: NodeId;
+  /** How long jobs may go on after a renewal was sent. */
+  readonly leaseMs: number;
+  /** The member's clock. The member converts the times in reports, so the worker sends those of its own clock. */
+  readonly now: number;
+}
+
+/**
+ * The first call of a session. The whole assignments arrive before its answer, and are not older than `index`: the
+ * highest that the worker has seen, or 0.
+ */
+export const hello = defineCall(
+  'hello',
+  z.object({ protocol: count, version: shortText, index: count, now: time }),
+  fromMember<Welcome>(),
+);
+
+/** A job of this worker, with what the synchronous methods of `Control` need. */
+export interface AssignedJob {
+  readonly job: LiveJob;
+  /** QUORATE_TOKEN of the current attempt. */
+  readonly token: string;
+  /** By name, in the job's project: those of its spec and those for the registries of its images. */
+  readonly secrets: Readonly<Record<string, RevealedSecret>>;
+  readonly memoryRule: NonNullable<QueueSettings['memory']>;
+  /** What other subjects add, by their name. */
+  readonly extras: Readonly<Record<string, unknown>>;
+}
+
+export type AssignmentChange =
+  /** A job is new here, or has changed. */
+  | ({ readonly kind: 'assigned' } & AssignedJob)
+  /** The job directly after its attempt on this worker has ended or was handed back. */
+  | { readonly kind: 'gone'; readonly job: Job };
+
+export interface AssignmentUpdate {
+  /** `whole`: the changes are all jobs of this worker, and replace those that it knows. */
+  readonly scope: 'whole' | 'changes';
+  /** The log index up to which this is complete. */
+  readonly index: number;
+  /** In the order in which they happened. The successor of a job is the one whose `takesOverFrom` names it. */
+  readonly changes: readonly AssignmentChange[];
+  readonly level: number;
+  readonly pauseReason: string | null;
+  /** Whether the runner is being drained. */
+  readonly draining: boolean;
+}
+
+/** From the member. What a call has changed arrives before its answer. */
+export const assignments = defineNotification('assignments', fromMember<AssignmentUpdate>());
+
+const resources = z.object({
+  cpuMillis: count,
+  memoryBytes: count,
+}) as unknown as z.ZodType<Resources>;
+
+export const register = defineCall(
+  'register',
+  z.object({
+    incarnation,
+    total: resources,
+    labels: z.record(shortText, labelValue).readonly(),
+    ended: z.array(job).readonly(),
+  }),
+  fromMember<ReportResult>(),
+);
+
+export const started = defineCall('started', listOf(z.object({ ...attemptKey, incarnation, at: time })), results);
+
+const attemptEnd = fromMember<AttemptEnd>();
+
+export const ended = defineCall(
+  'ended',
+  z.object({
+    ends: listOf(z.object({ ...attemptKey, incarnation, startedAt: time.nullable(), endedAt: time, end: attemptEnd })),
+    ahead: z.enum(['some', 'none']),
+  }),
+  results,
+);
+
+/** `index` is that of the job. */
+export const handBack = defineCall('handBack', listOf(z.object({ job, index: count })), nothing);
+
+export const renew = defineCall('renew', z.object({ incarnation }), z.enum(['renewed', 'unknown', 'unreachable']));
+
+/** Answered once the assignments include every decision from before the call. */
+export const catchUp = defineCall('catchUp', nothing, nothing);
+
+/** The cluster assigns no further jobs to this runner process. */
+export const stop = defineCall('stop', z.object({ incarnation }), nothing);
+
+/** Queues the worker's remaining jobs again, and removes its record and credential. The session ends after the answer. */
+export const leave = defineCall('leave', nothing, nothing);

@@ -1,0 +1,42 @@
+import type { z } from 'zod';
+import { assert, Rejection } from '../../../src/base/errors.ts';
+import { fieldPath } from '../../../src/base/fields.ts';
+import type { Call, CallHandler, Notification, StreamHandler, StreamKind } from './messages.ts';
+
+/**
+ * What one side does with the messages of the other. One table serves all its connections. A `Rejection` or `Fault` that
+ * a handler throws reaches the caller.
+ */
+export class Handlers<Peer> {
+  readonly calls = new Map<string, CallHandler<Peer, unknown, unknown>>();
+  readonly notifications = new Map<string, (body: unknown, peer: Peer) => void>();
+  readonly streams = new Map<string, StreamHandler<Peer, unknown>>();
+
+  onCall<Request, Answer>(call: Call<Request, Answer>, handler: CallHandler<Peer, Request, NoInfer<Answer>>): void {
+    const { name, request } = call;
+    add(this.calls, name, (value, peer, signal) => handler(checked(name, request, value), peer, signal));
+  }
+
+  /** An error of the handler ends the connection, because the sender would not learn of it otherwise. */
+  onNotification<Body>({ name, body }: Notification<Body>, handler: (body: Body, peer: Peer) => void): void {
+    add(this.notifications, name, (value, peer) => handler(checked(name, body, value), peer));
+  }
+
+  onStream<Request>({ name, request }: StreamKind<Request>, handler: StreamHandler<Peer, Request>): void {
+    add(this.streams, name, (value, stream, peer) => handler(checked(name, request, value), stream, peer));
+  }
+}
+
+function add<Handler>(table: Map<string, Handler>, name: string, handler: Handler): void {
+  assert(!table.has(name), `the message ${name} has one handler`);
+  table.set(name, handler);
+}
+
+/** @throws Rejection `invalidRequest` */
+export function checked<Value>(name: string, schema: z.ZodType<Value>, value: unknown): Value {
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  const [issue] = result.error.issues;
+  const field = fieldPath([name, ...(issue?.path ?? [])]);
+  throw new Rejection('invalidRequest', `${field}: ${issue?.message ?? 'is not valid'}`, { field });
+}
