@@ -1,8 +1,15 @@
-import type { Dispatcher } from 'undici';
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Readable } from 'node:stream';
 import { Fault } from '../../../src/base/errors.ts';
 
 /** Reading this much costs less than a new connection. */
 const DISCARDED_BYTES = 64 * 1024;
+
+interface ReceivedAnswer {
+  readonly statusCode: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Readable & { dump(options: { readonly limit: number }): unknown };
+}
 
 /** The answer of another system. Its body must be read or discarded. */
 export class HttpAnswer {
@@ -11,9 +18,9 @@ export class HttpAnswer {
   readonly status: number;
   /** By names in lower case. The values of a repeated header are joined by commas. */
   readonly headers: Readonly<Record<string, string | undefined>>;
-  readonly #body: Dispatcher.ResponseData['body'];
+  readonly #body: ReceivedAnswer['body'];
 
-  constructor(url: URL, { statusCode, headers, body }: Dispatcher.ResponseData) {
+  constructor(url: URL, { statusCode, headers, body }: ReceivedAnswer) {
     this.url = url;
     this.status = statusCode;
     this.headers = Object.fromEntries(

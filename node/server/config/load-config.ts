@@ -1,16 +1,14 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
-import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
-import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
-import type { RunnerConfig } from '../../worker/machine/machine.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
 import { withLastSettings } from './last-settings.ts';
 import { readLastStart, resolveAddress, type ServiceName } from './last-start.ts';
+import { refuse, runnerOf } from './runner-settings.ts';
 import { FLAG_OF, type RawSettings, type Settings } from './settings.ts';
 import { checkEnvironment, checkFile, checkFlags, mergeSources } from './sources.ts';
 
@@ -81,7 +79,7 @@ async function configOf(
       clientEnv: settings.allowClientEnv ?? [],
     },
     mirrors: settings.mirror ?? [],
-    runner: runnerOf(settings),
+    runner: settings.runner === false ? null : runnerOf(settings),
     blobs: { spaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes, copies: settings.blobCopies ?? DEFAULT_COPIES },
     exec: settings.exec === false ? 'disabled' : 'allowed',
     onStop: (settings.killJobs ?? mode === 'dev') ? 'killJobs' : 'keepJobs',
@@ -112,34 +110,6 @@ async function addressesOf(settings: Settings, dataDir: string): Promise<Pick<No
 /** Uses the host of the p2p address. Members learn the port from this node, so it may change at each start. */
 function defaultBulkAddress(p2p: Address): Address {
   return { host: p2p.host, port: p2p.port === DEFAULT_ADDRESSES.p2p.port ? BULK_PORT : 0 };
-}
-
-function runnerOf(settings: Settings): RunnerConfig | null {
-  if (settings.runner === false) return null;
-  const { resources = {}, devices = [] } = settings;
-  const twice = devices.find(({ kind }) => Object.hasOwn(resources, kind));
-  if (twice !== undefined) refuse('--resource', `${twice.kind} is declared by both --resource and --device`);
-  return {
-    cpu: settings.cpu ?? null,
-    gpu: settings.gpu ?? 0,
-    memoryBytes: settings.memory ?? null,
-    resources,
-    devices,
-    labels: settings.labels ?? {},
-    isolations: settings.isolation ?? ISOLATIONS,
-    namedIsolations: settings.isolation ?? [],
-    sandboxPaths: settings.sandboxPath ?? [],
-    jobUser: settings.jobUser === undefined ? null : checkJobUser(settings.jobUser),
-  };
-}
-
-/** @throws Rejection `invalidRequest` */
-function checkJobUser(user: string): string {
-  if (process.getuid?.() !== 0) {
-    refuse('--job-user', 'only a node that runs as root can run jobs as another user');
-  }
-  findJobAccount(user);
-  return user;
 }
 
 function timingOf(settings: Settings): TimingConfig {
@@ -186,10 +156,6 @@ function checkTogether(config: NodeConfig): void {
   if (timing.lostAfterMs <= timing.leaseMs) {
     refuse('--runner-lost-after', '--runner-lost-after must be longer than --runner-lease');
   }
-}
-
-function refuse(field: string, message: string): never {
-  throw new Rejection('invalidRequest', message, { field });
 }
 
 /** The settings that name the files of a service. */

@@ -155,7 +155,8 @@ export async function readJoinToken(item: string): Promise<string> {
   return (await readSmallFile(item.slice(1), TOKEN_FILE_MAX_BYTES, 'the join token file')).trim();
 }
 
-async function readSmallFile(path: string, maxBytes: number, what: string): Promise<string> {
+/** @throws Rejection `invalidRequest`, `tooLarge` */
+export async function readSmallFile(path: string, maxBytes: number, what: string): Promise<string> {
   let bytes: Buffer;
   try {
     bytes = await readFile(path);

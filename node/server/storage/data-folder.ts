@@ -1,10 +1,9 @@
-import { rm, stat, writeFile } from 'node:fs/promises';
+import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
-import { createFolder } from '../../platform/fs/create-folder.ts';
-import { type Database, openDatabase } from '../../platform/fs/database.ts';
+import { type FolderLock, lockFolder } from '../../platform/fs/lock-folder.ts';
 import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/durable-file.ts';
 import { NODE_FILE, type NodeFile, readNodeFile, readSecret, type SecretName } from './node-files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
@@ -86,7 +85,7 @@ function noNode(path: string): Rejection {
  *   `corrupt`, `diskFull`, `diskFailed`
  */
 export async function openDataFolder(path: string): Promise<DataFolder> {
-  const lock = await withFolderInError(path, () => takeLock(path));
+  const lock = await withFolderInError(path, () => lockFolder(path, 'node'));
   try {
     await withFolderInError(path, () => removeTemporaryFiles(path));
     return await withFolderInError(path, async () => createDataFolder(path, lock, await readFormat(path)));
@@ -101,28 +100,6 @@ async function withFolderInError<Result>(path: string, work: () => Promise<Resul
     return await work();
   } catch (error) {
     throw storageError(error, `the data folder ${path}`);
-  }
-}
-
-/**
- * Locks the folder with an empty LevelDB. Its lock belongs to the operating system, so it is released when the process
- * dies.
- */
-async function takeLock(path: string): Promise<Database<string>> {
-  await createFolder(path, 0o700);
-  const folder = join(path, 'lock');
-  const pidFile = join(path, 'lock.pid');
-  try {
-    const options = { keys: 'utf8', compression: 'none', writeBufferBytes: 64 * 1024, cacheBytes: 0 } as const;
-    const lock = await openDatabase<string>(folder, options);
-    await writeFile(pidFile, `${process.pid}\n`, { mode: 0o600 });
-    return lock;
-  } catch (error) {
-    if (!(error instanceof Rejection) || error.code !== 'conflict') throw error;
-    const pid = (await readIfPresent(pidFile))?.toString().trim() ?? 'unknown';
-    throw new Rejection('conflict', `another node uses the data folder ${path}: process ${pid}`, {
-      field: '--data',
-    });
   }
 }
 
@@ -163,7 +140,7 @@ function writeFormat(path: string, format: FolderFormat): Promise<void> {
   return writeDurably(join(path, FORMAT_FILE), `${JSON.stringify(format)}\n`, 0o600);
 }
 
-function createDataFolder(path: string, lock: Database<string>, read: FolderFormat): DataFolder {
+function createDataFolder(path: string, lock: FolderLock, read: FolderFormat): DataFolder {
   let format = read;
 
   async function change(bound: Partial<FolderFormat>): Promise<void> {
@@ -217,9 +194,6 @@ function createDataFolder(path: string, lock: Database<string>, read: FolderForm
         await rm(join(path, name), { force: true });
         await syncFolder(path);
       }),
-    async close() {
-      await rm(join(path, 'lock.pid'), { force: true });
-      await lock.close();
-    },
+    close: () => lock.close(),
   };
 }

@@ -1,0 +1,37 @@
+import { Rejection } from '../../../src/base/errors.ts';
+import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
+import type { RunnerConfig } from '../../worker/machine/machine.ts';
+import type { Settings } from './settings.ts';
+
+/** The settings that concern jobs, which nodes and workers share. @throws Rejection `invalidRequest` */
+export function runnerOf(settings: Settings): RunnerConfig {
+  const { resources = {}, devices = [] } = settings;
+  const twice = devices.find(({ kind }) => Object.hasOwn(resources, kind));
+  if (twice !== undefined) refuse('--resource', `${twice.kind} is declared by both --resource and --device`);
+  return {
+    cpu: settings.cpu ?? null,
+    gpu: settings.gpu ?? 0,
+    memoryBytes: settings.memory ?? null,
+    resources,
+    devices,
+    labels: settings.labels ?? {},
+    isolations: settings.isolation ?? ISOLATIONS,
+    namedIsolations: settings.isolation ?? [],
+    sandboxPaths: settings.sandboxPath ?? [],
+    jobUser: settings.jobUser === undefined ? null : checkJobUser(settings.jobUser),
+  };
+}
+
+/** @throws Rejection `invalidRequest` */
+function checkJobUser(user: string): string {
+  if (process.getuid?.() !== 0) {
+    refuse('--job-user', 'only a node that runs as root can run jobs as another user');
+  }
+  findJobAccount(user);
+  return user;
+}
+
+export function refuse(field: string, message: string): never {
+  throw new Rejection('invalidRequest', message, { field });
+}
