@@ -378,6 +378,20 @@ export const LIMITS = {
   joinTokenTtlMaxMs: 30 * 24 * 60 * 60 * 1000,
   /** Members of the cluster, and also its runners. */
   members: 1000,
+  /** Workers, including those that were lost a short time ago. */
+  workers: 10_000,
+  /** How long the record and the credential of a lost worker are kept, and those of one that never connected. */
+  lostWorkerKeptMs: 10 * 60 * 1000,
+  /** The processors that one worker offers, and also its GPUs. */
+  workerUnits: 4096,
+  /** The memory that one worker offers. */
+  workerMemoryBytes: 64 * 1024 ** 4,
+  /** The disk space that one worker offers. */
+  workerDiskBytes: 1024 ** 5,
+  /** The amount of each custom resource that one worker offers. */
+  workerCustomUnits: 1_000_000,
+  /** The labels of one worker and the names of its custom resources, together. */
+  workerOfferLength: 16 * 1024,
   /** Hosted runners: those that are not members of the cluster. */
   hostedRunners: 4000,
   /** Hosted runners that use one token. */

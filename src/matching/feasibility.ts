@@ -3,13 +3,14 @@ import { LIMITS } from '../base/limits.ts';
 import { matches } from '../resources/constraint.ts';
 import { fits, PLENTY, type Resources } from '../resources/resources.ts';
 import { EXECUTOR_LABEL, type HostedRunner } from './hosted-runner.ts';
+import { servesProject, type WorkerRunner } from './worker.ts';
 
 /** The resources and labels of a runner. */
 export interface Capacity {
   readonly total: Resources;
   readonly labels: Readonly<Record<string, string>>;
-  /** Absent: it is the runner of a member. */
   readonly hosted?: HostedRunner;
+  readonly worker?: WorkerRunner;
 }
 
 interface Readiness {
@@ -18,15 +19,15 @@ interface Readiness {
   readonly stopped?: object;
 }
 
-/** The requirements of a job. */
-export type Wanted = Pick<JobPlan, 'demand' | 'constraints'>;
+/** The requirements of a job. Without a project, as for a class of jobs, the projects of workers are not compared. */
+export type Wanted = Pick<JobPlan, 'demand' | 'constraints'> & { readonly project?: string };
 
 /** Whether a runner gets jobs at all. */
 export function takesJobs({ state, paused, stopped }: Readiness): boolean {
   return state === 'ready' && paused === undefined && stopped === undefined;
 }
 
-/** Whether a runner accepts such jobs, ignoring its current load. */
+/** Whether a runner accepts such jobs, ignoring its current load and its remaining time (`hasTimeFor`). */
 export function accepts(runner: Capacity & Readiness, wanted: Wanted): boolean {
   return takesJobs(runner) && meetsConstraints(runner, wanted);
 }
@@ -38,6 +39,7 @@ export function isOpenTo({ labels, hosted }: Capacity, { constraints }: Pick<Wan
 }
 
 function meetsConstraints(runner: Capacity, wanted: Wanted): boolean {
+  if (wanted.project !== undefined && !servesProject(runner, wanted.project)) return false;
   return isOpenTo(runner, wanted) && wanted.constraints.every((constraint) => matches(constraint, runner.labels));
 }
 
@@ -47,8 +49,8 @@ export function boundsOf({ total, hosted }: Capacity): Resources {
 }
 
 /** The maximum number of attempts that a runner holds. */
-export function maxAttemptsOf({ hosted }: Pick<Capacity, 'hosted'>): number {
-  return hosted?.maxJobs ?? LIMITS.runnerAttempts;
+export function maxAttemptsOf({ hosted, worker }: Pick<Capacity, 'hosted' | 'worker'>): number {
+  return hosted?.maxJobs ?? Math.min(worker?.jobsLeft ?? Infinity, LIMITS.runnerAttempts);
 }
 
 /** Whether a runner could run such a job if it were idle, even if it is lost or draining now. */

@@ -1,4 +1,6 @@
 import type { TokenId } from '../../base/ids.ts';
+import { removeRunner } from '../cluster/members.ts';
+import { workersOf } from '../cluster/workers.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -27,7 +29,7 @@ export function withCreated(
 }
 
 /**
- * Removes tokens of clients and join tokens.
+ * Removes tokens of clients and join tokens, and the workers that have registered with them.
  * @param creator what those that stay count as created with from now on, if a removed one created them
  */
 export function removeTokens(changes: ChangeSet, ids: ReadonlySet<TokenId>, creator?: TokenId): void {
@@ -36,6 +38,8 @@ export function removeTokens(changes: ChangeSet, ids: ReadonlySet<TokenId>, crea
     if (tokens.has(id)) changes.put(tokens, id, null);
     else changes.put(joinTokens, id, null);
   }
+  for (const worker of workersOf(changes.state, ids))
+    removeRunner(changes, worker, 'the token of its worker was revoked');
   handOverCreated(changes, ids, creator);
 }
 

@@ -6,6 +6,7 @@ import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { loseAllAttempts } from '../jobs/lost-attempts.ts';
 import type { NodeRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { removeWorkerCredential } from './workers.ts';
 
 /** Puts the record of a member. What a user asked for it stays. */
 export function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredRole'>): CommandResult {
@@ -25,18 +26,20 @@ export function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredR
 }
 
 /**
- * Removes a member permanently, and its runner with it. A hosted runner is no member and may come back: its token
- * decides whether it may.
+ * Removes a member permanently, and its runner with it. A hosted runner or a worker is no member and may come back: its
+ * token decides whether it may.
  */
 export function removeMember(changes: ChangeSet, node: NodeId): void {
-  const isHosted = changes.state.runners.get(node)?.hosted !== undefined;
-  if (isHosted) return removeRunner(changes, node, 'the runner was removed from the cluster');
+  const { runners, workerCredentials } = changes.state;
+  const isOutside = runners.get(node)?.hosted !== undefined || workerCredentials.has(node);
+  if (isOutside) return removeRunner(changes, node, 'the runner was removed from the cluster');
   removeRunner(changes, node, 'the node was removed from the cluster');
   changes.removeNode(node);
 }
 
-/** Removes a runner, if there is one, and ends the attempts that it has. */
+/** Removes a runner, if there is one, and ends the attempts that it has. A worker loses its credential. */
 export function removeRunner(changes: ChangeSet, runner: NodeId, reason: string): void {
+  removeWorkerCredential(changes, runner);
   if (!changes.state.runners.has(runner)) return;
   loseAllAttempts(changes, runner, reason);
   changes.removeRunner(runner);

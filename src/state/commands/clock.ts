@@ -42,6 +42,7 @@ function carryOut(changes: ChangeSet, { kind, key }: Due): void {
     case 'claim':
       return reviewClaim(changes, key as JobId);
     case 'runner':
+    case 'workerCredential':
       return removeRunner(changes, key as NodeId, 'lost');
     case 'testRun':
       return expireTestRun(changes, key);

@@ -12,6 +12,7 @@ import {
   isCount,
   isId,
   isName,
+  isPositive,
   isTime,
   listOf,
   oneOf,
@@ -25,6 +26,7 @@ import { isGrant, isLabels } from '../checks/field-checks.ts';
 import { levelOfGrants } from '../../access/job-access.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import type { RunnerTerms } from '../../matching/hosted-runner.ts';
+import { WORKERS_LEVEL, type WorkerTerms } from '../../matching/worker.ts';
 import { type Caller, permitDelegation } from '../access/permissions.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -42,6 +44,7 @@ export interface CreateTokenCommand {
   readonly grants?: readonly Grant[];
   readonly expiresAt: Timestamp | null;
   readonly runners?: RunnerTerms;
+  readonly workers?: WorkerTerms;
 }
 
 /** The level from which on only logins have names that begin with an identity provider. */
@@ -54,10 +57,18 @@ const isTerms = shape({
   waitMs: isCount,
 } satisfies ChecksOf<RunnerTerms>);
 
+const isWorkerTerms = shape({
+  pool: isName,
+  projects: optional(listOf(LIMITS.grantNames, isName)),
+  uses: optional(isPositive),
+} satisfies ChecksOf<WorkerTerms>);
+
 export const createToken: CommandDefinition<CreateTokenCommand> = {
   kind: 'createToken',
-  levelOfFields: ({ grants, runners }) =>
-    grants === undefined && runners === undefined ? 1 : levelOfGrants(grants ?? []),
+  levelOfFields: ({ grants, runners, workers }) => {
+    if (workers !== undefined) return WORKERS_LEVEL;
+    return grants === undefined && runners === undefined ? 1 : levelOfGrants(grants ?? []);
+  },
   isValid: fieldsOf<CreateTokenCommand>({
     id: isId,
     name: isName,
@@ -66,11 +77,12 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
     grants: optional(listOf(LIMITS.grants, isGrant)),
     expiresAt: orNull(isTime),
     runners: optional(isTerms),
+    workers: optional(isWorkerTerms),
   }),
   scope: 'tokens:write',
   system: 'founding',
   audit: ({ id, name }) => ({ action: 'createToken', kind: 'token', objects: [id, name], count: 1 }),
-  apply(changes, { id, name, hash, scopes, grants, expiresAt, runners }, caller) {
+  apply(changes, { id, name, hash, scopes, grants, expiresAt, runners, workers }, caller) {
     const { tokens } = changes.state;
     const refusal =
       permitDelegation(caller, { scopes, expiresAt, ...(grants && { grants }) }) ??
@@ -80,6 +92,12 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
       return refuse(
         'forbidden',
         'a token for runners needs the scope cluster:write, because they get jobs of all projects',
+      );
+    }
+    if (workers !== undefined && !mayAddRunners(caller)) {
+      return refuse(
+        'forbidden',
+        'a token for workers needs the scope cluster:write, because they get the secrets of jobs',
       );
     }
     const known = tokens.get(id);
@@ -93,13 +111,15 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
         'name',
       );
     }
-    const similar = grants === undefined ? null : refuseSimilarProjects(changes.state, caller, projectsIn(grants));
+    const projects = grants === undefined ? workers?.projects : projectsIn(grants);
+    const similar = projects === undefined ? null : refuseSimilarProjects(changes.state, caller, projects);
     if (similar !== null) return similar;
     const tooMany = refuseOverShare(changes.state, 'tokens', [holderOf({ scopes, grants: grants ?? [] }), 1]);
     if (tooMany !== null) return tooMany;
     const createdWith = levelOf(changes.state) >= 2 && caller.kind === 'token' ? caller.token : null;
     const origin = {
       ...(runners && { runners }),
+      ...(workers && { workers: { ...workers, used: 0, present: 0 } }),
       ...(grants && { grants }),
       ...(createdWith && { createdWith }),
     };

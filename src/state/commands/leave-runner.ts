@@ -2,11 +2,12 @@ import type { Incarnation, NodeId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
 import { isId } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { removeWorkerCredential } from '../cluster/workers.ts';
 import { releaseAttempts } from '../jobs/lost-attempts.ts';
 import { staleRunner } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
-/** From a node that a hosted runner has informed of its stop. */
+/** From a node that a hosted runner or a worker has informed of its stop. A worker's credential ends with it. */
 export interface LeaveRunnerCommand {
   readonly kind: 'leaveRunner';
   readonly runner: NodeId;
@@ -22,11 +23,12 @@ export const leaveRunner: CommandDefinition<LeaveRunnerCommand> = {
   apply(changes, { runner: id, incarnation }) {
     const known = changes.state.runners.get(id);
     if (known === undefined) return DONE;
-    if (known.hosted === undefined)
+    if (known.hosted === undefined && known.worker === undefined)
       return refuse('wrongState', 'the runner of a member can only be removed with its member');
     if (known.incarnation !== incarnation) return staleRunner(id);
     releaseAttempts(changes, id);
     changes.removeRunner(id);
+    removeWorkerCredential(changes, id);
     return DONE;
   },
 };

@@ -23,7 +23,8 @@ export const loseRunner: CommandDefinition<LoseRunnerCommand> = {
     if (known.incarnation !== incarnation) return staleRunner(id);
     if (known.state === 'lost') return DONE;
     const hosted = known.hosted && { hosted: { ...known.hosted, lostAt: changes.now.at } };
-    changes.putRunner({ ...known, state: 'lost', ...hosted });
+    const worker = known.worker && { worker: { ...known.worker, lostAt: changes.now.at } };
+    changes.putRunner({ ...known, state: 'lost', ...hosted, ...worker });
     if (known.stopped !== undefined) releaseStaleAttempts(changes, id);
     loseAttempts(changes, id, 'the runner was lost: it did not renew its lease');
     return DONE;

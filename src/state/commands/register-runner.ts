@@ -37,6 +37,8 @@ export interface RegisterRunnerCommand {
   readonly lostAfterMs?: number;
 }
 
+type Registration = Omit<RegisterRunnerCommand, 'kind' | 'hosted'>;
+
 /** From this level on, a member registers with its own `lostAfterMs`. */
 export const OWN_LEASES = 3;
 
@@ -73,34 +75,44 @@ export const registerRunner: CommandDefinition<RegisterRunnerCommand> = {
 
 /** What an earlier process of this runner held is lost with it; a draining runner stays so when it comes back. */
 function register(changes: ChangeSet, command: RegisterRunnerCommand): CommandResult {
-  const { state, now } = changes;
-  const { runner: id, incarnation, total, labels, hosted, lostAfterMs } = command;
+  const { state } = changes;
+  const { runner: id, hosted } = command;
   const refusal = refuseRemoved(state, id);
   if (refusal !== null) return refusal;
   const known = state.runners.get(id);
+  if (state.workerCredentials.has(id)) return refuse('conflict', `${id} is the id of a worker`);
   const tooMany = hosted === undefined ? refuseMember(state, known) : admitHosted(changes, known, hosted);
   if (tooMany !== null) return tooMany;
+  putRegistration(changes, command, hosted === undefined ? {} : { hosted: withoutLoss(hosted) });
+  return DONE;
+}
+
+/** @param own the fields of this kind of runner */
+export function putRegistration(changes: ChangeSet, registration: Registration, own: Partial<RunnerRecord>): void {
+  const { state, now } = changes;
+  const { runner: id, incarnation, total, labels, lostAfterMs } = registration;
+  const known = state.runners.get(id);
   const mode = known?.state === 'draining' ? 'draining' : 'ready';
   const returned = returnedOf(known, incarnation);
-  const ended = endedBefore(state, command);
+  const ended = endedBefore(state, registration);
   const record = { id, incarnation, total, labels, state: mode, registeredAt: now.at } as const;
   changes.putRunner({
     ...record,
     ...(returned && { returned }),
     ...(ended.length > 0 && { ended }),
-    ...(hosted && { hosted: withoutLoss(hosted) }),
+    ...own,
     ...(lostAfterMs !== undefined && { lostAfterMs }),
   });
   if (known !== undefined && known.incarnation !== incarnation) {
     if (known.stopped !== undefined) releaseStaleAttempts(changes, id);
     loseAttempts(changes, id, storedText(changes.state, 'the runner process was restarted'));
   }
-  return DONE;
 }
 
 function refuseMember(state: ClusterState, known: RunnerRecord | undefined): Refusal | null {
   if (known?.hosted !== undefined) return OF_OTHER_KIND;
-  if (known !== undefined || state.allocationList.length < LIMITS.members) return null;
+  if (known !== undefined) return null;
+  if (state.allocationList.filter(({ record }) => record.worker === undefined).length < LIMITS.members) return null;
   return refuse('tooManyRequests', `the cluster has ${LIMITS.members} runners (members)`);
 }
 
@@ -125,7 +137,7 @@ function withoutLoss({ name, token, maxJobs, resources, silenceMs }: HostedRunne
 }
 
 /** A second registration of one start need not name them again. */
-function endedBefore(state: ClusterState, { runner: id, incarnation, ended = [] }: RegisterRunnerCommand) {
+function endedBefore(state: ClusterState, { runner: id, incarnation, ended = [] }: Registration) {
   const known = state.runners.get(id);
   const noted = known?.incarnation === incarnation ? (known.ended ?? []) : [];
   return [...new Set([...noted, ...ended])].filter((job) => {

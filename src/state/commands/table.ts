@@ -3,6 +3,7 @@
  */
 export { submit } from './submit.ts';
 export { addWaiter } from './add-waiter.ts';
+export { registerWorker } from './register-worker.ts';
 export { removeWaiter } from './remove-waiter.ts';
 export { cancel } from './cancel.ts';
 export { retry } from './retry.ts';
@@ -50,6 +51,7 @@ export { loseRunner } from './lose-runner.ts';
 export { leaveRunner } from './leave-runner.ts';
 export { stopRunner } from './stop-runner.ts';
 export { drainRunner } from './drain-runner.ts';
+export { admitWorker } from './admit-worker.ts';
 export { announceNode } from './announce-node.ts';
 export { setDesiredRole } from './set-desired-role.ts';
 export { setVoterPolicy } from './set-voter-policy.ts';

@@ -6,6 +6,7 @@ import type { GroupId, Incarnation, JobId, NodeId, TokenId } from '../../base/id
 import type { FinalState } from '../../jobs/job.ts';
 import type { QueueSettings } from '../../jobs/queue-settings.ts';
 import type { HostedRunner, RunnerTerms } from '../../matching/hosted-runner.ts';
+import type { WorkerRunner, WorkerTerms } from '../../matching/worker.ts';
 import type { ProjectSettings } from '../../projects/project-settings.ts';
 import type { Resources } from '../../resources/resources.ts';
 import type { JobTotals } from './job-totals.ts';
@@ -32,8 +33,20 @@ export interface RunnerRecord {
   readonly stopped?: { readonly since: Timestamp };
   /** The silence after which its jobs have stopped, as its member is configured. Absent: hosted, or below level 3. */
   readonly lostAfterMs?: number;
-  /** Absent: it is the runner of a member. */
+  /** With neither this nor `worker`, it is the runner of a member. */
   readonly hosted?: HostedRunner;
+  readonly worker?: WorkerRunner;
+}
+
+/** The credential of one worker. It is removed together with the worker's runner. */
+export interface WorkerCredentialRecord {
+  /** SHA-256 of the worker's token, hex. */
+  readonly hash: string;
+  readonly name: string;
+  /** The token of its pool. */
+  readonly token: TokenId;
+  /** When it is removed unless the worker has connected. Null: it has a runner. */
+  readonly expiresAt: Timestamp | null;
 }
 
 export interface NodeRecord {
@@ -85,6 +98,8 @@ export interface TokenRecord {
   readonly expiresAt: Timestamp | null;
   /** It is for hosted runners, and for nothing else. Absent: it is for clients. */
   readonly runners?: RunnerTerms;
+  /** It is for registering workers, and for nothing else. `used`: by so many ever. `present`: those that remain. */
+  readonly workers?: WorkerTerms & { readonly used: number; readonly present: number };
 }
 
 export interface JoinTokenRecord {

@@ -32,6 +32,7 @@ import type {
   RemovedRecord,
   RevivedRecord,
   RunnerRecord,
+  WorkerCredentialRecord,
 } from './records.ts';
 import { GitlabTable } from './gitlab-table.ts';
 import { NameTable } from './name-table.ts';
@@ -54,7 +55,15 @@ export class Tables {
   readonly runners = new Table<'runner', NodeId, RunnerRecord>('runner', {
     letter: 'r',
     event: (id, runner) => ({ kind: 'runner', id, runner }),
-    expiresAt: ({ hosted }) => (hosted?.lostAt === undefined ? null : hosted.lostAt + LOST_RUNNER_KEPT_MS),
+    expiresAt: ({ hosted, worker }) => {
+      if (worker?.lostAt !== undefined) return worker.lostAt + LIMITS.lostWorkerKeptMs;
+      return hosted?.lostAt === undefined ? null : hosted.lostAt + LOST_RUNNER_KEPT_MS;
+    },
+  });
+  /** Key: the id of the worker. */
+  readonly workerCredentials = new Table<'workerCredential', NodeId, WorkerCredentialRecord>('workerCredential', {
+    level: 3,
+    expiresAt: ({ expiresAt }) => expiresAt,
   });
   readonly nodes = new Table<'node', NodeId, NodeRecord>('node', {
     letter: 'n',
@@ -64,8 +73,9 @@ export class Tables {
     letter: 't',
     counts: [{ limit: 'tokens', projectOf: (token) => (token.provider === undefined ? holderOf(token) : null) }],
     event: (id, token) => ({ kind: 'token', id, token }),
-    expiresAt: ({ expiresAt, provider }) =>
-      expiresAt === null
+    // The token of a pool stays while it has workers, so that it can be revoked.
+    expiresAt: ({ expiresAt, provider, workers }) =>
+      expiresAt === null || (workers?.present ?? 0) > 0
         ? null
         : expiresAt + (provider === undefined ? EXPIRED_TOKEN_KEPT_MS : EXCHANGED_TOKEN_KEPT_MS),
   });

@@ -80,6 +80,7 @@ const SEPARATE = [
   'identityKeysLength', 'identityKeysKeptMs', 'identityTokenLength', 'clockDifferenceMs', 'identityTtlMs',
   'loginWaitMs', 'loginRequestMs', 'loginResponseBytes',
   'exchangedTokensEach', 'exchangedTokenTtlMaxMs', 'joinTokenUses', 'joinTokenTtlMaxMs', 'tokenRunners',
+  'lostWorkerKeptMs', 'workerUnits', 'workerMemoryBytes', 'workerDiskBytes', 'workerCustomUnits', 'workerOfferLength',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
   'drainWaitMs', 'execSilentMs', 'keptAttemptsMs',
 ] as const;
@@ -92,7 +93,7 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
     'Only a token with `cluster:write` or `admin` can use it.',
   ),
   ...explained(
-    ['hostedRunners'],
+    ['hostedRunners', 'workers'],
     'Only runners use it, whose tokens need `cluster:write` to be created. They serve all projects.',
   ),
   ...explained(

@@ -1,0 +1,49 @@
+import { isAmong } from '../access/grants.ts';
+import type { TokenId } from '../base/ids.ts';
+import type { Timestamp } from '../base/time.ts';
+
+/** The level of the cluster from which on it has workers. */
+export const WORKERS_LEVEL = 3;
+
+/** The label that names the pool of a worker. Grants can limit jobs to its values. */
+export const POOL_LABEL = 'pool';
+
+/** What the cluster knows of a runner that is not a member, and on which the leader places jobs (ADR 80). */
+export interface WorkerRunner {
+  /** Its name for users. */
+  readonly name: string;
+  readonly pool: string;
+  /** Names and patterns such as `team-a/*`. Absent: it runs jobs of all projects. */
+  readonly projects?: readonly string[];
+  /** The token of its pool. */
+  readonly token: TokenId;
+  /** When its machine ends. Absent: not known. */
+  readonly endsAt?: Timestamp;
+  /** The attempts that it may still hold, including its current ones. It drains at zero. Absent: any number. */
+  readonly jobsLeft?: number;
+  /** When it was declared lost. Its record is removed `lostWorkerKeptMs` later. */
+  readonly lostAt?: Timestamp;
+}
+
+/** What the token of a pool says about the workers that register with it. */
+export interface WorkerTerms {
+  readonly pool: string;
+  /** Absent: all. */
+  readonly projects?: readonly string[];
+  /** How many workers may ever register. Absent: any number. */
+  readonly uses?: number;
+}
+
+/** Whether a runner may get jobs of this project. */
+export function servesProject({ worker }: { readonly worker?: WorkerRunner }, project: string): boolean {
+  return worker?.projects === undefined || isAmong(worker.projects, project);
+}
+
+/** Whether a job that starts at `now` reaches its timeout before the runner ends. A job without one runs anywhere. */
+export function hasTimeFor(
+  { worker }: { readonly worker?: WorkerRunner },
+  { timeoutMs }: { readonly timeoutMs: number | null },
+  now: Timestamp,
+): boolean {
+  return worker?.endsAt === undefined || now + (timeoutMs ?? 0) <= worker.endsAt;
+}
