@@ -34,6 +34,8 @@ export interface ConnectionDependencies<Peer> {
   readonly handlers: Handlers<Peer>;
   /** Passed to each handler. */
   readonly peer: Peer;
+  /** Called before each handler. @throws Rejection to refuse the message */
+  readonly admit?: (name: string) => void;
   /** Called with each error of a handler, and for calls that are refused before they reach one. */
   readonly failed?: (name: string, error: unknown) => void;
   /** Called when reading pauses because the worker sends too much. */
@@ -229,6 +231,7 @@ export class Connection<Peer = unknown> {
       case 'failure':
         return this.#waiting.get(frame.id)?.reject(decodeError(frame.error));
       case 'notify':
+        this.#dependencies.admit?.(frame.name);
         return this.#handlers.notifications.get(frame.name)?.(frame.body, this.#peer);
       case 'open':
         if (frame.id % 2 === this.#nextId % 2 || this.#streams.has(frame.id))
@@ -249,6 +252,7 @@ export class Connection<Peer = unknown> {
     this.#handling++;
     try {
       if (handler === undefined) throw unknown(name);
+      this.#dependencies.admit?.(name);
       if (this.#handling > CALLS_MAX) throw tooMany('calls', CALLS_MAX);
       this.#send({ kind: 'answer', id, body: await handler(body, this.#peer, this.signal) });
     } catch (error) {
@@ -264,6 +268,7 @@ export class Connection<Peer = unknown> {
     const stream = new ByteStream(this.#link, id);
     try {
       if (handler === undefined) throw unknown(name);
+      this.#dependencies.admit?.(name);
       if (this.#streams.size >= STREAMS_MAX) throw tooMany('streams', STREAMS_MAX);
       this.#streams.set(id, stream);
       await handler(body, stream, this.#peer);

@@ -1,9 +1,12 @@
 import { z } from 'zod';
 import { jobReference, labelValue, shortText } from '../../../src/base/fields.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { AttemptEnd, Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
+import { isAttemptEnd } from '../../../src/state/checks/attempt-end-checks.ts';
+import { isId } from '../../../src/state/checks/checks.ts';
 import type { ReportResult, RevealedSecret } from '../control/control.ts';
 import { defineCall, defineNotification } from './messages.ts';
 
@@ -13,6 +16,9 @@ import { defineCall, defineNotification } from './messages.ts';
 export const PROTOCOL_VERSIONS = { oldest: 1, current: 1 } as const;
 /** The most items in one report. */
 export const REPORTS_MAX = 256;
+/** Sums of many such amounts are still exact. */
+const AMOUNT_MAX = 2 ** 46;
+const DIGEST = /^sha256:[0-9a-f]{64}$/;
 
 /** A worker trusts its members, so what they send is not checked in depth. */
 const fromMember = <Value>() => z.custom<Value>((value) => typeof value === 'object' && value !== null);
@@ -20,11 +26,16 @@ const fromMember = <Value>() => z.custom<Value>((value) => typeof value === 'obj
 const count = z.int().nonnegative();
 const time = z.number().nonnegative();
 const job = jobReference as z.ZodType<JobId>;
-const incarnation = shortText.min(1) as unknown as z.ZodType<Incarnation>;
+const incarnation = z.string().refine(isId, 'must be an id') as unknown as z.ZodType<Incarnation>;
 const attemptKey = { job, attempt: z.int().positive() };
 const nothing = z.object({});
 const results = z.array(fromMember<ReportResult>()).readonly();
 const listOf = <Item>(item: z.ZodType<Item>) => z.array(item).max(REPORTS_MAX).readonly();
+const namesTo = <Value>(value: z.ZodType<Value>) =>
+  z
+    .record(shortText, value)
+    .refine((all) => Object.keys(all).length <= 2 * LIMITS.labels, 'has too many entries')
+    .readonly();
 
 export interface Welcome {
   readonly protocol: number;
@@ -79,17 +90,21 @@ export interface AssignmentUpdate {
 /** From the member. What a call has changed arrives before its answer. */
 export const assignments = defineNotification('assignments', fromMember<AssignmentUpdate>());
 
-const resources = z.object({
-  cpuMillis: count,
-  memoryBytes: count,
-}) as unknown as z.ZodType<Resources>;
+const amount = count.max(AMOUNT_MAX);
+const resources: z.ZodType<Resources> = z.object({
+  cpuMilli: amount,
+  memoryBytes: amount,
+  gpu: amount,
+  diskBytes: count,
+  custom: namesTo(amount),
+});
 
 export const register = defineCall(
   'register',
   z.object({
     incarnation,
     total: resources,
-    labels: z.record(shortText, labelValue).readonly(),
+    labels: namesTo(labelValue),
     ended: z.array(job).readonly(),
   }),
   fromMember<ReportResult>(),
@@ -97,7 +112,11 @@ export const register = defineCall(
 
 export const started = defineCall('started', listOf(z.object({ ...attemptKey, incarnation, at: time })), results);
 
-const attemptEnd = fromMember<AttemptEnd>();
+/** The check of the state is used, because an invalid command would fail the reports of other workers too. */
+const attemptEnd = z
+  .custom<AttemptEnd>((value) => isAttemptEnd(value), { message: 'is not the end of an attempt', abort: true })
+  .refine(({ outputs }) => outputs === undefined || DIGEST.test(outputs.rootDigest), 'has outputs without a digest')
+  .refine(({ outputs, logBytes = 0 }) => logBytes + (outputs?.bytes ?? 0) <= AMOUNT_MAX, 'has an impossible size');
 
 export const ended = defineCall(
   'ended',
