@@ -27,8 +27,9 @@ VOLUME /data
 # HTTP, libp2p, gRPC, and libp2p for blobs.
 EXPOSE 8750 8751 8752 8753
 STOPSIGNAL SIGTERM
+# A worker has no port, and exits by itself when it reaches no member.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s --retries=3 \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:8750/healthz').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "-e", "fs.readFileSync('/proc/1/cmdline', 'utf8').includes('quorate\\0worker\\0') || fetch('http://127.0.0.1:8750/healthz').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
 
 # Jobs are children of children: tini reaps what they leave behind.
 ENTRYPOINT ["tini", "--", "quorate"]

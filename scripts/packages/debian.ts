@@ -17,7 +17,7 @@ export async function buildDebian(parts: Parts, work: string, destination: strin
   const meta = join(work, 'DEBIAN');
   await mkdir(meta);
   await writeFile(join(meta, 'control'), control(about, architecture));
-  await writeFile(join(meta, 'conffiles'), `${SETTINGS}\n`);
+  await writeFile(join(meta, 'conffiles'), `${SETTINGS.join('\n')}\n`);
   for (const [name, script] of [
     ['postinst', about.afterInstall],
     ['prerm', about.beforeRemoval],

@@ -1,6 +1,6 @@
 import { constants, globSync } from 'node:fs';
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { copyProgram, type Parts } from './parts.ts';
 
 /** What the packages for Linux distributions have in common: the files that they install, and their scripts. */
@@ -10,12 +10,12 @@ const SOURCES = join(ROOT, 'deploy/packages');
 /** SELinux lets services start the files of this folder. */
 const PROGRAM = '/usr/libexec/quorate';
 const MANUAL = '/usr/share/doc/quorate';
-const UNIT = '/usr/lib/systemd/system/quorate.service';
+const UNITS = ['quorate', 'quorate-worker'].map((name) => `/usr/lib/systemd/system/${name}.service`);
 
 /** Installed with the mode 0640; a package manager keeps the administrator's changes. */
-export const SETTINGS = '/etc/quorate/environment';
+export const SETTINGS: readonly string[] = ['/etc/quorate/environment', '/etc/quorate/worker-environment'];
 /** Everything else that is installed, the folders with their contents. */
-export const FILES: readonly string[] = [PROGRAM, '/usr/bin/quorate', UNIT, MANUAL];
+export const FILES: readonly string[] = [PROGRAM, '/usr/bin/quorate', ...UNITS, MANUAL];
 
 export interface About {
   readonly version: string;
@@ -50,17 +50,19 @@ export async function writeFiles(parts: Parts, root: string): Promise<void> {
   await add(root, `${PROGRAM}/bin/node`, parts.node, 0o755);
   await mkdir(join(root, 'usr/bin'), { recursive: true });
   await symlink('../libexec/quorate/scripts/quorate', join(root, 'usr/bin/quorate'));
-  const unit = await readFile(join(ROOT, 'deploy/systemd/quorate.service'), 'utf8');
-  await mkdir(dirname(join(root, UNIT)), { recursive: true });
-  await writeFile(
-    join(root, UNIT),
-    unit.replaceAll('/opt/quorate/docs/', `${MANUAL}/`).replaceAll('/opt/quorate', PROGRAM),
-  );
+  for (const file of UNITS) {
+    const unit = await readFile(join(ROOT, 'deploy/systemd', basename(file)), 'utf8');
+    await mkdir(dirname(join(root, file)), { recursive: true });
+    await writeFile(
+      join(root, file),
+      unit.replaceAll('/opt/quorate/docs/', `${MANUAL}/`).replaceAll('/opt/quorate', PROGRAM),
+    );
+  }
   for (const dropIn of ['images.conf', 'devices.conf']) {
     await add(root, `${PROGRAM}/${dropIn}`, join(ROOT, 'deploy/systemd', dropIn), 0o644);
   }
   await add(root, `${PROGRAM}/apparmor-profile`, join(SOURCES, 'apparmor-profile'), 0o644);
-  await add(root, SETTINGS, join(SOURCES, 'environment'), 0o640);
+  for (const file of SETTINGS) await add(root, file, join(SOURCES, basename(file)), 0o640);
   await add(root, `${MANUAL}/copyright`, join(ROOT, 'LICENSE'), 0o644);
   const pages = globSync('**/*.md', { cwd: join(ROOT, 'docs'), exclude: ['adr/**'] });
   for (const page of pages) await add(root, `${MANUAL}/${page}`, join(ROOT, 'docs', page), 0o644);

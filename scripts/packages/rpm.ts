@@ -53,7 +53,7 @@ ${escape(beforeRemoval)}
 %files
 %defattr(-,root,root)
 %dir /etc/quorate
-%attr(0640,root,root) %config(noreplace) ${SETTINGS}
+${SETTINGS.map((file) => `%attr(0640,root,root) %config(noreplace) ${file}`).join('\n')}
 ${FILES.join('\n')}
 `;
 }
