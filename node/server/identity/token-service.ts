@@ -15,6 +15,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
+import type { WorkerTerms } from '../../../src/matching/worker.ts';
 import { rightsOfJob } from '../../../src/state/access/job-rights.ts';
 import type { TokenRecord } from '../../../src/state/tables/records.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
@@ -31,6 +32,7 @@ export interface TokenRequest {
   readonly ttlMs: number | null;
   /** Absent: it is for clients. */
   readonly runners?: RunnerTerms;
+  readonly workers?: WorkerTerms;
 }
 
 /** `qt_` ID `_` SECRET. The state holds the SHA-256 of the secret only. */
@@ -194,7 +196,7 @@ export class TokenService {
     const scopes = SCOPES.filter((scope) => request.scopes.includes(scope));
     const expiresAt = request.ttlMs === null ? null : Date.now() + request.ttlMs;
     const { id, hash } = token;
-    const { name, grants, runners } = request;
+    const { name, grants, runners, workers } = request;
     // Members of earlier versions do not know the field.
     const record = {
       id,
@@ -205,8 +207,9 @@ export class TokenService {
       expiresAt,
       ...(runners && { runners }),
     };
-    throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'createToken', ...record }]));
-    return createdView(record, token);
+    const command = { kind: 'createToken', ...record, ...(workers && { workers }) } as const;
+    throwIfRefused(await this.#replica.propose(identity.principal, [command]));
+    return createdView({ ...record, ...(workers && { workers: { ...workers, used: 0, present: 0 } }) }, token);
   }
 
   /** @param request `ttlMs` null: it expires with the old token. `graceMs` null: the old token is revoked */
@@ -239,8 +242,9 @@ export class TokenService {
   }
 }
 
-/** @throws Rejection `tokenExpired` */
+/** @throws Rejection `tokenExpired`, `forbidden` */
 function identityOf(record: TokenRecord): Identity {
+  if (record.workers !== undefined) throw new Rejection('forbidden', 'the token of a pool is only for quorate worker');
   if (hasExpired(record)) throw new Rejection('tokenExpired', 'the token has expired');
   const { name, id, scopes, grants = [] } = record;
   return { principal: { id: `token:${name}`, token: id, kind: 'token' }, scopes, grants };
@@ -277,6 +281,6 @@ function hasExpired({ expiresAt }: TokenRecord): boolean {
   return expiresAt !== null && expiresAt <= Date.now();
 }
 
-function isSame(a: string, b: string): boolean {
+export function isSame(a: string, b: string): boolean {
   return a.length === b.length && timingSafeEqual(Buffer.from(a), Buffer.from(b));
 }

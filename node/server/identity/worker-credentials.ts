@@ -1,8 +1,12 @@
-import { parseWorkerCredential } from '../../../src/access/worker-credential.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { parseWorkerCredential, workerIdOf } from '../../../src/access/worker-credential.ts';
+import type { AdmittedWorker } from '../../../src/api/endpoints/workers.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { isSame, parseToken } from './token-service.ts';
 
 /** A worker that has shown its own credential. It need not have a runner yet. */
 export interface WorkerIdentity {
@@ -30,13 +34,15 @@ export function findWorker(
   return { id: shown.id, name: known.name, pool: terms.pool, ...(terms.projects && { projects: terms.projects }) };
 }
 
-/** Authenticates the requests and sessions of workers. */
+type Reader = Pick<Replica, 'state' | 'barrier' | 'propose'>;
+
+/** Admits workers, and authenticates their requests and sessions. */
 export class WorkerCredentials {
-  readonly #replica: Pick<Replica, 'state' | 'barrier'>;
+  readonly #replica: Reader;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<unknown> | null = null;
 
-  constructor(replica: Pick<Replica, 'state' | 'barrier'>) {
+  constructor(replica: Reader) {
     this.#replica = replica;
   }
 
@@ -54,6 +60,33 @@ export class WorkerCredentials {
     const worker = findWorker(this.#replica.state, bearer);
     if (worker !== null) return worker;
     throw new Rejection('unauthenticated', 'this worker has left, was lost for too long, or its token was revoked');
+  }
+
+  /**
+   * Stores the credential of a worker.
+   * @param bearer the token of its pool
+   * @throws Rejection `unauthenticated`, `forbidden`, `tokenExpired`, `tokenUsedUp`, `conflict`, `tooManyRequests`
+   */
+  async admit(bearer: string | null, { hash, name }: { hash: string; name: string }): Promise<AdmittedWorker> {
+    const shown = parseToken(bearer ?? '');
+    if (shown === null) {
+      throw new Rejection(
+        'unauthenticated',
+        'the token of a pool is needed: quorate token create --worker --pool NAME',
+      );
+    }
+    if (!this.#replica.state.tokens.has(shown.id)) await this.catchUp();
+    const { tokens, cluster } = this.#replica.state;
+    const token = tokens.get(shown.id);
+    if (cluster === null || token === undefined || !isSame(shown.hash, token.hash)) {
+      throw new Rejection('unauthenticated', 'the token is not known to this cluster');
+    }
+    if (token.workers === undefined) {
+      throw new Rejection('forbidden', 'this is not the token of a pool: quorate token create --worker --pool NAME');
+    }
+    throwIfRefused(await this.#replica.propose(SYSTEM, [{ kind: 'admitWorker', token: token.id, hash, name }]));
+    const { pool, projects } = token.workers;
+    return { id: workerIdOf(hash), clusterId: cluster.clusterId, pool, ...(projects && { projects }) };
   }
 
   /** Callers share one barrier that starts after their call, so unknown tokens cannot displace other reads. */

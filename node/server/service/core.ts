@@ -5,6 +5,7 @@ import type { AccessNotes } from '../identity/access-notes.ts';
 import type { JobIdentities } from '../identity/job-identities.ts';
 import type { TokenExchanges } from '../identity/token-exchanges.ts';
 import type { TokenService } from '../identity/token-service.ts';
+import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { StateAccess } from '../replica/state-access.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
 import type { AuditLog } from './access/audit-log.ts';
@@ -44,6 +45,7 @@ export interface Core {
   readonly hosted: Hosting;
 
   readonly tokens: Pick<TokenService, 'authenticate' | 'create' | 'rotate' | 'createJoinToken'>;
+  readonly workerCredentials: Methods<WorkerCredentials>;
   readonly tokenRecovery: Methods<TokenRecovery>;
   readonly tokenExchanges: Methods<TokenExchanges>;
   /** The identity of jobs towards other systems. */

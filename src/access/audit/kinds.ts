@@ -39,6 +39,7 @@ const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
   ['stat', 'cluster'],
   ['test-run', 'testRun'],
   ['v4', 'runner'],
+  ['worker', 'runner'],
 ]);
 
 /** The same text for allowed and for refused requests that concern one kind of object. */

@@ -24,6 +24,7 @@ import * as schedules from './schedules.ts';
 import * as secrets from './secrets.ts';
 import * as testRuns from './test-runs.ts';
 import * as tokens from './tokens.ts';
+import * as workers from './workers.ts';
 import type { Wire } from '../fields/wire.ts';
 
 /** Every endpoint is an export of one of these files. */
@@ -41,6 +42,7 @@ const FILES = [
   audit,
   schedules,
   runners,
+  workers,
   tokens,
   identityProviders,
   identityTokens,

@@ -14,6 +14,7 @@ import {
   tokenUsesView,
   tokenView,
   toTokenView,
+  workerTerms,
 } from '../views/token-view.ts';
 
 const DEFAULT_JOIN_TTL_MS = 60 * 60 * 1000;
@@ -45,6 +46,7 @@ export const createToken = endpoint({
       grants: z.array(grant).max(LIMITS.grants).default([]).describe('Its permissions in specific projects.'),
       ttl: lifetimeMs.optional().describe('How long the token is valid. Default: no expiry.'),
       runners: runnerTerms.optional().describe('Creates a token for hosted runners, which has no other permissions.'),
+      workers: workerTerms.optional().describe('Creates the token of a pool, which can only register workers.'),
     }),
   ),
   responses: { 201: { description: 'The new token. Its value is returned only once.', schema: createdToken } },

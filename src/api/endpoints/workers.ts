@@ -2,13 +2,23 @@ import { z } from 'zod';
 import { workerIdOf } from '../../access/worker-credential.ts';
 import { shortText } from '../../base/fields.ts';
 import { nodeId } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
+
+const admittedWorker = z.object({
+  id: z.string(),
+  clusterId: z.string(),
+  pool: z.string(),
+  projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs it runs. Absent: all.'),
+});
+export type AdmittedWorker = Wire<typeof admittedWorker>;
 
 export const admitWorker = endpoint({
   method: 'POST',
   path: '/v1/workers',
-  scope: 'anyToken',
-  summary: 'Register the credential of a new worker, with the token of a pool, for `quorate worker`',
+  // The handler checks the token, which every other endpoint refuses.
+  scope: 'public',
+  summary: 'Register the credential of a new worker, for `quorate worker`; needs the token of a pool as bearer token',
   body: jsonBody(
     z
       .strictObject({
@@ -28,12 +38,7 @@ export const admitWorker = endpoint({
   responses: {
     200: {
       description: "The worker's token is valid. A repeated request has the same answer and uses nothing up.",
-      schema: z.object({
-        id: z.string(),
-        clusterId: z.string(),
-        pool: z.string(),
-        projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs it runs. Absent: all.'),
-      }),
+      schema: admittedWorker,
     },
   },
 });

@@ -8,7 +8,7 @@ import { EXECUTOR_LABEL } from '../../matching/hosted-runner.ts';
 import { projectOfSpec } from '../../state/access/projects.ts';
 import type { TokenUses } from '../../state/access/token-uses.ts';
 import type { TokenRecord } from '../../state/tables/records.ts';
-import { time } from '../fields/fields.ts';
+import { count, time } from '../fields/fields.ts';
 import { toTime } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
@@ -94,6 +94,21 @@ export const runnerTerms = z.strictObject({
     .describe('How long a request for a job waits for one, in milliseconds.'),
 });
 
+/** For the workers of a pool. */
+export const workerTerms = z.strictObject({
+  pool: pool.describe('The value of their label `pool`.'),
+  projects: z
+    .exactOptional(names)
+    .describe('The projects whose jobs they run; `team-a/*` stands for all that begin with `team-a/`. Default: all.'),
+  uses: z.exactOptional(z.int().min(1)).describe('How many workers may ever register with it. Default: any number.'),
+});
+
+const countedTerms = z.object({
+  ...workerTerms.shape,
+  used: count.describe('Workers that have ever registered with it.'),
+  present: count.describe('Those of them that the cluster still knows.'),
+});
+
 export const tokenView = z
   .object({
     id: z.string(),
@@ -102,6 +117,7 @@ export const tokenView = z
     grants: z.exactOptional(z.array(grant)).describe('Permissions in specific projects. Absent: none.'),
     expiresAt: time.nullable(),
     runners: z.exactOptional(runnerTerms).describe('Present if the token is for hosted runners only.'),
+    workers: z.exactOptional(countedTerms).describe('Present if the token can only register workers.'),
   })
   .meta({ id: 'Token' });
 export type TokenView = Wire<typeof tokenView>;
@@ -116,7 +132,7 @@ export const tokenUsesView = z
     schedules: z.array(z.object({ project: z.string(), name: z.string() })).describe('Their jobs would be refused.'),
     gitlabConnections: z.array(z.string()).describe('They would request no further jobs.'),
     pipelines: z.array(z.string()).describe('They would start no further jobs until they are resumed.'),
-    runners: z.array(z.string()).describe('Hosted runners that would lose their jobs and get no others.'),
+    runners: z.array(z.string()).describe('Hosted runners and workers that would lose their jobs and get no others.'),
   })
   .meta({ id: 'TokenUses' });
 export type TokenUsesView = Wire<typeof tokenUsesView>;
@@ -155,7 +171,7 @@ function compareText(a: string, b: string): number {
   return Number(a > b) - Number(a < b);
 }
 
-export function toTokenView({ id, name, scopes, grants, expiresAt, runners }: TokenRecord): TokenView {
+export function toTokenView({ id, name, scopes, grants, expiresAt, runners, workers }: TokenRecord): TokenView {
   return {
     id,
     name,
@@ -163,5 +179,6 @@ export function toTokenView({ id, name, scopes, grants, expiresAt, runners }: To
     ...(grants && { grants }),
     expiresAt: expiresAt === null ? null : toTime(expiresAt),
     ...(runners && { runners }),
+    ...(workers && { workers }),
   };
 }

@@ -15,7 +15,7 @@ export function permitControl(caller: Rights, token: TokenRecord | JoinTokenReco
 }
 
 function scopeLacked(caller: Rights, token: TokenRecord | JoinTokenRecord): Scope | null {
-  const isForMachines = !('scopes' in token) || token.runners !== undefined;
+  const isForMachines = !('scopes' in token) || token.runners !== undefined || token.workers !== undefined;
   const { scopes = [], grants = [] }: Partial<Rights> = 'scopes' in token ? token : {};
   const needed: readonly Scope[] = isForMachines ? [...scopes, 'cluster:write'] : scopes;
   const inCluster = needed.find((scope) => !allows(caller.scopes, scope));

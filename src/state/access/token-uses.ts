@@ -22,7 +22,7 @@ export function usesOf({ schedules, gitlab, pipelines, runners }: ClusterState, 
     schedules: [...schedules.values()].filter(({ owner }) => isUsed(owner.token)),
     gitlabConnections: [...gitlab.connections.values()].filter(({ owner }) => isUsed(owner.token)),
     pipelines: [...pipelines.values()].filter((one) => isUsed(one.owner.token) && !isFinished(one)),
-    runners: [...runners.values()].filter(({ hosted }) => isUsed(hosted?.token)),
+    runners: [...runners.values()].filter(({ hosted, worker }) => isUsed((hosted ?? worker)?.token)),
   };
 }
 
@@ -42,5 +42,10 @@ export function moveUses(changes: ChangeSet, from: TokenId, to: TokenId): void {
     if (one.owner.token === from) changes.putPipeline({ ...one, owner: moved(one.owner), epoch: one.epoch + 1 });
   const { gitlabConnections, runners } = usesOf(state, new Set([from]));
   for (const one of gitlabConnections) changes.put(state.gitlab, one.name, { ...one, owner: moved(one.owner) });
-  for (const one of runners) if (one.hosted) changes.putRunner({ ...one, hosted: { ...one.hosted, token: to } });
+  for (const one of runners) {
+    if (one.hosted) changes.putRunner({ ...one, hosted: { ...one.hosted, token: to } });
+    if (one.worker) changes.putRunner({ ...one, worker: { ...one.worker, token: to } });
+  }
+  for (const [id, one] of state.workerCredentials)
+    if (one.token === from) changes.put(state.workerCredentials, id, { ...one, token: to });
 }

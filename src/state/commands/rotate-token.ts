@@ -61,6 +61,9 @@ function rotate(changes: ChangeSet, command: RotateTokenCommand, caller: Caller)
   if (tokens.has(newId) || joinTokens.has(newId)) return refuse('conflict', 'the id of the token is already in use');
   const old = tokens.get(id);
   if (old === undefined) return refuse('notFound', `no token has the id ${id}`);
+  if (old.workers?.uses !== undefined && graceMs !== undefined) {
+    return refuse('notSupported', 'grace: two valid tokens would double the uses that are left', 'grace');
+  }
   const { expiresAt = old.expiresAt } = command;
   const refusal =
     refuseRotation(changes, caller, old, expiresAt) ??
@@ -72,7 +75,8 @@ function rotate(changes: ChangeSet, command: RotateTokenCommand, caller: Caller)
   changes.put(tokens, newId, { ...same, id: newId, hash, expiresAt, firstId, ...(createdWith && { createdWith }) });
   moveUses(changes, id, newId);
   const until = Math.min(old.expiresAt ?? Infinity, now.at + (graceMs ?? 0));
-  changes.put(tokens, id, until > now.at ? { ...old, createdWith: newId, expiresAt: until } : null);
+  const emptied = old.workers && { workers: { ...old.workers, present: 0 } };
+  changes.put(tokens, id, until > now.at ? { ...old, ...emptied, createdWith: newId, expiresAt: until } : null);
   return DONE;
 }
 

@@ -5,7 +5,10 @@ import { atLeastOne, JSON_FLAG, wholeNumber } from '../../flags/options.ts';
 const CREATE_FLAGS = defineFlags({
   '--name <NAME>': { help: 'display name', default: 'cli' },
   '--scope <SCOPE>': { help: 'grant this scope, e.g. jobs:write', repeatable: true },
-  '--project <NAME>': { help: 'limit the token to this project, or to subprojects with "team/*"', repeatable: true },
+  '--project <NAME>': {
+    help: 'limit the token or its workers to this project, or to subprojects with "team/*"',
+    repeatable: true,
+  },
   '--role <ROLE>': 'operator or admin; with --project: reader, submitter or maintainer',
   '--queue <NAME>': { help: 'with --project: allow only this queue', repeatable: true },
   '--max-priority <N>': {
@@ -19,7 +22,7 @@ const CREATE_FLAGS = defineFlags({
   '--image <NAME>': { help: 'with --project: allow only these images, e.g. "docker.io/library/*"', repeatable: true },
   '--secret <NAME>': { help: 'with --project: allow only these secrets, e.g. "CI_*"', repeatable: true },
   '--pool <NAME>': {
-    help: 'with --project: allow only runners with the label pool=NAME; with --gitlab-runner: the pool of the runners',
+    help: 'with --project: allow only runners with the label pool=NAME; with --worker or --gitlab-runner: their pool',
     repeatable: true,
   },
   '--access <MODE>': { help: 'with --project: "own" forbids jobs with --access project', choices: ['own', 'project'] },
@@ -40,7 +43,28 @@ const CREATE_FLAGS = defineFlags({
       'access',
     ],
   },
-  '--uses <N>': { help: 'with --join: how many nodes may join (default: 1)', parse: atLeastOne },
+  '--uses <N>': {
+    help: 'with --join: how many nodes may join (default: 1); with --worker: how many workers (default: any)',
+    parse: atLeastOne,
+  },
+  '--worker': {
+    help: 'create a token with which workers register in a pool, and print the command for them',
+    conflicts: [
+      'scope',
+      'role',
+      'queue',
+      'maxPriority',
+      'isolation',
+      'image',
+      'secret',
+      'access',
+      'join',
+      'gitlabRunner',
+      'tag',
+      'maxJobs',
+      'wait',
+    ],
+  },
   '--gitlab-runner': {
     help: 'create a token with which gitlab-runner requests jobs from the cluster',
     conflicts: ['scope', 'project', 'role', 'join'],

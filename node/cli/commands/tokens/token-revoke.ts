@@ -5,6 +5,9 @@ import type { Action } from '../../flags/define-command.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { TOKEN } from './token-commands.ts';
 
+/** A pool may have thousands. `--json` lists them all. */
+const RUNNERS_NAMED = 10;
+
 export const revokeToken: Action<typeof TOKEN>['revoke'] = async (context, { id }, options) => {
   const { tokens } = connect(context, options);
   const which = options.withCreated ? ({ created: 'revoke' } as const) : {};
@@ -47,6 +50,8 @@ function describeUses({
       what: `the pipeline ${id}`,
       next: `continue it with another token: quorate pipeline resume ${id}`,
     })),
-    ...runners.map((id) => ({ what: `the runner ${plain(id)}`, next: 'give it another token' })),
+    ...(runners.length > RUNNERS_NAMED
+      ? [{ what: `each of ${runners.length} runners`, next: 'give them another token' }]
+      : runners.map((id) => ({ what: `the runner ${plain(id)}`, next: 'give it another token' }))),
   ];
 }

@@ -17,6 +17,7 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { durationOf } from '../../flags/duration-flag.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { listResult } from '../../terminal/list-result.ts';
+import { createPoolToken, describeWorkerTerms } from './pool-token.ts';
 import { revokeToken } from './token-revoke.ts';
 import type { AUTH, TOKEN } from './token-commands.ts';
 
@@ -35,7 +36,9 @@ export const token: Action<typeof TOKEN> = {
         note: `${validity}; on the next machine:  quorate up --join TOKEN`,
       };
     }
-    if (uses !== undefined) throw new UsageError('--uses applies only to join tokens', 'add --join');
+    if (options.worker) return createPoolToken(context, options);
+    if (uses !== undefined)
+      throw new UsageError('--uses applies only to tokens for machines', 'add --join or --worker');
     const permissions = options.gitlabRunner ? { runners: runnerTermsOf(options) } : permissionsOf(options);
     const created = await connect(context, options).tokens.create({ name, ...permissions, ...omitUndefined({ ttl }) });
     return { value: created, text: created.token };
@@ -153,11 +156,12 @@ function scopesOf(texts: readonly string[]): readonly Scope[] {
   return texts as readonly Scope[];
 }
 
-function rowOf({ id, name, scopes, grants = [], expiresAt, runners }: TokenView): readonly string[] {
+function rowOf({ id, name, scopes, grants = [], expiresAt, runners, workers }: TokenView): readonly string[] {
   const permissions = [
     ...(scopes.length > 0 ? [scopes.join(' ')] : []),
     ...grants.map(describeGrant),
     ...(runners === undefined ? [] : ['gitlab-runner']),
+    ...(workers === undefined ? [] : [describeWorkerTerms(workers)]),
   ];
   return [id, name, expiresAt ?? 'never', permissions.join('; ')];
 }

@@ -8,6 +8,7 @@ import {
   revokeOwnToken,
   rotateToken,
 } from '../../../../src/api/endpoints/tokens.ts';
+import { admitWorker } from '../../../../src/api/endpoints/workers.ts';
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
@@ -21,22 +22,28 @@ import { permitControl } from '../../../../src/state/access/token-control.ts';
 import { usesOf } from '../../../../src/state/access/token-uses.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../service/core.ts';
+import { bearerOf } from '../requests/bearer.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
 export function tokenRoutes(core: Core): readonly Route[] {
   return [
-    handle(createToken, async ({ body: { name, scopes, grants, ttl = null, runners }, identity }) => {
+    handle(createToken, async ({ body: { name, scopes, grants, ttl = null, runners, workers }, identity }) => {
       const rights = scopes.length + grants.length;
+      if (workers !== undefined && (rights > 0 || runners !== undefined)) {
+        throw new Rejection('invalidRequest', 'workers: a token for workers has no other permissions', {
+          field: 'workers',
+        });
+      }
       if (runners !== undefined && rights > 0) {
         throw new Rejection('invalidRequest', 'runners: a token for runners has no scopes or grants', {
           field: 'runners',
         });
       }
-      if (runners === undefined && rights === 0) {
+      if (runners === undefined && workers === undefined && rights === 0) {
         throw new Rejection('invalidRequest', 'scopes: a token needs at least one scope or grant', { field: 'scopes' });
       }
       expectNarrowing(identity, scopes);
-      const request = { name, scopes, grants, ttlMs: ttl, ...(runners && { runners }) };
+      const request = { name, scopes, grants, ttlMs: ttl, ...(runners && { runners }), ...(workers && { workers }) };
       return { kind: 'json', status: 201, body: await core.tokens.create(identity, request) };
     }),
     handle(rotateToken, async ({ params, body: { ttl: ttlMs = null, grace: graceMs = null }, identity }) => {
@@ -52,6 +59,9 @@ export function tokenRoutes(core: Core): readonly Route[] {
     }),
     handle(exchangeToken, async ({ body: { token }, identity }) =>
       json(await core.tokenExchanges.exchange(identity, token)),
+    ),
+    handle(admitWorker, async ({ body, headers }) =>
+      json(await core.workerCredentials.admit(bearerOf(headers.authorization), body)),
     ),
     handle(recoverToken, async ({ body, identity }) => {
       await core.tokenRecovery.recover(identity, body);

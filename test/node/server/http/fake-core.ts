@@ -306,6 +306,15 @@ export class FakeCore implements Core {
     },
   };
 
+  readonly workerCredentials: Mutable<Core['workerCredentials']> = {
+    admit: async (bearer, request) => {
+      this.calls.push({ method: 'workerCredentials.admit', arguments: [bearer, request] });
+      return { id: 'w-1', clusterId: 'cluster-1', pool: 'ci' };
+    },
+    authenticate: () => Promise.reject(new Rejection('unauthenticated', 'no such worker')),
+    catchUp: async () => undefined,
+  };
+
   readonly tokenExchanges: Mutable<Core['tokenExchanges']> = {
     exchange: async (_who: Identity, identityToken: string) => {
       this.calls.push({ method: 'tokenExchanges.exchange', arguments: [identityToken] });
@@ -367,8 +376,7 @@ export class FakeCore implements Core {
   readonly hosted = new HostedRunners({
     self: 'node' as NodeId,
     replica: hostingReplica(() => this.replica),
-    network: { request: async () => new Uint8Array() },
-    leases: { renew: () => 'renewed' },
+    renewals: { renew: async () => 'renewed' },
     ...hostingParts(this.hostedLogs, this.hostedTrees),
     now: () => this.replica.at,
   });
