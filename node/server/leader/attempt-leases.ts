@@ -1,11 +1,13 @@
 import type { JobId } from '../../../src/base/ids.ts';
-import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
+import { Expiries } from './expiries.ts';
+import { LEADER_LIMITS } from './limits.ts';
 
-interface Heard {
+interface Lease {
   readonly attempt: number;
-  readonly at: number;
+  readonly silenceMs: number;
 }
 
 /**
@@ -14,38 +16,49 @@ interface Heard {
  * time.
  */
 export class AttemptLeases {
-  #heard = new Map<JobId, Heard>();
+  readonly #leases = new Map<JobId, Lease>();
+  readonly #expiries = new Expiries<JobId>();
 
   /** @param now milliseconds of a monotonic clock, as in the other methods */
   renew(jobs: readonly JobId[], now: number): void {
     for (const id of jobs) {
-      const heard = this.#heard.get(id);
-      if (heard !== undefined) this.#heard.set(id, { ...heard, at: now });
+      const lease = this.#leases.get(id);
+      if (lease !== undefined) this.#expiries.renew(id, now, lease.silenceMs);
     }
   }
 
-  clear(): void {
-    this.#heard.clear();
-  }
-
-  /** @returns the ends of the attempts on which no runner has reported for too long */
-  review(state: ClusterState, now: number): readonly Command[] {
-    const heard = new Map<JobId, Heard>();
-    const ends: Command[] = [];
-    for (const { id: runner, hosted } of state.runners.values()) {
-      if (hosted === undefined) continue;
-      for (const id of state.allocations.get(runner)?.jobs ?? []) {
+  /** Gives all attempts the full time. */
+  restart(state: ClusterState, now: number): void {
+    this.#leases.clear();
+    this.#expiries.clear();
+    for (const { record, jobs } of state.allocations.values()) {
+      if (record.hosted === undefined) continue;
+      for (const id of jobs) {
         const job = state.jobs.get(id);
-        if (job === undefined || !isLive(job)) continue;
-        const { attempt } = job.current;
-        const known = this.#heard.get(id);
-        const last = known?.attempt === attempt ? known : { attempt, at: now };
-        heard.set(id, last);
-        if (now - last.at > hosted.silenceMs) ends.push(endOf(job, state.cluster?.clock ?? 0));
+        if (job !== undefined) this.changed(state, job, now);
       }
     }
-    this.#heard = heard;
-    return ends;
+  }
+
+  changed(state: ClusterState, job: Job, now: number): void {
+    const silenceMs = isLive(job) ? state.runners.get(job.current.runner)?.hosted?.silenceMs : undefined;
+    if (!isLive(job) || silenceMs === undefined) {
+      if (this.#leases.delete(job.id)) this.#expiries.delete(job.id);
+    } else if (this.#leases.get(job.id)?.attempt !== job.current.attempt) {
+      this.#leases.set(job.id, { attempt: job.current.attempt, silenceMs });
+      this.#expiries.renew(job.id, now, silenceMs);
+    }
+  }
+
+  /** @returns the ends of attempts on which no runner has reported for too long, for one proposal */
+  review(state: ClusterState, now: number): readonly Command[] {
+    return this.#expiries
+      .before(now)
+      .slice(0, LEADER_LIMITS.lossesPerRound)
+      .flatMap(({ key }) => {
+        const job = state.jobs.get(key);
+        return job !== undefined && isLive(job) ? [endOf(job, state.cluster?.clock ?? 0)] : [];
+      });
   }
 }
 

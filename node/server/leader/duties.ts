@@ -106,6 +106,7 @@ export class LeaderDuties {
 
   changed(events: readonly ChangeEvent[]): void {
     if (this.#timer === null) return;
+    this.leases.changed(events);
     if (events.some(affectsPlacement)) this.#placer.wake();
     if (events.some(({ kind }) => kind === 'node')) void this.#voters.review();
     this.#deadlines.review();

@@ -5,6 +5,7 @@ import { dispatch, type Renewal } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { renewAtLeader, type RenewalRequest } from '../p2p/renew-at-leader.ts';
 import type { Replica } from '../replica/replica.ts';
+import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import type { Leases } from './leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 
@@ -29,10 +30,12 @@ interface Waiting {
 /** Renews the leases of the workers and hosted runners of this member, with one request to the leader per interval. */
 export class LeaseBatcher {
   readonly #parts: LeaseBatcherDependencies;
+  readonly #timers: Pick<Runtime, 'after'>;
   #waiting: Waiting[] = [];
   #isPausing = false;
 
-  constructor(dependencies: LeaseBatcherDependencies) {
+  constructor(dependencies: LeaseBatcherDependencies, timers: Pick<Runtime, 'after'> = SYSTEM_RUNTIME) {
+    this.#timers = timers;
     this.#parts = dependencies;
   }
 
@@ -54,7 +57,7 @@ export class LeaseBatcher {
   #flush(): void {
     this.#isPausing = this.#waiting.length > 0;
     if (!this.#isPausing) return;
-    setTimeout(() => this.#flush(), LEADER_TIMES.renewalBatchMs).unref();
+    this.#timers.after(LEADER_TIMES.renewalBatchMs, () => this.#flush());
     while (this.#waiting.length > 0) void this.#answer(this.#waiting.splice(0, LEADER_LIMITS.renewalsPerRequest));
   }
 

@@ -2,21 +2,34 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { Command } from '../../../src/state/proposal.ts';
+import type { LoseRunnerCommand } from '../../../src/state/commands/lose-runner.ts';
+import { LOST_PER_COMMAND } from '../../../src/state/jobs/lost-attempts.ts';
+import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
+import type { Renewal } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
+import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import { AttemptLeases } from './attempt-leases.ts';
-import { LEADER_TIMES } from './limits.ts';
+import { Expiries } from './expiries.ts';
+import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 
 /** If a review is later than this, the process was suspended and this node may no longer be the leader. */
 const REVIEW_LATE_AFTER_MS = 2 * LEADER_TIMES.reviewMs;
+/** Lost runners that a log line names. */
+const NAMED_LOSSES = 10;
 
 interface Lease {
   readonly incarnation: Incarnation;
   readonly registeredAt: Timestamp;
-  readonly renewedAt: number;
   readonly lostAfterMs: number;
-  via?: NodeId;
+  /** The member that last renewed it in a list. */
+  via: NodeId | null;
+}
+
+interface ListedRenewal {
+  readonly runner: NodeId;
+  readonly incarnation: Incarnation;
+  readonly jobs?: readonly JobId[] | undefined;
 }
 
 /**
@@ -24,32 +37,48 @@ interface Lease {
  * full time again. A runner without a response stops its jobs after `leaseMs`, before the leader declares it lost after
  * `lostAfterMs`. Both are settings of the runner's member, which the state has from level 3 on. Below that, the leader
  * uses its own setting until the first renewal.
+ *
+ * A review visits only the runners whose records have changed or whose leases have expired.
  */
 export class Leases {
   readonly #replica: Pick<Replica, 'propose' | 'state'>;
   readonly #logger: Logger;
   readonly #lostAfterMs: number;
+  readonly #clock: Pick<Runtime, 'now'>;
   readonly #leases = new Map<NodeId, Lease>();
+  readonly #expiries = new Expiries<NodeId>();
   readonly #attempts = new AttemptLeases();
+  /** Runners whose records have changed since the last review. */
+  readonly #changed = new Set<NodeId>();
+  /** Losses that are decided and not yet known to be committed. A proposal that failed may still take effect. */
+  readonly #losses = new Map<NodeId, LoseRunnerCommand>();
   #state: 'off' | 'on' = 'off';
+  #isProposing = false;
   #reviewedAt = 0;
   #lastReview: 'punctual' | 'late' = 'punctual';
 
-  constructor(replica: Pick<Replica, 'propose' | 'state'>, logger: Logger, options: { readonly lostAfterMs: number }) {
+  constructor(
+    replica: Pick<Replica, 'propose' | 'state'>,
+    logger: Logger,
+    options: { readonly lostAfterMs: number },
+    clock: Pick<Runtime, 'now'> = SYSTEM_RUNTIME,
+  ) {
     this.#replica = replica;
     this.#logger = logger;
     this.#lostAfterMs = options.lostAfterMs;
+    this.#clock = clock;
   }
 
   start(): void {
     this.#state = 'on';
-    this.#reviewedAt = performance.now();
+    this.#reviewedAt = this.#clock.now();
     this.#lastReview = 'punctual';
     this.restartAfterSuspension();
   }
 
   stop(): void {
     this.#state = 'off';
+    this.#losses.clear();
   }
 
   /**
@@ -58,26 +87,22 @@ export class Leases {
    * @param jobs of a hosted runner, whose attempts have leases too
    * @param lostAfterMs as configured at the runner's member; undefined if its version does not report it
    */
-  renew(
-    runner: NodeId,
-    incarnation: Incarnation,
-    jobs: readonly JobId[] = [],
-    lostAfterMs?: number,
-  ): 'renewed' | 'notLeader' | 'unknown' {
-    if (this.#state === 'off' || this.#lastReview === 'late' || this.#isLate(performance.now())) return 'notLeader';
+  renew(runner: NodeId, incarnation: Incarnation, jobs: readonly JobId[] = [], lostAfterMs?: number): Renewal {
+    const now = this.#clock.now();
+    if (this.#state === 'off' || this.#lastReview === 'late' || this.#isLate(now)) return 'notLeader';
     const record = this.#replica.state.runners.get(runner);
     if (record === undefined || record.incarnation !== incarnation || record.state === 'lost') return 'unknown';
+    // Not `unknown` yet: the runner would register again, possibly before its loss is committed.
+    if (this.#losses.get(runner)?.incarnation === incarnation) return 'notLeader';
     this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));
-    this.#attempts.renew(jobs, performance.now());
+    this.#attempts.renew(jobs, now);
     return 'renewed';
   }
 
   /** Renews the leases of workers and hosted runners that a member has heard from. */
-  renewAll(
-    via: NodeId,
-    renewals: readonly { runner: NodeId; incarnation: Incarnation; jobs?: readonly JobId[] | undefined }[],
-  ): readonly ReturnType<Leases['renew']>[] {
+  renewAll(via: NodeId, renewals: readonly ListedRenewal[]): readonly Renewal[] {
     return renewals.map(({ runner, incarnation, jobs }) => {
+      if (this.#replica.state.nodes.has(runner)) return 'unknown';
       const answer = this.renew(runner, incarnation, jobs);
       const lease = this.#leases.get(runner);
       if (answer === 'renewed' && lease !== undefined) lease.via = via;
@@ -90,34 +115,65 @@ export class Leases {
     return this.#state === 'off' ? null : (this.#leases.get(runner)?.via ?? null);
   }
 
+  /** To be called with everything that the leader applies. */
+  changed(events: readonly ChangeEvent[]): void {
+    if (this.#state === 'off') return;
+    const now = this.#clock.now();
+    for (const event of events) {
+      if (event.kind === 'runner') this.#changed.add(event.id);
+      else if (event.kind === 'job') this.#attempts.changed(this.#replica.state, event.job, now);
+    }
+  }
+
   /** Restarts all leases. No runner could renew while the leader itself was suspended. */
   restartAfterSuspension(): void {
+    const { state } = this.#replica;
     this.#leases.clear();
-    this.#attempts.clear();
+    this.#expiries.clear();
+    for (const id of state.runners.keys()) this.#changed.add(id);
+    this.#attempts.restart(state, this.#clock.now());
   }
 
   async review(): Promise<void> {
     if (this.#state === 'off') return;
-    const now = performance.now();
+    const now = this.#clock.now();
     this.#lastReview = this.#isLate(now) ? 'late' : 'punctual';
     this.#reviewedAt = now;
-    for (const record of this.#replica.state.runners.values()) {
-      if (record.state === 'lost') continue;
-      const lease = this.#leases.get(record.id);
-      if (lease?.incarnation !== record.incarnation) {
-        this.#grant(record, this.#lostAfterOf(record));
-      } else if (lease.registeredAt !== record.registeredAt) {
-        // A registration begins a lease too, and the runner process may still have the previous, longer one.
-        this.#grant(record, Math.max(lease.lostAfterMs, this.#lostAfterOf(record)));
-      } else if (now - lease.renewedAt > lease.lostAfterMs) {
-        await this.#lose(record.id, record.incarnation);
-      }
+    for (const id of this.#changed) this.#follow(id);
+    this.#changed.clear();
+    if (this.#isProposing || this.#decideLosses(now) === 'gathering') return;
+    this.#isProposing = true;
+    try {
+      while (this.#losses.size > 0) await this.#proposeLosses();
+      await this.#endSilentAttempts(now);
+    } catch (error) {
+      this.#logger.warn({ err: error }, 'the loss of runners or jobs could not be committed; trying again');
+    } finally {
+      this.#isProposing = false;
     }
-    await this.#endSilent(this.#attempts.review(this.#replica.state, now));
+  }
+
+  #follow(id: NodeId): void {
+    const record = this.#replica.state.runners.get(id);
+    const lease = this.#leases.get(id);
+    if (record === undefined || record.state === 'lost') {
+      this.#forget(id);
+    } else if (lease?.incarnation !== record.incarnation) {
+      this.#grant(record, this.#lostAfterOf(record));
+    } else if (lease.registeredAt !== record.registeredAt) {
+      // A registration begins a lease too, and the runner process may still have the previous, longer one.
+      this.#grant(record, Math.max(lease.lostAfterMs, this.#lostAfterOf(record)));
+    }
   }
 
   #grant({ id, incarnation, registeredAt }: RunnerRecord, lostAfterMs: number): void {
-    this.#leases.set(id, { incarnation, registeredAt, renewedAt: performance.now(), lostAfterMs });
+    this.#leases.set(id, { incarnation, registeredAt, lostAfterMs, via: this.memberOf(id) });
+    this.#expiries.renew(id, this.#clock.now(), lostAfterMs);
+  }
+
+  #forget(id: NodeId): void {
+    this.#leases.delete(id);
+    this.#expiries.delete(id);
   }
 
   #lostAfterOf({ hosted, lostAfterMs }: RunnerRecord): number {
@@ -128,23 +184,47 @@ export class Leases {
     return now - this.#reviewedAt > REVIEW_LATE_AFTER_MS;
   }
 
-  async #endSilent(ends: readonly Command[]): Promise<void> {
-    if (ends.length === 0) return;
-    this.#logger.warn({ count: ends.length }, 'hosted runners stopped reporting on jobs; declaring them lost');
-    try {
-      await this.#replica.propose(SYSTEM, ends);
-    } catch (error) {
-      this.#logger.warn({ err: error }, 'the loss of these jobs could not be committed; trying again');
+  /**
+   * Runners that disappear together last renewed at different times. While further leases are about to expire, the
+   * decision waits for them, unless it concerns a member.
+   */
+  #decideLosses(now: number): 'decided' | 'gathering' {
+    const expiring = this.#expiries.before(now + LEADER_TIMES.reviewMs);
+    const expired = expiring.filter(({ at }) => at < now);
+    if (expired.length === 0) return 'decided';
+    const { nodes } = this.#replica.state;
+    const mayWait = expired.every(({ key, at }) => now - at < LEADER_TIMES.lossGatherMs && !nodes.has(key));
+    if (mayWait && expiring.length > expired.length) return 'gathering';
+    for (const { key: runner } of expired) {
+      const incarnation = this.#leases.get(runner)?.incarnation;
+      if (incarnation !== undefined) this.#losses.set(runner, { kind: 'loseRunner', runner, incarnation });
+      this.#forget(runner);
+    }
+    const runners = expired.slice(0, NAMED_LOSSES).map(({ key }) => key);
+    this.#logger.warn({ count: expired.length, runners }, 'runners are lost: they did not renew their leases');
+    return 'decided';
+  }
+
+  /** Proposes as many losses as one entry can apply without delaying others. */
+  async #proposeLosses(): Promise<void> {
+    const batch: LoseRunnerCommand[] = [];
+    let attempts = 0;
+    for (const loss of this.#losses.values()) {
+      attempts += this.#replica.state.allocations.get(loss.runner)?.jobs.size ?? 0;
+      if (batch.length >= LEADER_LIMITS.lossesPerRound || (batch.length > 0 && attempts > LOST_PER_COMMAND)) break;
+      batch.push(loss);
+    }
+    await this.#replica.propose(SYSTEM, batch);
+    for (const { runner } of batch) {
+      this.#losses.delete(runner);
+      this.#changed.add(runner);
     }
   }
 
-  async #lose(runner: NodeId, incarnation: Incarnation): Promise<void> {
-    this.#logger.warn({ runner, incarnation }, 'a runner is lost: it did not renew its lease');
-    try {
-      await this.#replica.propose(SYSTEM, [{ kind: 'loseRunner', runner, incarnation }]);
-      this.#leases.delete(runner);
-    } catch (error) {
-      this.#logger.warn({ runner, err: error }, 'the loss of a runner could not be committed; trying again');
-    }
+  async #endSilentAttempts(now: number): Promise<void> {
+    const ends = this.#state === 'on' ? this.#attempts.review(this.#replica.state, now) : [];
+    if (ends.length === 0) return;
+    this.#logger.warn({ count: ends.length }, 'hosted runners stopped reporting on jobs; declaring them lost');
+    await this.#replica.propose(SYSTEM, ends);
   }
 }

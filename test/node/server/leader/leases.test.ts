@@ -15,9 +15,9 @@ const LOST_AFTER_MS = 1_000;
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-function register(state: ClusterState, incarnation: Incarnation, more: Partial<RunnerRecord> = {}): void {
+function recordOf(incarnation: Incarnation, more: Partial<RunnerRecord> = {}): RunnerRecord {
   const total = { cpuMilli: 1000, memoryBytes: 0, gpu: 0, diskBytes: 0, custom: {} };
-  state.runners.set(RUNNER, { id: RUNNER, incarnation, total, labels: {}, state: 'ready', registeredAt: 0, ...more });
+  return { id: RUNNER, incarnation, total, labels: {}, state: 'ready', registeredAt: 0, ...more };
 }
 
 function setUp() {
@@ -28,12 +28,17 @@ function setUp() {
     return commands.map(() => ({ ok: true as const }));
   };
   const leases = new Leases({ state, propose }, pino({ level: 'silent' }), { lostAfterMs: LOST_AFTER_MS });
-  register(state, FIRST);
+  const register = (incarnation: Incarnation, more: Partial<RunnerRecord> = {}): void => {
+    const runner = recordOf(incarnation, more);
+    state.runners.set(runner.id, runner);
+    leases.changed([{ kind: 'runner', id: runner.id, runner }]);
+  };
+  register(FIRST);
   const pass = async (ms: number): Promise<void> => {
     vi.advanceTimersByTime(ms);
     await leases.review();
   };
-  return { leases, state, proposed, pass };
+  return { leases, register, proposed, pass };
 }
 
 describe('Leases', () => {
@@ -73,9 +78,9 @@ describe('Leases', () => {
   it.each(['registration', 'renewal'])(
     'waits as long as the %s of a runner with a longer lease says',
     async (source) => {
-      const { leases, state, proposed, pass } = setUp();
+      const { leases, register, proposed, pass } = setUp();
       const lostAfterMs = 8 * LOST_AFTER_MS;
-      if (source === 'registration') register(state, FIRST, { lostAfterMs });
+      if (source === 'registration') register(FIRST, { lostAfterMs });
       leases.start();
       await pass(0);
       if (source === 'renewal') leases.renew(RUNNER, FIRST, [], lostAfterMs);
@@ -87,12 +92,12 @@ describe('Leases', () => {
   );
 
   it('begins a lease with each registration, and shortens it only with a renewal', async () => {
-    const { leases, state, proposed, pass } = setUp();
-    register(state, FIRST, { lostAfterMs: 8 * LOST_AFTER_MS });
+    const { leases, register, proposed, pass } = setUp();
+    register(FIRST, { lostAfterMs: 8 * LOST_AFTER_MS });
     leases.start();
     await pass(0);
     await pass(7 * LOST_AFTER_MS);
-    register(state, FIRST, { lostAfterMs: LOST_AFTER_MS, registeredAt: 1 });
+    register(FIRST, { lostAfterMs: LOST_AFTER_MS, registeredAt: 1 });
     await pass(0);
     await pass(7 * LOST_AFTER_MS);
     await pass(0);
@@ -102,11 +107,11 @@ describe('Leases', () => {
   });
 
   it('gives a new incarnation the full time', async () => {
-    const { leases, state, proposed, pass } = setUp();
+    const { leases, register, proposed, pass } = setUp();
     leases.start();
     await pass(0);
     await pass(LOST_AFTER_MS - 1);
-    register(state, SECOND);
+    register(SECOND);
     await pass(LOST_AFTER_MS - 1);
     expect(proposed).toEqual([]);
   });

@@ -1,0 +1,82 @@
+import { pino } from 'pino';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { answerDispatch, type DispatchDependencies } from '../../../../node/server/answer-dispatch.ts';
+import { LeaseBatcher } from '../../../../node/server/leader/lease-batcher.ts';
+import { Leases } from '../../../../node/server/leader/leases.ts';
+import { LEADER_TIMES } from '../../../../node/server/leader/limits.ts';
+import { SessionLocator } from '../../../../node/server/leader/session-locator.ts';
+import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
+import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
+import { ZERO } from '../../../../src/resources/resources.ts';
+import { I1, TestReplica } from '../../../src/builders.ts';
+import { hostingReplica } from '../hosted/hosting-replica.ts';
+
+const RUNNERS = Array.from({ length: 50 }, (_, n) => ({ runner: `r${n}` as NodeId, incarnation: I1 }));
+const FIRST = { runner: 'r0' as NodeId, incarnation: I1 };
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** The member `node` leads. */
+function setUp(levels: readonly number[] = [2, 3]) {
+  const test = TestReplica.founded();
+  for (const level of levels) test.system({ kind: 'raiseLevel', level });
+  const hosted = { name: 'one', token: 't' as TokenId, maxJobs: 1, resources: 'uncounted', silenceMs: 9_000 } as const;
+  test.system(...RUNNERS.map((at) => ({ kind: 'registerRunner', ...at, total: ZERO, labels: {}, hosted }) as const));
+  const replica = hostingReplica(() => test);
+  const logger = pino({ level: 'silent' });
+  const leases = new Leases(replica, logger, { lostAfterMs: 9_000 });
+  leases.start();
+  const link = { isCut: false, requests: [] as string[] };
+  const memberOf = (name: string) => {
+    const self = name as NodeId;
+    const request = async (_to: NodeId, _channel: string, body: Uint8Array): Promise<Uint8Array> => {
+      if (link.isCut) throw new Error('the network is cut');
+      const decoded = decodeDispatchRequest(body);
+      link.requests.push(decoded.kind);
+      const leader = { replica, duties: { leases } } as DispatchDependencies;
+      return encodeDispatchAnswer(await answerDispatch(leader, self, decoded));
+    };
+    const parts = { self, replica, network: { request }, leases, logger };
+    return { renewals: new LeaseBatcher(parts), locator: new SessionLocator(parts) };
+  };
+  return { leases, link, leader: memberOf('node'), a: memberOf('a'), b: memberOf('b') };
+}
+
+describe('the renewals of a member', () => {
+  it('share one request per interval, and each gets its own answer', async () => {
+    const { a, link } = setUp();
+    const stranger = { runner: 'stranger' as NodeId, incarnation: I1 };
+    const answers = Promise.all([FIRST, stranger, ...RUNNERS].map((at) => a.renewals.renew(at)));
+    await vi.advanceTimersByTimeAsync(LEADER_TIMES.renewalBatchMs - 1);
+    expect(link.requests).toEqual(['renewLeases']);
+    await vi.advanceTimersByTimeAsync(10 * LEADER_TIMES.renewalBatchMs);
+    expect(await answers).toEqual(['renewed', 'unknown', ...RUNNERS.map(() => 'renewed')]);
+    expect(link.requests).toEqual(['renewLeases', 'renewLeases']);
+  });
+
+  it('are not granted without the leader', async () => {
+    const { leader, a, b, link, leases } = setUp();
+    link.isCut = true;
+    expect(await a.renewals.renew(FIRST)).toBe('unreachable');
+    link.isCut = false;
+    leases.stop();
+    expect([await b.renewals.renew(FIRST), await leader.renewals.renew(FIRST)]).toEqual(['unreachable', 'unreachable']);
+  });
+
+  it('are sent one by one while the leader may be of an older version', async () => {
+    const { a, link } = setUp([2]);
+    expect([await a.renewals.renew(FIRST), link.requests]).toEqual(['renewed', ['renewLease']]);
+  });
+
+  it('show every member where a session is', async () => {
+    const { leader, a, b, link } = setUp();
+    expect(await b.locator.locate(FIRST.runner)).toBeNull();
+    await a.renewals.renew(FIRST);
+    expect([await b.locator.locate(FIRST.runner), await leader.locator.locate(FIRST.runner)]).toEqual(['a', 'a']);
+    await leader.renewals.renew(FIRST);
+    expect(await a.locator.locate(FIRST.runner)).toBe('node');
+    link.isCut = true;
+    expect(await a.locator.locate(FIRST.runner)).toBeNull();
+  });
+});
