@@ -167,7 +167,7 @@ export async function createServices(
     logs: hostedLogs,
     files: new HostedFiles({ trees: blobs, findJob }, config),
   };
-  const hosted = new HostedRunners({ self, replica, network, leases: duties.leases, ...ofJobs, logger, now: Date.now });
+  const hosted = new HostedRunners({ self, replica, renewals, ...ofJobs, logger, now: Date.now });
   const members = new MemberService(
     { self, replica, inquiry, handOver, removed: removed.promise },
     MEMBER_SERVICE_TIMES,

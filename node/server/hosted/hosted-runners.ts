@@ -11,13 +11,12 @@ import type { HostedRunner } from '../../../src/matching/hosted-runner.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
-import { Semaphore } from '../../../src/async/semaphore.ts';
 import { type RevealedSecrets, revealSecrets } from '../../worker/control/reveal-secrets.ts';
 import { revealSecret } from '../secrets/reveal-secret.ts';
 import { affectsPlacement } from '../leader/affects-placement.ts';
-import type { Leases } from '../leader/leases.ts';
-import type { PeerNetwork } from '../p2p/network.ts';
+import type { LeaseBatcher } from '../leader/lease-batcher.ts';
 import type { Replica } from '../replica/replica.ts';
+import { AssignmentRounds } from './assignment-rounds.ts';
 import type { HostedFiles } from './hosted-files.ts';
 import type { Cuts, HostedLogs } from './hosted-logs.ts';
 import { JobSearch } from './job-search.ts';
@@ -31,8 +30,7 @@ import { throwIfRefused } from '../replica/throw-if-refused.ts';
 export interface HostedRunnersDependencies {
   readonly self: NodeId;
   readonly replica: Pick<Replica, 'state' | 'propose' | 'leader'>;
-  readonly network: Pick<PeerNetwork, 'request'>;
-  readonly leases: Pick<Leases, 'renew'>;
+  readonly renewals: Pick<LeaseBatcher, 'renew'>;
   readonly logs: Pick<HostedLogs, 'begin' | 'append' | 'sizes' | 'cuts'>;
   readonly files: HostedFiles;
   readonly tokens: Pick<JobTokens, 'format' | 'parse'>;
@@ -85,8 +83,6 @@ const WITHHELD: Cuts = new Map([
   ['stderr', UNKNOWN_VALUES],
 ]);
 
-/** How often an assignment is tried while `apply` refuses it because other nodes were faster. */
-const TRIES = 5;
 /** The delay between a change and the next search of waiting runners, because changes come in bursts. */
 const GATHER_MS = 20;
 
@@ -97,8 +93,7 @@ const GATHER_MS = 20;
 export class HostedRunners {
   readonly files: HostedFiles;
   readonly #parts: HostedRunnersDependencies;
-  /** One assignment at a time, so that runners which ask together do not choose the same job. */
-  readonly #assigning = new Semaphore(1);
+  readonly #rounds: AssignmentRounds;
   readonly #leases: RunnerLeases;
   readonly #search = new JobSearch();
   readonly #masks = new LogMasks();
@@ -110,6 +105,7 @@ export class HostedRunners {
     this.#parts = dependencies;
     this.files = dependencies.files;
     this.#leases = new RunnerLeases(dependencies);
+    this.#rounds = new AssignmentRounds({ replica: dependencies.replica, search: this.#search });
   }
 
   /** Writes to the log only if something about the runner is new. @throws Rejection `tooManyRequests`, `conflict` */
@@ -139,7 +135,7 @@ export class HostedRunners {
     try {
       for (;;) {
         const change = this.#change.promise;
-        const job = await this.#assigning.run(() => this.#assign(at, signal));
+        const job = await this.#rounds.assign(at, () => this.#isOver(at, signal));
         const leftMs = until - performance.now();
         if (job !== null || leftMs <= 0 || this.#isOver(at, signal)) return job;
         await withTimeout(change, leftMs, signal);
@@ -274,22 +270,6 @@ export class HostedRunners {
 
   #isOver({ hosted }: HostedRegistration, signal: AbortSignal): boolean {
     return signal.aborted || hasEnded(this.#parts.replica.state, hosted.token);
-  }
-
-  async #assign(at: HostedRegistration, signal: AbortSignal): Promise<LiveJob | null> {
-    const { runner, incarnation } = at;
-    const { state, propose } = this.#replica();
-    for (let tries = 0; tries < TRIES && !this.#isOver(at, signal); tries += 1) {
-      if (state.runners.get(runner)?.incarnation !== incarnation) return null;
-      const next = this.#search.next(state, runner);
-      if (next === null) return null;
-      const [result] = await propose(next);
-      if (result?.ok !== true) continue;
-      const job = state.jobs.get(next.job);
-      // It may have been cancelled or lost since.
-      return job !== undefined && isLive(job) && job.current.attempt === next.attempt ? job : null;
-    }
-    return null;
   }
 
   #reveal(job: LiveJob): RevealedSecrets {

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/base/ids.ts';
 import { maxAttemptsOf, takesJobs } from '../../../src/matching/feasibility.ts';
-import { nextForHosted } from '../../../src/scheduling/next-for-hosted.ts';
+import { jobsForHosted } from '../../../src/scheduling/jobs-for-hosted.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 
 /** A search that has not considered all jobs may find one later without any change. */
@@ -14,14 +14,14 @@ export class JobSearch {
   readonly #missedAt = new Map<string, number>();
   #spentMs = 0;
 
-  /** @returns null: no queued job fits there */
-  next(state: ClusterState, runner: NodeId): ReturnType<typeof nextForHosted> {
+  /** As `jobsForHosted`. */
+  next(state: ClusterState, runner: NodeId, limit: number): ReturnType<typeof jobsForHosted> {
     const kind = kindOf(state, runner);
     const now = performance.now();
     const since = kind === null ? undefined : this.#missedAt.get(kind);
-    if (since !== undefined && now - since < REMEMBERED_MS) return null;
-    const next = nextForHosted(state, runner, Math.random);
-    if (next === null && kind !== null) {
+    if (since !== undefined && now - since < REMEMBERED_MS) return [];
+    const next = jobsForHosted(state, runner, { random: Math.random, limit });
+    if (next.length === 0 && kind !== null) {
       this.#missedAt.set(kind, now);
       this.#spentMs += performance.now() - now;
     }
@@ -41,7 +41,7 @@ export class JobSearch {
 }
 
 /** Runners of one kind can run the same jobs. Null if this runner counts its free resources, or is full. */
-function kindOf({ allocations }: ClusterState, runner: NodeId): string | null {
+export function kindOf({ allocations }: ClusterState, runner: NodeId): string | null {
   const { record, jobs } = allocations.get(runner) ?? {};
   if (record?.hosted?.resources !== 'uncounted' || jobs === undefined) return null;
   if (!takesJobs(record) || jobs.size >= maxAttemptsOf(record)) return null;

@@ -1,6 +1,5 @@
 import type { JobId } from '../../../src/base/ids.ts';
 import type { Placement } from '../../../src/jobs/job.ts';
-import { renewAtLeader } from '../p2p/renew-at-leader.ts';
 import type { HostedRunnersDependencies } from './hosted-runners.ts';
 
 /** This node's view of the lease of a runner or job from which it receives requests. */
@@ -14,11 +13,10 @@ interface Lease {
 
 /** A lease is renewed several times before it would expire, because renewals may fail. */
 const RENEWALS_PER_LEASE = 5;
-const RENEWAL_TIMEOUT_MS = 2_000;
 
 /** Renews the leases of hosted runners and their jobs at the leader, whenever this node hears from them. */
 export class RunnerLeases {
-  readonly #parts: Pick<HostedRunnersDependencies, 'self' | 'replica' | 'network' | 'leases' | 'logger'>;
+  readonly #parts: Pick<HostedRunnersDependencies, 'replica' | 'renewals'>;
   readonly #leases = new Map<string, Lease>();
 
   constructor(dependencies: HostedRunnersDependencies) {
@@ -61,11 +59,8 @@ export class RunnerLeases {
   }
 
   async #renew(at: Placement, jobs: readonly JobId[], due: readonly Lease[]): Promise<void> {
-    const { replica, leases } = this.#parts;
     const sentAt = performance.now();
-    const renewHere = () => leases.renew(at.runner, at.incarnation, jobs);
-    const access = { ...this.#parts, leader: replica.leader, renewHere };
-    const answer = await renewAtLeader(access, { ...at, jobs }, { timeoutMs: RENEWAL_TIMEOUT_MS });
+    const answer = await this.#parts.renewals.renew({ ...at, jobs });
     for (const lease of due) {
       if (answer === 'renewed') lease.from = sentAt;
       // The next request tries again.

@@ -3,6 +3,8 @@ import { refuse } from '../../base/refusal.ts';
 import type { Placement } from '../../jobs/job.ts';
 import { assignJob } from '../../jobs/lifecycle.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
+import { levelOf } from '../tables/cluster-level.ts';
+import type { ClusterState } from '../tables/state.ts';
 import { isId, isPositive, optional } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isPlacement } from '../checks/field-checks.ts';
@@ -21,6 +23,9 @@ export interface AssignCommand {
   /** It may use what the jobs above this depth lend, and has no predecessor. */
   readonly borrowsAt?: number;
 }
+
+/** From this level on, only one request of a hosted runner gets an attempt. */
+const SINGLE_DELIVERY = 3;
 
 export const assign: CommandDefinition<AssignCommand> = {
   kind: 'assign',
@@ -42,6 +47,7 @@ function assignAsProposed(changes: ChangeSet, command: AssignCommand): CommandRe
   if (!isJob(job)) return job;
   const { placement, takesOverFrom = null, borrowsAt } = command;
   const next = assignJob(job, command.attempt, { placement, takesOverFrom }, changes.now);
+  if (next === job && isAskedFor(changes.state, placement)) return refuse('wrongState', 'the job is assigned already');
   if (!isJob(next) || job.state !== 'queued') return putStep(changes, job, next);
   if (borrowsAt !== undefined) {
     if (takesOverFrom !== null) return refuse('invalidRequest', 'a successor cannot borrow');
@@ -54,4 +60,9 @@ function assignAsProposed(changes: ChangeSet, command: AssignCommand): CommandRe
       ? checkPlacement(changes.state, job, placement)
       : checkSuccession(changes.state, job.plan, placement, takesOverFrom);
   return refusal ?? putStep(changes, job, next);
+}
+
+/** Two members may choose the same job for two requests of a hosted runner, which would run it for each of them. */
+function isAskedFor(state: ClusterState, { runner }: Placement): boolean {
+  return levelOf(state) >= SINGLE_DELIVERY && state.runners.get(runner)?.hosted !== undefined;
 }

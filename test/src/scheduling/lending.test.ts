@@ -3,7 +3,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { DeadlockWatch, PATIENCE_MS } from '../../../src/scheduling/deadlock-watch.ts';
 import { explain } from '../../../src/scheduling/explain.ts';
-import { nextForHosted } from '../../../src/scheduling/next-for-hosted.ts';
+import { jobsForHosted } from '../../../src/scheduling/jobs-for-hosted.ts';
 import { isAllHeldByParents } from '../../../src/scheduling/parents.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import type { Command } from '../../../src/state/proposal.ts';
@@ -142,7 +142,7 @@ describe('lending', () => {
     replica.system(registerHosted(R1, { resources: 'counted' }, {}));
     replica.local(job(1, { resources: { cpu: 4 } }), nested(2, 1));
     replica.system(assign(1, 1));
-    expect(nextForHosted(replica.state, R1, () => 0)).toEqual(loan(2, 1));
+    expect(jobsForHosted(replica.state, R1, { random: () => 0, limit: 1 })).toEqual([loan(2, 1)]);
     expect(replica.system(loan(2, 1))).toEqual([{ ok: true }]);
   });
 

@@ -2,7 +2,6 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { HostedRunners, type HostedRegistration } from '../../../../node/server/hosted/hosted-runners.ts';
 import { Leases } from '../../../../node/server/leader/leases.ts';
-import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { createToken, ended, ending, I1, jobId, submit, TestReplica } from '../../../src/builders.ts';
@@ -32,16 +31,10 @@ async function setUp(silenceMs = REGISTRATION.hosted.silenceMs) {
     new HostedRunners({
       self: self as NodeId,
       replica: hostingReplica(() => replica),
-      network: {
-        request: async (_to, _channel, body) => {
-          if (network.isCut) throw new Error('the network is cut');
-          renewed.push(decodeDispatchRequest(body));
-          return encodeDispatchAnswer('renewed');
-        },
-      },
-      leases: {
-        renew: (...lease) => {
-          renewed.push(lease);
+      renewals: {
+        renew: async (renewal) => {
+          if (network.isCut) return 'unreachable';
+          renewed.push(renewal);
           return 'renewed';
         },
       },
@@ -154,11 +147,11 @@ describe('a node with hosted runners', () => {
 
   it('renews leases at the leader, once for many requests', async () => {
     const { nodes, renewed } = await setUp();
-    expect(renewed).toEqual([[H1, I1, []]]);
+    expect(renewed).toEqual([{ ...AT, jobs: [] }]);
     for (let request = 0; request < 5; request += 1) for (const node of nodes) node.heard(AT, [jobId(1)]);
     expect(renewed.slice(1)).toEqual([
-      [H1, I1, [jobId(1)]],
-      { kind: 'renewLease', runner: H1, incarnation: I1, jobs: [jobId(1)] },
+      { ...AT, jobs: [jobId(1)] },
+      { ...AT, jobs: [jobId(1)] },
     ]);
   });
 });
@@ -179,6 +172,7 @@ describe('the leases of hosted runners', () => {
     const pass = async (ms: number): Promise<void> => {
       vi.advanceTimersByTime(ms);
       await leases.review();
+      leases.changed(replica.last.events);
     };
     leases.start();
     await pass(0);

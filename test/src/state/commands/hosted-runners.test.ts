@@ -3,7 +3,7 @@ import { toRunnerView } from '../../../../src/api/views/runner-view.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { explain } from '../../../../src/scheduling/explain.ts';
-import { nextForHosted } from '../../../../src/scheduling/next-for-hosted.ts';
+import { jobsForHosted } from '../../../../src/scheduling/jobs-for-hosted.ts';
 import { schedule } from '../../../../src/scheduling/place.ts';
 import { RESERVE_AFTER_MS } from '../../../../src/scheduling/reservation.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -41,7 +41,7 @@ function founded(...commands: Command[]): TestReplica {
 
 /** The job that the runner gets when it asks, which is then assigned to it. */
 function ask(replica: TestReplica, runner = H1): string | null {
-  const next = nextForHosted(replica.state, runner, () => 0);
+  const [next = null] = jobsForHosted(replica.state, runner, { random: () => 0, limit: 1 });
   if (next === null) return null;
   expect(replica.system(next)).toEqual([{ ok: true }]);
   return next.job;

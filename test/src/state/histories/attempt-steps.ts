@@ -1,7 +1,7 @@
 import type { Incarnation } from '../../../../src/base/ids.ts';
 import { attemptOf } from '../../../../src/jobs/lifecycle.ts';
 import { followOn } from '../../../../src/scheduling/follow-on.ts';
-import { nextForHosted } from '../../../../src/scheduling/next-for-hosted.ts';
+import { jobsForHosted } from '../../../../src/scheduling/jobs-for-hosted.ts';
 import { scheduleWithPreemption } from '../../../../src/scheduling/place.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { ended, ending, started } from '../../builders.ts';
@@ -29,7 +29,8 @@ export const ATTEMPT_STEPS = {
     by: 'cluster',
     weight: 2,
     commands: (world, draw) => {
-      const next = nextForHosted(world.replica.state, world.hosted(draw).runner, () => (draw.m % 97) / 97);
+      const options = { random: () => (draw.m % 97) / 97, limit: 1 };
+      const [next = null] = jobsForHosted(world.replica.state, world.hosted(draw).runner, options);
       return next === null ? [] : [next];
     },
   },

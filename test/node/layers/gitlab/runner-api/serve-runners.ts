@@ -25,8 +25,7 @@ class RunnerCore extends FakeCore {
     const hosted = new HostedRunners({
       self: 'node' as NodeId,
       replica: hostingReplica(() => this.replica),
-      network: { request: async () => new Uint8Array() },
-      leases: { renew: () => 'renewed' },
+      renewals: { renew: async () => 'renewed' },
       ...hostingParts(this.hostedLogs, this.hostedTrees),
       now: () => this.replica.at,
     });

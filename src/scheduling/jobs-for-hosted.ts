@@ -1,0 +1,35 @@
+import type { JobId, NodeId } from '../base/ids.ts';
+import { accepts, boundsOf, maxAttemptsOf } from '../matching/feasibility.ts';
+import type { Command } from '../state/proposal.ts';
+import type { ClusterState } from '../state/tables/state.ts';
+import { lendProcessors } from './loans.ts';
+import { schedule } from './place.ts';
+import type { Random } from './rank.ts';
+
+type Assign = Extract<Command, { kind: 'assign' }>;
+
+/** With more classes of queued jobs than this, none of them is looked at before the order is. */
+const FEW_CLASSES = 10_000;
+
+/**
+ * The assignments of the next jobs in fair-share order to a hosted runner that asks for one. Those after the first may
+ * exceed its `maxJobs`: they are for runners of the same kind. As with any placement, apply refuses one if something has
+ * changed.
+ */
+export function jobsForHosted(
+  state: ClusterState,
+  runner: NodeId,
+  { random, limit }: { readonly random: Random; readonly limit: number },
+): readonly Assign[] {
+  const allocation = state.allocations.get(runner);
+  if (allocation?.record.hosted === undefined) return [];
+  const { record, jobs } = allocation;
+  if (jobs.size >= maxAttemptsOf(record)) return [];
+  if (!state.queue.mayHaveClass((jobClass) => accepts(record, jobClass), FEW_CLASSES)) return [];
+  const total = boundsOf(record);
+  const idle = { ...allocation, record: { ...record, total }, free: total, jobs: new Set<JobId>() };
+  const only = total === record.total ? allocation : idle;
+  const next = schedule(state, { limit, random, only });
+  if (next.length > 0) return next;
+  return lendProcessors(state, { runners: [allocation], assigned: [], reserved: [] }).slice(0, 1);
+}
