@@ -3,6 +3,7 @@ import { hash, randomUUID } from 'node:crypto';
 import { glob, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { runnerLayout, runnerRoot } from '../../../node/platform/attempts/attempt-layout.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { BAZEL } from '../../support/workloads/bazel-installation.ts';
 import {
@@ -128,7 +129,7 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
         const root = join(cluster().folder, 'compiler');
         copyCompiler(root);
         copyPrograms(['/bin/bash', '/bin/cat'], root);
-        importImage(cluster().node(0).dataDir, { name: IMAGE, root });
+        importImage(cluster().runnerDataOf(cluster().node(0)), { name: IMAGE, root });
         await cluster().untilOffered('image', 'sandbox');
       });
 
@@ -196,9 +197,8 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     await done(5);
     await leader.killNode();
     await done(15);
-    const { runner } = (await other.requireFile()).pids;
-    if (runner === null) throw new Error('the node has no runner');
-    kill(runner);
+    const { lockFile } = runnerLayout(runnerRoot(cluster().runnerDataOf(other)));
+    kill((JSON.parse(await readFile(lockFile, 'utf8')) as { readonly pid: number }).pid);
     expect(await run.done).toMatchObject({ code: 0 });
     expect((await readFile(bazel.built('many.txt'), 'utf8')).trim()).toBe('60');
     await cluster().restart(leader);

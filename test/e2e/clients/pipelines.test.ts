@@ -476,7 +476,7 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
   it('finishes although the machine dies that is the leader, serves the command and runs jobs', async () => {
     const victim = cluster().node(0);
     await cluster().transferTo(victim);
-    const { nodeId } = await victim.requireFile();
+    const runner = await cluster().runnerIdOf(victim);
     const { run, path } = await project(`
       build: {stage: build, parallel: 3, script: echo $CI_NODE_INDEX > b$CI_NODE_INDEX, artifacts: {paths: [b*]}}
       test: {parallel: 12, script: ['${waitFor('go')}', cat b? > t$CI_NODE_INDEX], artifacts: {paths: [t*]}}
@@ -484,7 +484,7 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
     const command = run('--cpu', '0.5');
     const lost = await waitUntil('a test on the victim', async () => {
       const { items } = await client.jobs.list({ group: idIn(command.written.stderr), labels: { stage: 'test' } });
-      return items.find(({ state, attempts }) => state === 'running' && attempts[0]!.runner === nodeId) ?? null;
+      return items.find(({ state, attempts }) => state === 'running' && attempts[0]!.runner === runner) ?? null;
     });
     await victim.killMachine();
     writeFileSync(join(path, 'go'), '');

@@ -113,7 +113,7 @@ describe('a job that is a shell script', () => {
         const [line = ''] = (await home.api.logs(parent.id, 'stream=stdout')).split('\n');
         return line === '' ? null : line;
       });
-      const { nodeId: victimId } = await victim.requireFile();
+      const victimId = await cluster().runnerIdOf(victim);
       await waitUntil(
         'the victim to run some of many',
         async () => {

@@ -1,11 +1,17 @@
 import { join } from 'node:path';
+import type { RunnerView } from '../../../src/api/views/views.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { type Isolation, isolationLabel } from '../../../src/jobs/isolation.ts';
 import { freeAddress } from '../free-address.ts';
 import { expectStatus } from './node-api.ts';
 import { NodeProcess, type NodePlace } from './node-process.ts';
 import { makeTempFolder, type TempFolder } from '../temp-folder.ts';
-import { waitUntil } from '../wait-until.ts';
+import { GiveUp, waitUntil } from '../wait-until.ts';
+import { splitFlags } from './split-flags.ts';
+import { WorkerProcess, type WorkerProcessOptions } from './worker-process.ts';
+
+/** With TEST_RUNNERS=workers, each node of a test is a member without a runner, and a worker on the same machine. */
+export const ON_WORKERS: boolean = process.env['TEST_RUNNERS'] === 'workers';
 
 export interface ClusterOptions {
   readonly size: number;
@@ -33,12 +39,15 @@ async function onLoopback(): Promise<readonly string[]> {
 /** Real nodes on this machine, joined with the token that the first one printed. */
 export class TestCluster {
   readonly nodes: NodeProcess[] = [];
+  readonly workers: WorkerProcess[] = [];
   readonly folder: string;
   readonly #temp: TempFolder;
   readonly #flags: readonly string[];
   readonly #site: NodeSite | null;
   readonly #grpcPort: number | null;
   readonly #program: string | null;
+  readonly #workerOf = new Map<NodeProcess, WorkerProcess>();
+  #poolToken: Promise<string> | null = null;
   #added = 0;
   readonly #onExit = () => this.#destroyAll();
 
@@ -83,6 +92,7 @@ export class TestCluster {
     await node.start('up', ['--bootstrap', ...(await this.#flagsOf(node))]);
     node.token = await node.readSecret('admin.token');
     await node.ready();
+    await this.#startWorkerOf(node);
     return node;
   }
 
@@ -92,6 +102,7 @@ export class TestCluster {
     await node.start('up', ['--join', joinToken, ...(await this.#flagsOf(node))]);
     node.token = await this.adminToken();
     await node.ready();
+    await this.#startWorkerOf(node);
     return node;
   }
 
@@ -104,6 +115,48 @@ export class TestCluster {
   /** With nothing but its data folder, as a user would start it again. */
   async restart(node: NodeProcess): Promise<void> {
     await node.start('up', []);
+    const worker = this.#workerOf.get(node);
+    if (worker?.running === false) worker.launch();
+  }
+
+  /** The credential of the pool `test`. */
+  poolToken(): Promise<string> {
+    return (this.#poolToken ??= this.node(0).api.poolToken('test'));
+  }
+
+  /** Starts a worker that knows all nodes, and returns before it is registered. */
+  async launchWorker(options: Partial<WorkerProcessOptions> = {}): Promise<WorkerProcess> {
+    const token = options.token ?? (await this.poolToken());
+    const urls = options.urls ?? (await this.urls());
+    const name = `worker-${this.workers.length + 1}`;
+    const worker = new WorkerProcess({ name, folder: join(this.folder, name), flags: [], ...options, urls, token });
+    this.workers.push(worker);
+    worker.launch();
+    return worker;
+  }
+
+  /** Waits until the worker is ready for jobs. */
+  async runnerOf(worker: WorkerProcess): Promise<RunnerView> {
+    return await waitUntil(`${worker.name} to be ready`, async () => {
+      if (!worker.running) throw new GiveUp(`${worker.name} has ended\n${worker.logTail()}`);
+      const runners = (await this.#running()[0]?.api.runners()) ?? [];
+      return runners.find(({ labels, state }) => labels['host'] === worker.name && state === 'ready') ?? null;
+    });
+  }
+
+  /** The id of the runner on the machine of this node. */
+  async runnerIdOf(node: NodeProcess): Promise<string> {
+    const worker = this.#workerOf.get(node);
+    return worker === undefined ? (await node.requireFile()).nodeId : (await this.runnerOf(worker)).id;
+  }
+
+  /** The data folder with the runner's files and images on the machine of this node. */
+  runnerDataOf(node: NodeProcess): string {
+    return (this.#workerOf.get(node) ?? node).dataDir;
+  }
+
+  async urls(): Promise<readonly string[]> {
+    return await Promise.all(this.nodes.map(async (node) => `http://${(await node.requireFile()).http}`));
   }
 
   node(position: number): NodeProcess {
@@ -159,7 +212,8 @@ export class TestCluster {
         const { members } = await node.api.cluster();
         if (members.filter((member) => member.role === 'voter').length !== this.nodes.length) return null;
         const runners = await node.api.runners();
-        if (runners.filter((runner) => runner.state === 'ready').length !== this.nodes.length) return null;
+        const expected = this.#flags.includes('--no-runner') ? 0 : this.nodes.length;
+        if (runners.filter((runner) => runner.state === 'ready').length !== expected) return null;
       }
       return true;
     });
@@ -175,7 +229,7 @@ export class TestCluster {
   }
 
   logTails(): string {
-    return this.nodes.map((node) => node.logTail()).join('\n');
+    return [...this.nodes, ...this.workers].map((each) => each.logTail()).join('\n');
   }
 
   async close(): Promise<void> {
@@ -197,7 +251,23 @@ export class TestCluster {
   async #flagsOf(node: NodeProcess): Promise<readonly string[]> {
     const listen = this.#site?.listen(node.name) ?? (await onLoopback());
     const grpc = this.#grpcPort === null ? [] : ['--grpc', `127.0.0.${this.#added}:${this.#grpcPort}`];
-    return [...listen, ...grpc, '--label', `host=${node.name}`, ...this.#flags];
+    const flags = ON_WORKERS ? splitFlags(this.#flags).member : ['--label', `host=${node.name}`, ...this.#flags];
+    return [...listen, ...grpc, ...flags];
+  }
+
+  /** Its folder is in that of the node, so `killMachine` ends both. */
+  async #startWorkerOf(node: NodeProcess): Promise<void> {
+    if (!ON_WORKERS || this.#flags.includes('--no-runner')) return;
+    const folder = join(this.folder, node.name);
+    const worker = await this.launchWorker({
+      name: node.name,
+      folder: join(folder, 'worker'),
+      urls: (await this.urls()).toReversed(),
+      flags: splitFlags(this.#flags).worker,
+      ...(this.#site && { place: this.#site.place(node.name, folder) }),
+    });
+    this.#workerOf.set(node, worker);
+    await this.runnerOf(worker);
   }
 
   #running(): readonly NodeProcess[] {
@@ -205,6 +275,6 @@ export class TestCluster {
   }
 
   #destroyAll(): void {
-    for (const node of this.nodes) node.destroy();
+    for (const each of [...this.workers, ...this.nodes]) each.destroy();
   }
 }

@@ -61,9 +61,18 @@ export class NodeApi {
     return expectStatus(answer, 201).json<CreatedToken>().token;
   }
 
-  async runners(): Promise<readonly RunnerView[]> {
-    const answer = expectStatus(await this.http.get('/v1/runners'), 200).json<Page<RunnerView>>();
-    return answer.items;
+  /** The credential with which workers register in this pool. */
+  async poolToken(pool: string): Promise<string> {
+    const answer = await this.http.post('/v1/tokens', { name: pool, workers: { pool } });
+    return expectStatus(answer, 201).json<CreatedToken>().token;
+  }
+
+  /** Reads all pages. */
+  async runners(query = ''): Promise<readonly RunnerView[]> {
+    const { items, nextCursor } = expectStatus(await this.http.get(`/v1/runners${query}`), 200).json<
+      Page<RunnerView>
+    >();
+    return nextCursor === null ? items : [...items, ...(await this.runners(`?cursor=${nextCursor}`))];
   }
 
   async cluster(): Promise<ClusterView> {

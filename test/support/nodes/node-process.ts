@@ -38,6 +38,16 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
   return env;
 }
 
+export function logTailOf(name: string, path: string): string {
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch {
+    text = '(no log)';
+  }
+  return `--- the end of ${name}'s log\n${text.trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n')}\n---`;
+}
+
 /** One node of a test: started through the command line as a user would, found through its `node.json`. */
 export class NodeProcess {
   readonly name: string;
@@ -195,13 +205,7 @@ export class NodeProcess {
   }
 
   logTail(): string {
-    let text: string;
-    try {
-      text = readFileSync(this.logPath, 'utf8');
-    } catch {
-      text = '(no log)';
-    }
-    return `--- the end of ${this.name}'s log\n${text.trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n')}\n---`;
+    return logTailOf(this.name, this.logPath);
   }
 
   /** The command becomes the node, which may not have written its `node.json` yet. */
