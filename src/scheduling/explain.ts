@@ -11,6 +11,7 @@ import { projectLimitInTheWay, countingOf } from '../state/placement/project-lim
 import { roomFor } from '../state/placement/claims.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { boundsOf, couldHold, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { Deadlocks } from './deadlocks.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import { lends } from '../state/placement/lending.ts';
@@ -51,6 +52,8 @@ type OfState =
       /** Runners where it fits now. */
       readonly fitting: number;
       readonly reasons: readonly Reason[];
+      /** Workers that are excluded as such. Absent: none. Programs of 0.2.0 fail on kinds of reasons that they do not know. */
+      readonly workers?: { readonly otherProjects: number; readonly endingSoon: number };
       readonly turn: TurnOfJob;
       /**
        * The runner whose resources it claims, and the number of attempts there that are still stopping for it. Null: it
@@ -126,7 +129,11 @@ export type Reason =
     };
 
 /** @returns null for a job that is final or unknown */
-export function explain(state: ClusterState, id: JobId): Explanation | null {
+export function explain(
+  state: ClusterState,
+  id: JobId,
+  now: Timestamp = state.cluster?.clock ?? 0,
+): Explanation | null {
   const job = state.jobs.get(id);
   switch (job?.state) {
     case undefined:
@@ -137,7 +144,7 @@ export function explain(state: ClusterState, id: JobId): Explanation | null {
     case 'running':
       return { ...explainLive(job), ...(lends(state) && { lendsTo: state.nested.below(id).size }) };
     case 'queued':
-      return { ...explainQueued(state, job), ...deadlockOf(state, job) };
+      return { ...explainQueued(state, job, now), ...deadlockOf(state, job) };
   }
 }
 
@@ -178,13 +185,16 @@ function explainWaiting({ relations }: ClusterState, job: WaitingJob): Explanati
   }
 }
 
-function explainQueued(state: ClusterState, job: QueuedJob): Explanation {
+function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Explanation {
   const { plan } = job;
   const runners = Array.from(state.allocations.values(), (allocation) => ({
     ...allocation,
     free: roomFor(job, allocation),
   }));
-  const ready = runners.filter(({ record }) => takesJobs(record) && isOpenTo(record, plan));
+  const open = runners.filter(({ record }) => takesJobs(record) && isOpenTo(record, plan));
+  const serving = open.filter(({ record }) => servesProject(record, plan.project));
+  const ready = serving.filter(({ record }) => hasTimeFor(record, plan, now));
+  const workers = { otherProjects: open.length - serving.length, endingSoon: serving.length - ready.length };
   const held = queueReasons(state, plan, runners.length);
   const reasons: Reason[] = [
     ...held,
@@ -211,6 +221,7 @@ function explainQueued(state: ClusterState, job: QueuedJob): Explanation {
     able: runners.filter(({ record }) => couldHold(record, plan)).length,
     fitting,
     reasons,
+    ...(ready.length < open.length && { workers }),
     turn: turnOf(state, plan),
     claim: claimOf(state, job),
     lower: lowerPriority(state, plan),

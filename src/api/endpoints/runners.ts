@@ -1,9 +1,12 @@
-import { valuesByKey } from '../../base/by-key.ts';
+import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
 import type { NodeId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { POOL_LABEL } from '../../matching/worker.ts';
+import type { RunnerRecord } from '../../state/tables/records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { endpoint, type StateMoment } from './endpoint.ts';
-import { nodeParams, pageOf, readQuery } from '../fields/fields.ts';
+import { anyId, nodeId, nodeParams, pageOf, pageOfNames, pageQuery, readQuery } from '../fields/fields.ts';
 import { runnerView, type RunnerView, toRunnerView } from '../views/runner-view.ts';
 
 const runner = { 200: { description: 'The runner.', schema: runnerView } };
@@ -13,12 +16,23 @@ export const listRunners = endpoint({
   path: '/v1/runners',
   scope: 'runners:read',
   summary: 'List the runners with their free resources, by id',
-  query: readQuery,
-  responses: { 200: { description: 'All runners.', schema: pageOf(runnerView) } },
-  answer: (state, _input, { loadOf }) => ({
-    items: valuesByKey(state.runners).map((one) => toRunnerView(state, one, loadOf(one.id))),
-    nextCursor: null,
+  query: z.strictObject({
+    ...readQuery.shape,
+    limit: pageQuery.limit
+      .unwrap()
+      .optional()
+      .describe(`The size of the page, at most ${LIMITS.listMax}. Default: all runners.`),
+    cursor: anyId.optional().describe('The `nextCursor` of the previous page.'),
+    pool: anyId.optional().describe('Only runners with this value of the label `pool`.'),
+    id: nodeId.optional().describe('Only this runner.'),
   }),
+  responses: { 200: { description: 'The runners.', schema: pageOf(runnerView) } },
+  answer: (state, { query: { limit = Infinity, cursor, pool, id } }, moment) => {
+    const isWanted = (one: RunnerRecord): boolean =>
+      (pool === undefined || one.labels[POOL_LABEL] === pool) && (id === undefined || one.id === id);
+    const ids = [...state.runners.values()].filter(isWanted).map((one) => one.id);
+    return pageOfNames(ids.sort(), { limit, cursor }, (one) => viewOf(state, one as NodeId, moment));
+  },
 });
 
 export const drainRunner = endpoint({

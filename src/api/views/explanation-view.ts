@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Timestamp } from '../../base/time.ts';
 import { FINAL_STATES, isFinal, type Job, JOB_STATES } from '../../jobs/job.ts';
 import { explain } from '../../scheduling/explain.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
@@ -60,6 +61,14 @@ const queued = z.object({
   able: count.describe('Runners that could run it if they were idle. 0: it cannot start on any known runner.'),
   fitting: count.describe('Runners that have room for it now.'),
   reasons: z.array(reason),
+  workers: z
+    .exactOptional(
+      z.object({
+        otherProjects: count.describe('Their pools do not serve the project of the job.'),
+        endingSoon: count.describe('They end before the timeout of the job would be reached.'),
+      }),
+    )
+    .describe('Ready workers that are excluded for further reasons. Absent: none.'),
   turn: z
     .object({
       queue: z.string(),
@@ -137,9 +146,9 @@ export const explanationView = z
 export type ExplanationView = Wire<typeof explanationView>;
 
 /** @param job as it was found, in the heap or in the database */
-export function toExplanationView(state: ClusterState, job: Job): ExplanationView | null {
+export function toExplanationView(state: ClusterState, job: Job, now?: Timestamp): ExplanationView | null {
   if (isFinal(job)) return { state: job.state, reason: job.reason };
-  const explanation = explain(state, job.id);
+  const explanation = explain(state, job.id, now);
   switch (explanation?.state) {
     case undefined:
       return null;

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { HostedRunner } from '../../matching/hosted-runner.ts';
+import type { WorkerRunner } from '../../matching/worker.ts';
 import { freeOf, jobsOnRunner } from '../../state/tables/queries.ts';
 import type { RunnerRecord } from '../../state/tables/records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
@@ -32,6 +33,19 @@ export const runnerView = z
       .describe(
         'Present for a hosted runner, which is not a member of the cluster and polls any node for jobs with this token. `uncounted`: it manages its capacity itself, and `total` is zero.',
       ),
+    worker: z
+      .object({
+        name: z.string(),
+        pool: z.string(),
+        projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs it runs. Absent: all.'),
+        token: z.string().describe('The id of the token of its pool.'),
+        endsAt: z.exactOptional(time).describe('When its machine ends, if that is known.'),
+        jobsLeft: z
+          .exactOptional(count)
+          .describe('With `--max-jobs`: the jobs that it may still run, including its current ones.'),
+      })
+      .optional()
+      .describe('Present for a worker, which is not a member of the cluster.'),
     running: z.array(z.string()).describe('Ids of the jobs assigned or running there.'),
     load: z
       .object({ load1: z.number(), memoryFree: z.number(), diskFree: z.number() })
@@ -53,9 +67,14 @@ export function toRunnerView(state: ClusterState, runner: RunnerRecord, load: Ru
     ...(runner.paused && { paused: { since: toTime(runner.paused.since), reason: runner.paused.reason } }),
     ...(runner.stopped && { stopped: { since: toTime(runner.stopped.since) } }),
     ...(runner.hosted && { hosted: toHostedView(runner.hosted) }),
+    ...(runner.worker && { worker: toWorkerView(runner.worker) }),
     running: [...jobsOnRunner(state, runner.id)].toSorted(),
     load,
   };
+}
+
+function toWorkerView({ endsAt, lostAt: _, ...rest }: WorkerRunner): RunnerView['worker'] {
+  return { ...rest, ...(endsAt !== undefined && { endsAt: toTime(endsAt) }) };
 }
 
 function toHostedView({ name, token, maxJobs, resources }: HostedRunner): RunnerView['hosted'] {

@@ -2,9 +2,9 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { demandsOf } from '../../matching/demands.ts';
-import { accepts } from '../../matching/feasibility.ts';
+import { accepts, maxAttemptsOf } from '../../matching/feasibility.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
-import { LIMITS } from '../../base/limits.ts';
+import { hasTimeFor } from '../../matching/worker.ts';
 import { type Caller, permit } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -29,7 +29,7 @@ const RULE = {
 } as const;
 
 /**
- * The ready runners of members that could run a job of this caller, with the largest platform first. The job gets the
+ * The ready runners of members and workers that could run a job of this caller, with the largest platform first. The job gets the
  * isolation and the constraints that the limits of the caller and of its queue would add.
  */
 export function capacityFor(state: ClusterState, caller: Caller, given: JobSpec): PlatformCapacity[] | Refusal {
@@ -47,9 +47,10 @@ export function capacityFor(state: ClusterState, caller: Caller, given: JobSpec)
   const demands = demandsOf(plan).filter(({ wanted }) => wanted > 0);
   const platforms = new Map<string, PlatformCapacity>();
   for (const runner of state.runners.values()) {
-    if (runner.hosted !== undefined || !accepts(runner, plan)) continue;
+    if (runner.hosted !== undefined || !accepts(runner, plan) || !hasTimeFor(runner, plan, state.cluster?.clock ?? 0))
+      continue;
     const fitting = demands.map(({ of, wanted }) => Math.floor(of(runner.total) / wanted));
-    const held = Math.min(LIMITS.runnerAttempts, ...fitting);
+    const held = Math.min(maxAttemptsOf(runner), ...fitting);
     const { os = '', arch = '' } = runner.labels;
     const { runners = 0, jobs = 0 } = platforms.get(`${os} ${arch}`) ?? {};
     if (held > 0) platforms.set(`${os} ${arch}`, { os, arch, runners: runners + 1, jobs: jobs + held });

@@ -47,7 +47,7 @@ function admit(changes: ChangeSet, { token: tokenId, hash, name }: AdmitWorkerCo
   if (known !== undefined || runners.has(id)) {
     const owner = known?.hash === hash ? tokens.get(known.token) : undefined;
     if (owner !== undefined && (owner.firstId ?? owner.id) === (token.firstId ?? token.id)) {
-      return { ...DONE, existed: true };
+      return { ok: true, existed: true };
     }
     return refuse('conflict', `the worker ${id} is registered with another token: start it with a new data folder`);
   }

@@ -10,7 +10,7 @@ import type { CommandResult } from '../checks/command-result.ts';
 import { isPlacement } from '../checks/field-checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
 import { checkLoan, LENDING_LEVEL } from '../placement/lending.ts';
-import { checkPlacement, checkSuccession, currentAllocation } from '../placement/placement.ts';
+import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 export interface AssignCommand {
@@ -52,7 +52,10 @@ function assignAsProposed(changes: ChangeSet, command: AssignCommand): CommandRe
   if (borrowsAt !== undefined) {
     if (takesOverFrom !== null) return refuse('invalidRequest', 'a successor cannot borrow');
     const allocation = currentAllocation(changes.state, placement);
-    const refusal = 'code' in allocation ? allocation : checkLoan(changes.state, job, allocation, borrowsAt);
+    const refusal =
+      'code' in allocation
+        ? allocation
+        : (refuseAtWorker(changes.state, allocation, job.plan) ?? checkLoan(changes.state, job, allocation, borrowsAt));
     return refusal ?? putStep(changes, job, { ...next, current: { ...next.current, borrowsAt } });
   }
   const refusal =

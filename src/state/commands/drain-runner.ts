@@ -22,6 +22,8 @@ export const drainRunner: CommandDefinition<DrainRunnerCommand> = {
     const known = changes.state.runners.get(id);
     if (known === undefined) return refuse('notFound', `no runner has the id ${id}`);
     if (known.state === 'lost') return refuse('wrongState', 'the runner is lost');
+    if (mode === 'undrain' && known.worker?.jobsLeft === 0)
+      return refuse('wrongState', 'the worker has run all its jobs');
     const wanted: RunnerRecord['state'] = mode === 'drain' ? 'draining' : 'ready';
     if (known.state !== wanted) changes.putRunner({ ...known, state: wanted });
     return DONE;

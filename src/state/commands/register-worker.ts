@@ -33,6 +33,9 @@ export interface RegisterWorkerCommand {
   readonly maxJobs?: number;
 }
 
+/** Ten years. An end beyond the range of dates could not be shown. */
+const LONGEST_MS = 10 * 365 * 24 * 60 * 60 * 1000;
+
 export const registerWorker: CommandDefinition<RegisterWorkerCommand> = {
   kind: 'registerWorker',
   level: WORKERS_LEVEL,
@@ -70,7 +73,7 @@ function register(changes: ChangeSet, command: RegisterWorkerCommand): CommandRe
     pool,
     ...(projects && { projects }),
     token: credential.token,
-    ...(remainingMs !== undefined && { endsAt: Math.min(now.at + remainingMs, Number.MAX_SAFE_INTEGER) }),
+    ...(remainingMs !== undefined && { endsAt: now.at + Math.min(remainingMs, LONGEST_MS) }),
     ...(jobsLeft !== Infinity && { jobsLeft }),
   };
   // A worker that connects again while it stops must not get jobs.

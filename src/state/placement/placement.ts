@@ -7,6 +7,7 @@ import { add, fits } from '../../resources/resources.ts';
 import { roomFor } from './claims.ts';
 import type { QueueOfLanes } from '../../queue/queue-order.ts';
 import { accepts, hasRoom, maxAttemptsOf } from '../../matching/feasibility.ts';
+import { hasTimeFor } from '../../matching/worker.ts';
 import { isFull, limitInTheWay } from '../../queue/use.ts';
 import { projectLimitInTheWay, countingOf } from './project-limits.ts';
 import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
@@ -65,7 +66,15 @@ export function acceptingAllocation(state: ClusterState, plan: JobPlan, placemen
   if (record.paused !== undefined) return refuse('wrongState', `the runner is paused: ${record.paused.reason}`);
   if (record.stopped !== undefined) return refuse('wrongState', 'the runner was stopped');
   if (!accepts(record, plan)) return refuse('conflict', 'the runner does not meet the constraints');
-  return allocation;
+  return refuseAtWorker(state, allocation, plan) ?? allocation;
+}
+
+/** The limits of a worker that neither free resources nor preemption can lift. */
+export function refuseAtWorker({ cluster }: ClusterState, { record, jobs }: Allocation, plan: JobPlan): Refusal | null {
+  if (record.worker === undefined) return null;
+  if (jobs.size >= (record.worker.jobsLeft ?? Infinity)) return refuse('conflict', 'the worker takes no further jobs');
+  if (hasTimeFor(record, plan, cluster?.clock ?? 0)) return null;
+  return refuse('conflict', 'the worker ends before the timeout of the job');
 }
 
 export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {

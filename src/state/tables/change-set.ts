@@ -94,7 +94,19 @@ export class ChangeSet extends TableChanges {
     }
     if (before !== null && isLive(before) && !isLive(after)) this.closeTestRunsOf(after.id, this.now.at);
     this.#letThrough(after.plan);
-    if (before !== null && isLive(before) && !isLive(after)) this.#passOn(before);
+    if (before !== null && isLive(before) && !isLive(after)) {
+      this.#countAtWorker(before.current.runner);
+      this.#passOn(before);
+    }
+  }
+
+  /** An attempt has ended there. Also one that never started counts, because the worker has seen its secrets. */
+  #countAtWorker(id: NodeId): void {
+    const runner = this.state.runners.get(id);
+    if (runner?.worker?.jobsLeft === undefined) return;
+    const jobsLeft = Math.max(0, runner.worker.jobsLeft - 1);
+    const state = jobsLeft === 0 && runner.state === 'ready' ? 'draining' : runner.state;
+    this.putRunner({ ...runner, state, worker: { ...runner.worker, jobsLeft } });
   }
 
   /**

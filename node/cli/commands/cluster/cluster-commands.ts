@@ -8,6 +8,7 @@ const force = { '--force': 'proceed even if no majority of the voters would be a
 export const RUNNERS = defineCommand({
   name: 'runners',
   description: 'list the machines that run jobs, and their free resources',
+  flags: { '--pool <NAME>': 'list only runners with the label pool=NAME' },
 });
 
 export const DRAIN = defineCommand({

@@ -22,8 +22,21 @@ const OPTIONAL = ['LABELS', 'LOAD', 'MEMORY FREE', 'CPU FREE'];
 const POLL_MS = 250;
 const ANSWER_MS = 5_000;
 
-export const runners: Action<typeof RUNNERS> = async (context, _, options) =>
-  listResult(await connect(context, options).runners.list(), { heading: HEADING, rowOf, optional: OPTIONAL });
+export const runners: Action<typeof RUNNERS> = async (context, _, { pool, ...options }) => {
+  const client = connect(context, options);
+  const all = pool === undefined ? await client.runners.list() : await listPool(client, pool);
+  return listResult(all, { heading: HEADING, rowOf, optional: OPTIONAL });
+};
+
+async function listPool(client: QuorateClient, pool: string): Promise<readonly RunnerView[]> {
+  let page = await client.runners.page({ pool });
+  const all = [...page.items];
+  while (page.nextCursor !== null) {
+    page = await client.runners.page({ pool, cursor: page.nextCursor });
+    all.push(...page.items);
+  }
+  return all;
+}
 
 export const drain: Action<typeof DRAIN> = async (context, { id }, { wait, timeout, ...options }) => {
   if (wait !== true && timeout !== undefined) throw new UsageError('--timeout requires --wait');
@@ -58,9 +71,17 @@ async function waitForJobs(
     await sleep(Math.min(POLL_MS, endsAt - performance.now()), { signal });
     const patience = AbortSignal.timeout(ANSWER_MS);
     try {
-      const all = await client.runners.list({ signal: AbortSignal.any([signal, patience]) });
-      // A runner that was removed has lost its attempts.
-      runner = all.find(({ id }) => id === first.id) ?? { ...runner, state: 'lost', running: [] };
+      const read = { signal: AbortSignal.any([signal, patience]) };
+      const isWorker = first.worker !== undefined;
+      const all = isWorker
+        ? (await client.runners.page({ id: first.id }, read)).items
+        : await client.runners.list(read);
+      // A drained worker leaves. Any other runner that was removed has lost its attempts.
+      runner = all.find(({ id }) => id === first.id) ?? {
+        ...runner,
+        state: isWorker ? 'draining' : 'lost',
+        running: [],
+      };
     } catch (error) {
       // Nodes are often restarted while others drain.
       const isTemporary = error instanceof UnreachableError || (error instanceof ApiError && error.retryable);
@@ -83,10 +104,11 @@ function stateOf({ state, paused, stopped }: RunnerView): string {
 }
 
 function rowOf(runner: RunnerView): readonly string[] {
-  const { id, running, free, total, load, labels, hosted } = runner;
+  const { id, running, free, total, load, labels, hosted, worker } = runner;
+  const { name } = hosted ?? worker ?? {};
   const isCounted = hosted?.resources !== 'uncounted';
   return [
-    hosted === undefined ? id : `${id} (${hosted.name})`,
+    name === undefined ? id : `${id} (${name})`,
     stateOf(runner),
     String(running.length),
     isCounted ? `${free.cpu} of ${total.cpu}` : '',

@@ -81,10 +81,18 @@ function describeQueued({ ahead, runners, able, fitting, reasons, turn, ...rest 
     head,
     ...infeasible,
     ...reasons.map((reason) => `  ${describeReason(reason)}`),
+    ...describeWorkers(rest.workers),
     ...describeClaim(rest.claim),
     ...describeLower(rest.lower),
     ...describePreempted(rest.preempted),
     `  ${describeShares(turn)}`,
+  ];
+}
+
+function describeWorkers({ otherProjects, endingSoon }: Queued['workers'] = { otherProjects: 0, endingSoon: 0 }) {
+  return [
+    ...(otherProjects === 0 ? [] : [`  ${formatCount(otherProjects, 'worker')} only for other projects`]),
+    ...(endingSoon === 0 ? [] : [`  ${formatCount(endingSoon, 'worker')} with less time left than the job's timeout`]),
   ];
 }
 

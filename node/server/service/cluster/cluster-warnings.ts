@@ -19,6 +19,9 @@ export interface MemberPicture {
   pausedRunners(): readonly { readonly id: NodeId; readonly reason: string }[];
 }
 
+/** All workers of a pool may have the same fault. */
+const PAUSED_NAMED = 10;
+
 /** How many more voters may fail before the cluster stops. 0 as well when it has already stopped. */
 export function faultTolerance({ configuration, isAlive }: MemberPicture): number {
   return Math.max(0, quorumMargin(configuration, isAlive));
@@ -94,11 +97,15 @@ function roleWarnings({ configuration, desiredRoleOf }: MemberPicture): WarningV
 }
 
 function runnerWarnings({ pausedRunners }: MemberPicture): WarningView[] {
-  return pausedRunners().map(({ id, reason }) => ({
+  const paused = pausedRunners();
+  const named = paused.slice(0, PAUSED_NAMED).map(({ id, reason }): WarningView => ({
     code: 'runnerPaused',
     detail: `the runner ${id} gets no jobs until its machine can run them again: ${reason}`,
     member: id,
   }));
+  if (paused.length === named.length) return named;
+  const detail = `${paused.length} runners are paused in all: quorate runners lists them`;
+  return [...named, { code: 'runnerPaused', detail, member: null }];
 }
 
 function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {

@@ -27,6 +27,7 @@ export class JobMetrics {
       `Jobs waiting for a runner, by queue. Above ${QUEUE_SERIES} queues, small ones without settings are summed under "".`,
       () => queueLengths(state()),
     );
+    gaugeBy('state', 'quorate_workers', 'Workers that the cluster knows, by state.', () => workerCounts(state()));
     this.#finished = new Counter({
       name: 'quorate_jobs_finished_total',
       help: 'Jobs that became final, by state, since this node started.',
@@ -60,6 +61,12 @@ export class JobMetrics {
       }
     }
   }
+}
+
+function workerCounts({ runners }: ClusterState): readonly (readonly [string, number])[] {
+  const counts = { ready: 0, draining: 0, lost: 0 };
+  for (const { worker, state } of runners.values()) if (worker !== undefined) counts[state] += 1;
+  return Object.entries(counts);
 }
 
 /**

@@ -212,7 +212,7 @@ export class JobService {
   /** Why a job is in its current state. @throws Rejection `notFound` */
   async explain(id: JobId, consistency: Consistency): Promise<ExplanationView> {
     await this.#settle(consistency);
-    const explanation = toExplanationView(this.#replica.state, await this.#jobs.get(id));
+    const explanation = toExplanationView(this.#replica.state, await this.#jobs.get(id), Date.now());
     // It became final while the database was read.
     if (explanation === null) return this.explain(id, consistency);
     if (explanation.state !== 'assigned') return explanation;
