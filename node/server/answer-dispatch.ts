@@ -9,12 +9,14 @@ import type { StateComparison } from './cluster/state-comparison.ts';
 import type { LeaderDuties } from './leader/duties.ts';
 import type { Replica } from './replica/replica.ts';
 import type { UpgradeService } from './service/cluster/upgrade-service.ts';
+import type { WorkerAttempts } from './workers/worker-attempts.ts';
 
 export interface DispatchDependencies {
   readonly replica: Replica;
   readonly duties: LeaderDuties;
   readonly blobs: Pick<BlobClient, 'bulkAddresses' | 'handOver'>;
   readonly waits: Pick<InputWaits, 'reasonOf'>;
+  readonly workerAttempts: Pick<WorkerAttempts, 'hasSession' | 'waitHere'>;
   readonly upgrades: Pick<UpgradeService, 'prepareHere'>;
   readonly comparison: StateComparison;
   readonly rootJobs: boolean;
@@ -24,7 +26,18 @@ export interface DispatchDependencies {
 
 /** Handles a request of another member on the `dispatch` stream. */
 export async function answerDispatch(
-  { replica, duties, blobs, waits, upgrades, comparison, rootJobs, settings, warnings }: DispatchDependencies,
+  {
+    replica,
+    duties,
+    blobs,
+    waits,
+    workerAttempts,
+    upgrades,
+    comparison,
+    rootJobs,
+    settings,
+    warnings,
+  }: DispatchDependencies,
   from: NodeId,
   request: DispatchRequest,
 ): Promise<DispatchAnswer> {
@@ -53,8 +66,15 @@ export async function answerDispatch(
       return await blobs.bulkAddresses();
     case 'handOverBlobs':
       return await blobs.handOver();
-    case 'getAttemptWait':
-      return { reason: waits.reasonOf({ job: request.job as JobId, attempt: request.attempt }) };
+    case 'getAttemptWait': {
+      const attempt = { job: request.job as JobId, attempt: request.attempt };
+      const { worker } = request;
+      return {
+        reason: worker === undefined ? waits.reasonOf(attempt) : await workerAttempts.waitHere(worker, attempt),
+      };
+    }
+    case 'hasSession':
+      return workerAttempts.hasSession(request.worker);
     case 'prepareLevel':
       return { obstacle: await upgrades.prepareHere(request.level, request.mode) };
     case 'raiseLevel':

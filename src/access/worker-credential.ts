@@ -29,6 +29,11 @@ export function workerIdOf(hash: string): NodeId {
   return `w-${hash.slice(0, ID_DIGITS)}` as NodeId;
 }
 
+/** It also works after the worker's record was removed. */
+export function isWorkerId(id: NodeId): boolean {
+  return id.startsWith('w-');
+}
+
 function credentialOf(token: string): WorkerCredential {
   const hash = bytesToHex(sha256(utf8ToBytes(token)));
   return { id: workerIdOf(hash), hash, token };

@@ -6,6 +6,7 @@ import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/limits.ts';
@@ -35,9 +36,10 @@ const POLL_MS = 200;
 export type Cuts = ReadonlyMap<keyof LogOffsets, string>;
 
 const NO_CUTS: Cuts = new Map();
+const WAS_LIVE: ReadonlySet<Job['state'] | null> = new Set(['assigned', 'running']);
 
 /**
- * The logs that hosted runners send to this node, in the files and folders of a runner, so that they are read and
+ * The logs that hosted runners and workers send to this node, in the files and folders of a runner, so that they are read and
  * archived like others. The state names the member that has the log of an attempt (`via`). A runner that continues at
  * another member sends its log again there.
  */
@@ -51,8 +53,10 @@ export class HostedLogs {
   readonly #logBytes: number;
   readonly #open = new Map<string, CopiedLog>();
   readonly #cuts = new Map<string, Map<keyof LogOffsets, string>>();
-  /** Logs whose files are about to be removed or archived. */
-  readonly #closing = new Map<string, Promise<void>>();
+  /** The latest change of each log that is being changed. Changes of one log must not overlap. */
+  readonly #changing = new Map<string, Promise<unknown>>();
+  /** Ends the reads of a log whose files are removed because another member has it. */
+  readonly #moves = new Map<string, Set<AbortController>>();
   #archiver: Pick<LogArchiver, 'start' | 'stop' | 'ended'> | null = null;
   #lacksLog: (key: AttemptKey) => Promise<boolean> = async () => true;
   #timer: NodeJS.Timeout | null = null;
@@ -92,14 +96,28 @@ export class HostedLogs {
 
   /** Makes the log of an attempt readable, before this node is named as the one that has it. */
   async begin(key: AttemptKey): Promise<void> {
-    // The runner may return to this node before its earlier files here are removed.
-    await this.#closing.get(attemptName(key));
-    if (this.#open.has(attemptName(key))) return;
+    await this.#inTurn(key, () => this.#begin(key));
+  }
+
+  async #begin(key: AttemptKey): Promise<CopiedLog> {
+    const known = this.#open.get(attemptName(key));
+    if (known !== undefined) return known;
     const layout = attemptLayout(this.folder, key);
     await mkdir(layout.root, { recursive: true, mode: OWN_FOLDER_MODE });
     const log = new CopiedLog(key, layout);
     await log.find();
     this.#open.set(attemptName(key), log);
+    return log;
+  }
+
+  #inTurn<Result>(key: AttemptKey, change: () => Promise<Result>): Promise<Result> {
+    const name = attemptName(key);
+    const result = (this.#changing.get(name) ?? Promise.resolve()).then(change);
+    const done: Promise<unknown> = result
+      .catch(() => {})
+      .then(() => this.#changing.get(name) === done && this.#changing.delete(name));
+    this.#changing.set(name, done);
+    return result;
   }
 
   /**
@@ -109,11 +127,12 @@ export class HostedLogs {
    * @param before the size of each output before these pieces
    * @returns `gap`: this node no longer has what came before, because the runner was at another one meanwhile
    */
-  async append(key: AttemptKey, pieces: readonly LogPiece[], before: LogOffsets): Promise<'stored' | 'gap'> {
-    await this.begin(key);
-    const name = attemptName(key);
-    const log = this.#open.get(name);
-    if (log === undefined) return 'gap';
+  append(key: AttemptKey, pieces: readonly LogPiece[], before: LogOffsets): Promise<'stored' | 'gap'> {
+    return this.#inTurn(key, async () => this.#append(await this.#begin(key), pieces, before));
+  }
+
+  async #append(log: CopiedLog, pieces: readonly LogPiece[], before: LogOffsets): Promise<'stored' | 'gap'> {
+    const name = attemptName(log);
     // The runner sends the whole log again, for which there may be space now.
     if (before.stdout + before.stderr === 0) this.#cuts.delete(name);
     const cuts = this.#cuts.get(name) ?? new Map<keyof LogOffsets, string>();
@@ -151,22 +170,27 @@ export class HostedLogs {
 
   /** To be called with everything that this node applies. */
   changed(events: readonly ChangeEvent[]): void {
-    if (this.#open.size === 0) return;
     for (const event of events) {
       if (event.kind !== 'job') continue;
       const { job } = event;
-      for (const [name, log] of this.#open) {
-        if (log.job !== job.id) continue;
-        const isCurrent = isLive(job) && job.current.attempt === log.attempt;
-        if (isCurrent && (job.current.via === undefined || job.current.via === this.self)) continue;
-        this.#open.delete(name);
-        this.#cuts.delete(name);
-        const past = job.past.find(({ attempt }) => attempt === log.attempt);
-        const closing = this.#close(log, past?.via === this.self ? 'ended' : 'moved');
-        this.#closing.set(name, closing);
-        void closing.then(() => this.#closing.delete(name));
+      if (isLive(job) && job.current.via !== undefined && job.current.via !== this.self)
+        this.#release({ job: job.id, attempt: job.current.attempt }, 'moved');
+      for (const { attempt, via } of job.past) {
+        const key = { job: job.id, attempt };
+        // A log from before a restart of this node is not open.
+        const hasJustEnded = via !== undefined && attempt === job.past.length && WAS_LIVE.has(event.before);
+        if (hasJustEnded || this.#isInUse(key)) this.#release(key, via === this.self ? 'ended' : 'moved');
       }
     }
+  }
+
+  #isInUse(key: AttemptKey): boolean {
+    if (this.#open.size + this.#changing.size === 0) return false;
+    return this.#open.has(attemptName(key)) || this.#changing.has(attemptName(key));
+  }
+
+  #release(key: AttemptKey, how: 'ended' | 'moved'): void {
+    if (this.#isInUse(key) || this.#has(key)) void this.#inTurn(key, () => this.#close(key, how));
   }
 
   /** Removes the files of logs that are archived, or that another member has. */
@@ -199,31 +223,56 @@ export class HostedLogs {
 
   /** Waits until the runner has sent again what the reader got from another member. */
   async *#readFrom(key: AttemptKey, query: Parameters<LogReader['read']>[1], signal: AbortSignal) {
+    const name = attemptName(key);
     const { stdout = 0, stderr = 0 } = query.from ?? {};
     const isBehind = (): boolean => {
       const sizes = this.sizes(key);
       return sizes.stdout < stdout || sizes.stderr < stderr;
     };
-    while (query.follow && isBehind() && this.#open.has(attemptName(key)) && !signal.aborted) {
-      await sleepOrAbort(POLL_MS, { signal });
+    const move = new AbortController();
+    const moves = this.#moves.get(name) ?? new Set();
+    this.#moves.set(name, moves.add(move));
+    const stop = AbortSignal.any([signal, move.signal]);
+    try {
+      while (query.follow && isBehind() && this.#open.has(name) && !stop.aborted) {
+        await sleepOrAbort(POLL_MS, { signal: stop });
+      }
+      if (!stop.aborted && !isBehind()) yield* this.#reader.read(key, query, stop);
+    } finally {
+      moves.delete(move);
+      if (moves.size === 0) this.#moves.delete(name);
     }
-    if (isBehind()) return;
-    yield* this.#reader.read(key, query, signal);
-    if (!this.#has(key)) throw new Fault('peerUnreachable', 'another member has this log now');
+    if (move.signal.aborted || !this.#has(key)) throw new Fault('peerUnreachable', 'another member has this log now');
   }
 
   #has(key: AttemptKey): boolean {
     return existsSync(attemptLayout(this.folder, key).root);
   }
 
-  async #close(log: CopiedLog, how: 'ended' | 'moved'): Promise<void> {
+  async #close(key: AttemptKey, how: 'ended' | 'moved'): Promise<void> {
+    const name = attemptName(key);
+    const layout = attemptLayout(this.folder, key);
+    this.#open.delete(name);
+    this.#cuts.delete(name);
     try {
-      if (how === 'moved') return await log.remove();
+      if (how === 'moved') {
+        for (const move of this.#moves.get(name) ?? []) move.abort();
+        return await rm(layout.root, { recursive: true, force: true });
+      }
+      if (!this.#has(key) || existsSync(layout.forgotten)) return;
       // Readers that follow end when they see it.
-      await writeFile(attemptLayout(this.folder, log).forgotten, '', { mode: FILE_MODE });
-      this.#archiver?.ended(log);
+      await writeFile(layout.forgotten, '', { mode: FILE_MODE });
+      this.#archiver?.ended(key);
     } catch (error) {
-      this.#logger.warn({ err: error, job: log.job }, 'could not close the log of a hosted runner');
+      this.#logger.warn({ err: error, job: key.job }, 'could not close the log of a hosted runner');
     }
   }
+}
+
+/** Adds the cuts to an end, with their reasons. */
+export function withCuts(end: AttemptEnd, cuts: Cuts): AttemptEnd {
+  if (cuts.size === 0) return end;
+  const reasons = [...cuts].map(([stream, why]) => `${stream} cut ${why}`);
+  const cut = [...new Set([...(end.cut ?? []), ...cuts.keys()])];
+  return { ...end, cut, reason: [end.reason, ...reasons].filter((one) => one !== null).join('; ') };
 }

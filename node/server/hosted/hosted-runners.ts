@@ -18,7 +18,7 @@ import type { LeaseBatcher } from '../leader/lease-batcher.ts';
 import type { Replica } from '../replica/replica.ts';
 import { AssignmentRounds } from './assignment-rounds.ts';
 import type { HostedFiles } from './hosted-files.ts';
-import type { Cuts, HostedLogs } from './hosted-logs.ts';
+import { type Cuts, type HostedLogs, withCuts } from './hosted-logs.ts';
 import { JobSearch } from './job-search.ts';
 import { type LogMask, LogMasks, type Output } from './log-masks.ts';
 import { RunnerLeases } from './runner-leases.ts';
@@ -300,10 +300,4 @@ export class HostedRunners {
     type Proposed = Parameters<Replica['propose']>[1][number];
     return { state: replica.state, propose: (command: Proposed) => replica.propose(SYSTEM, [command]) };
   }
-}
-
-function withCuts(end: AttemptEnd, cuts: Cuts): AttemptEnd {
-  if (cuts.size === 0) return end;
-  const reasons = [...cuts].map(([stream, why]) => `${stream} cut ${why}`);
-  return { ...end, cut: [...cuts.keys()], reason: [end.reason, ...reasons].filter((one) => one !== null).join('; ') };
 }

@@ -11,6 +11,8 @@ import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 
 /** The distance between recorded times, as a part of the time since the first one. It keeps their number small. */
 const TIMES_APART = 1 / 2048;
+/** More than times at that distance ever need. A sender can claim any times. */
+const TIMES_MAX = 65_536;
 
 /** A partial or complete copy of a log from another machine, in the same file layout. */
 export class CopiedLog implements AttemptKey {
@@ -19,6 +21,7 @@ export class CopiedLog implements AttemptKey {
   readonly #layout: AttemptLayout;
   #firstAt: Timestamp | null = null;
   #lastAt: Timestamp = 0;
+  #times = 0;
   #sizes: LogOffsets = { stdout: 0, stderr: 0 };
 
   constructor({ job, attempt }: AttemptKey, layout: AttemptLayout) {
@@ -55,7 +58,8 @@ export class CopiedLog implements AttemptKey {
     }
     const writtenAt = Date.parse(at);
     this.#firstAt ??= writtenAt;
-    if (writtenAt - this.#lastAt < (writtenAt - this.#firstAt) * TIMES_APART) return;
+    if (writtenAt - this.#lastAt < (writtenAt - this.#firstAt) * TIMES_APART || this.#times >= TIMES_MAX) return;
+    this.#times += 1;
     this.#lastAt = writtenAt;
     await appendFile(this.#layout.times, formatMark({ at: writtenAt, ...this.#sizes }), options);
   }

@@ -118,7 +118,8 @@ export class LogMirror {
     let scanned = 0;
     const candidates = [...nodes.keys()].filter((id) => id === self || runners.get(id)?.state !== 'lost');
     for (const { record, jobs: ids } of allocationList) {
-      if (record.id === self || record.state === 'lost') continue;
+      // A worker sends its logs to a member itself.
+      if (record.id === self || record.state === 'lost' || record.worker !== undefined) continue;
       const others = candidates.filter((id) => id !== record.id);
       for (const id of ids) {
         if ((scanned += 1) % this.#limits.jobsPerTurn === 0) await nextTurn();

@@ -42,7 +42,9 @@ const request = z.discriminatedUnion('kind', [
   /** To any member: checks whether it supports data of this level, or commits it to that level. */
   z.object({ kind: z.literal('prepareLevel'), level: count, mode: z.enum(['check', 'prepare']) }),
   /** To the member that runs an attempt: what keeps it from starting. */
-  z.object({ kind: z.literal('getAttemptWait'), job: text, attempt: count }),
+  z.object({ kind: z.literal('getAttemptWait'), job: text, attempt: count, worker: nodeId.optional() }),
+  /** To any member: whether it has the session of a worker. */
+  z.object({ kind: z.literal('hasSession'), worker: nodeId }),
   /** To the leader: it raises the level of the cluster. */
   z.object({ kind: z.literal('raiseLevel') }),
   /** To any member: the digest of its state at a log index. */
@@ -113,6 +115,7 @@ const ANSWERS = {
   /** Why the member cannot accept data of the level; null if it can. */
   prepareLevel: z.object({ obstacle: z.string().nullable() }),
   getAttemptWait: z.object({ reason: z.string().nullable() }),
+  hasSession: z.boolean(),
   raiseLevel: z.null(),
   getStateDigest: z.object({ version: text, digest: z.union([z.enum(['computing', 'none']), tableDigests]) }),
   reportWrongState: z.null(),

@@ -28,7 +28,7 @@ export interface Control {
   readonly caches: CacheNames;
   readonly images: ImageNames;
   readonly mirror: ImageMirror;
-  readonly logs: { ended(attempt: AttemptKey): void };
+  readonly logs: Logs;
 }
 
 /** What the cluster has decided for this machine. It may be older than the latest decision. */
@@ -50,6 +50,13 @@ export interface Assignments {
 }
 
 export type EndedEvent = Extract<RunnerEvent, { kind: 'ended' }>;
+
+export interface Logs {
+  /** Where logs do not stay on this machine: the end is reported once this resolves. It never rejects. */
+  deliver?(event: EndedEvent): Promise<unknown>;
+  /** The end of an attempt with output is committed. */
+  ended(attempt: AttemptKey): void;
+}
 
 export interface AttemptStart extends AttemptKey {
   readonly incarnation: Incarnation;

@@ -9,8 +9,7 @@ import { refusal } from '../../runner/exec/refusal.ts';
 import { encodeFrame } from '../../runner/protocol/frames.ts';
 import type { RunnerSupervisor } from '../../runner/protocol/ports.ts';
 
-const memberRequest = z.object({
-  kind: z.literal('exec'),
+export const execRequest = z.object({
   /** The principal of the client, for the log. */
   by: text,
   job: jobId,
@@ -20,8 +19,9 @@ const memberRequest = z.object({
   terminal: z.object({ columns: count, rows: count, type: text }).nullable(),
   role: z.literal('job').optional(),
 });
+const memberRequest = execRequest.extend({ kind: z.literal('exec') });
 /** A request to start a process in an attempt, as members send it to the one that runs the attempt. */
-export type MemberExec = Omit<z.output<typeof memberRequest>, 'kind'>;
+export type MemberExec = z.output<typeof execRequest>;
 
 export function encodeExec(request: MemberExec): Uint8Array {
   return encodeVersioned({ kind: 'exec', ...request });
@@ -64,19 +64,25 @@ export class ExecHere {
     return runner.openExec({ key: { job, attempt }, command, terminal, role });
   }
 
-  /**
-   * Connects a client of another member. The stream is closed with the process, and the process ends with the stream.
-   */
+  /** Connects a client of another member. */
   answer(body: Uint8Array, client: Duplex): void {
-    let process: Duplex;
-    try {
-      process = this.open(decodeRequest(memberRequest, body));
-    } catch (error) {
-      client.end(encodeFrame(refusal(error)));
-      return;
-    }
-    process.on('error', () => client.destroy());
-    client.once('close', () => process.destroy());
-    client.pipe(process).pipe(client);
+    relayExec(client, () => this.open(decodeRequest(memberRequest, body)));
   }
+}
+
+/**
+ * Connects a client to a process, or sends it the reason why `open` failed. The client's stream is closed with the
+ * process, and the process ends with that stream.
+ */
+export function relayExec(client: Duplex, open: () => Duplex): void {
+  let process: Duplex;
+  try {
+    process = open();
+  } catch (error) {
+    client.end(encodeFrame(refusal(error)));
+    return;
+  }
+  process.on('error', () => client.destroy());
+  client.once('close', () => process.destroy());
+  client.pipe(process).pipe(client);
 }

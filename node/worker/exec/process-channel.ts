@@ -1,5 +1,7 @@
 import type { Duplex } from 'node:stream';
+import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { text } from '../../platform/messages/message-shapes.ts';
 import type { ExecError, FromProcess, ToProcess } from '../../runner/protocol/exec-messages.ts';
 import { createFrameDecoder, encodeFrame } from '../../runner/protocol/frames.ts';
 
@@ -15,8 +17,30 @@ export interface ProcessChannel {
   close(): void;
 }
 
-/** @param stream as `RunnerSupervisor.openExec` returns it, also from another member */
-export function processChannel(stream: Duplex): ProcessChannel {
+const MESSAGE_LENGTH_MAX = 4096;
+/** The other codes would make a client doubt its own request or token. */
+const WORKER_REJECTIONS = ['wrongState', 'notSupported', 'tooManyRequests'] as const;
+
+const fromWorker = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('started') }),
+  z.object({ kind: z.literal('output'), stream: z.enum(['stdout', 'stderr']), data: z.instanceof(Uint8Array) }),
+  z.object({
+    kind: z.literal('exited'),
+    exitCode: z.int().nullable(),
+    signal: text.nullable(),
+    jobEnded: z.literal(true).exactOptional(),
+  }),
+  z.object({
+    kind: z.literal('refused'),
+    error: z.object({ code: text, message: z.string().max(MESSAGE_LENGTH_MAX) }),
+  }),
+]);
+
+/**
+ * @param stream as `RunnerSupervisor.openExec` returns it, also from another member
+ * @param machine `worker`: what it sends is checked
+ */
+export function processChannel(stream: Duplex, machine: 'member' | 'worker' = 'member'): ProcessChannel {
   // Errors are thrown by `messages`.
   stream.on('error', () => {});
   return {
@@ -36,13 +60,14 @@ export function processChannel(stream: Duplex): ProcessChannel {
         for await (const chunk of stream as AsyncIterable<Buffer>) {
           for (const decoded of decoder.push(chunk)) {
             if (decoded.kind === 'otherVersion') continue;
-            const { message } = decoded;
+            const message = machine === 'worker' ? checked(decoded.message) : decoded.message;
             if (message.kind === 'refused') throw errorOf(message.error);
             yield message;
             if (message.kind === 'exited') return;
           }
         }
       } catch (error) {
+        if (machine === 'worker' && error === stream.errored) throw broken(error);
         if (error instanceof Rejection || (error instanceof Fault && error.code !== 'corrupt')) throw error;
         throw broken(error);
       }
@@ -50,6 +75,18 @@ export function processChannel(stream: Duplex): ProcessChannel {
     },
     close: () => stream.destroy(),
   };
+}
+
+/** @throws a validation error */
+function checked(value: unknown): FromProcess {
+  const message = fromWorker.parse(value);
+  if (message.kind !== 'refused') return message;
+  const code = WORKER_REJECTIONS.find((known) => known === message.error.code);
+  const why =
+    code === undefined
+      ? ({ kind: 'fault', code: 'runnerUnavailable' } as const)
+      : ({ kind: 'rejection', code } as const);
+  return { kind: 'refused', error: { ...why, message: message.error.message } };
 }
 
 function errorOf(error: ExecError): Error {

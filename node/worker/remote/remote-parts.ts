@@ -30,6 +30,6 @@ export interface RemoteStreams {
   readonly logs: Control['logs'];
   /** Called once, before the host starts. */
   connectRunner(host: RunnerHost): void;
-  /** Resolves once the cluster has the logs of all ended attempts, or after this time. The worker then exits. */
-  flush(timeoutMs: number): Promise<void>;
+  /** The host must report through the result. An end then implies that a member has the log. */
+  withLogs(reports: Control['reports']): Control['reports'];
 }

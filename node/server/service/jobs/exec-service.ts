@@ -10,6 +10,7 @@ import { type ProcessChannel, processChannel } from '../../../worker/exec/proces
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AccessNotes } from '../../identity/access-notes.ts';
+import type { WorkerAttempts } from '../../workers/worker-attempts.ts';
 import type { JobStore } from './job-store.ts';
 
 export interface ExecServiceDependencies {
@@ -18,6 +19,7 @@ export interface ExecServiceDependencies {
   readonly jobs: Pick<JobStore, 'get' | 'find'>;
   readonly network: Pick<PeerNetwork, 'connect'>;
   readonly here: Pick<ExecHere, 'open'>;
+  readonly workers: Pick<WorkerAttempts, 'openExec'>;
   readonly access: Pick<AccessNotes, 'record'>;
 }
 
@@ -41,7 +43,7 @@ export class ExecService {
    * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`; later errors come from the channel
    */
   async open(identity: Identity, id: JobId, wanted: ExecCommand, signal: AbortSignal): Promise<ProcessChannel> {
-    const { self, replica, jobs, network, here, access } = this.#parts;
+    const { self, replica, jobs, network, here, workers, access } = this.#parts;
     await replica.barrier();
     const job = await jobs.get(id);
     const { job: own } = identity.principal;
@@ -57,6 +59,8 @@ export class ExecService {
     await access.record({ ...identity.principal, token }, noted);
     const { command, terminal, role } = wanted;
     const request = { by: identity.principal.id, job: id, attempt, command: [...command], terminal, role };
+    if (replica.state.runners.get(runner)?.worker !== undefined)
+      return processChannel(await workers.openExec(runner, request, signal), 'worker');
     const stream = runner === self ? here.open(request) : await network.connect(runner, encodeExec(request), signal);
     return processChannel(stream);
   }

@@ -1,3 +1,4 @@
+import { isWorkerId } from '../../../../src/access/worker-credential.ts';
 import type { LogEvent, LogPosition } from '../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
@@ -11,7 +12,6 @@ import type { JobStore } from '../jobs/job-store.ts';
 import type { JobWatch } from '../jobs/job-watch.ts';
 import { LogSources } from './log-sources.ts';
 import { type LogName, SharedLogs } from './shared-logs.ts';
-import { isLive } from '../../../../src/state/tables/state.ts';
 
 export interface LogQuery {
   readonly stream: 'stdout' | 'stderr' | 'both';
@@ -51,10 +51,11 @@ export class LogService {
       ...dependencies,
       archive,
       findLog: (job, attempt) => jobs.findLog(job, attempt),
-      movedTo: ({ job: id, attempt }) => {
-        const job = dependencies.replica.state.jobs.get(id);
-        return job !== undefined && isLive(job) && job.current.attempt === attempt ? job.current.via : undefined;
+      holderOf: async ({ job: id, attempt }) => {
+        const job = await jobs.find(id);
+        return job === null ? undefined : findAttempt(job, attempt)?.via;
       },
+      catchUp: () => dependencies.replica.barrier(),
     });
     this.#shared = new SharedLogs({ open: (name, range, signal) => this.#sources.open(name, range, signal) });
   }
@@ -83,10 +84,14 @@ export class LogService {
 
   async *#follow(id: JobId, first: number, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     for (let number = first; !signal.aborted; number += 1) {
-      const attempt = await this.#waitFor(id, number, signal, hasOutput);
+      const started = await this.#waitFor(id, number, signal, ({ state }) => state === 'running');
+      if (started === null) return;
+      // All output that comes later is new to this reader, however long it is.
+      const isEmpty = started.state === 'running' && awaitsOutput(started);
+      const attempt = isEmpty ? await this.#waitFor(id, number, signal, hasOutput) : started;
       if (attempt === null) return;
       try {
-        if (hasOutput(attempt)) yield* this.#open(id, attempt, query, signal);
+        if (hasOutput(attempt)) yield* this.#open(id, attempt, isEmpty ? { ...query, tail: null } : query, signal);
       } catch (error) {
         // The log was lost with its machine. If the job has a later attempt, reading continues there.
         const isLost = error instanceof Fault && error.code === 'logUnavailable' && query.attempt === null;
@@ -118,7 +123,9 @@ export class LogService {
 
   async *#open(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     const { stream, follow, tail, from: position } = query;
-    const name: LogName = { runner: attempt.via ?? attempt.runner, job: id, attempt: attempt.attempt, stream, follow };
+    const place =
+      attempt.via === undefined ? { runner: attempt.runner } : ({ runner: attempt.via, canMove: true } as const);
+    const name: LogName = { ...place, job: id, attempt: attempt.attempt, stream, follow };
     const isResumed = position?.attempt === attempt.attempt;
     const last = tail === null || isResumed ? BEGINNING : await this.#sources.tail(name, tail, signal);
     const from = isResumed ? position : last;
@@ -139,8 +146,14 @@ function findAttempt(job: Job, number: number): Attempt | null {
   return job.past.find((attempt) => attempt.attempt === number) ?? null;
 }
 
+/** The log of a worker's attempt exists from its first output on. */
+function awaitsOutput({ runner, via }: Attempt): boolean {
+  return via === undefined && isWorkerId(runner);
+}
+
 /** An attempt that ended before it started wrote nothing. */
 function hasOutput(attempt: Attempt): boolean {
+  if (awaitsOutput(attempt)) return false;
   if (attempt.state !== 'ended') return attempt.state === 'running';
   return attempt.startedAt !== null && attempt.silent !== true;
 }

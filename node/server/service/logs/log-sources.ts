@@ -15,8 +15,10 @@ export interface LogSourcesDependencies {
   readonly archive: Pick<ArchivedLogs, 'read' | 'tail'>;
   /** The blob with the archived log of an attempt; null while there is none. */
   readonly findLog: (job: JobId, attempt: number) => Promise<LogRecord | null>;
-  /** The member that has the log of a hosted runner now; undefined: it does not move. */
-  readonly movedTo: (name: LogName) => NodeId | undefined;
+  /** The member that has a log that can move, according to this replica. */
+  readonly holderOf: (name: LogName) => Promise<NodeId | undefined>;
+  /** Resolves once this replica has every earlier decision. */
+  readonly catchUp: () => Promise<void>;
 }
 
 interface LogRange {
@@ -49,7 +51,7 @@ export class LogSources {
     let giveUpAt = performance.now() + UNREACHABLE_WAIT_MS;
     for (;;) {
       let failure: unknown = null;
-      const name = { ...wanted, runner: this.#parts.movedTo(wanted) ?? wanted.runner };
+      const name = await this.#locate(wanted);
       for (const source of await this.#sourcesOf(name)) {
         try {
           for await (const piece of this.#openAt(source, name, { from, maxBytes }, signal)) {
@@ -64,6 +66,7 @@ export class LogSources {
           failure = moreSpecific(failure, error);
         }
       }
+      if (await this.#hasMoved(name)) continue;
       const isUnreachable = failure instanceof Fault && failure.code === 'peerUnreachable';
       if (!name.follow || !isUnreachable || performance.now() > giveUpAt) throw unavailable(failure);
       await sleepOrAbort(RETRY_MS, { signal });
@@ -81,7 +84,19 @@ export class LogSources {
         failure = moreSpecific(failure, error);
       }
     }
+    if (await this.#hasMoved(name)) return await this.tail(await this.#locate(name), lines, signal);
     throw unavailable(failure);
+  }
+
+  async #locate(name: LogName): Promise<LogName> {
+    return name.canMove === true ? { ...name, runner: (await this.#parts.holderOf(name)) ?? name.runner } : name;
+  }
+
+  /** The previous member may learn of a move before this one, and remove its files. */
+  async #hasMoved(name: LogName): Promise<boolean> {
+    if (name.canMove !== true) return false;
+    await this.#parts.catchUp().catch(() => {});
+    return (await this.#locate(name)).runner !== name.runner;
   }
 
   /** The local disk comes first. Blobs come before another machine, which may be gone and should not be loaded. */

@@ -9,6 +9,8 @@ import { createStepCache, type StepCache } from './step-cache.ts';
 /** The output of one attempt, as one kind of reader reads it. */
 export interface LogName {
   readonly runner: NodeId;
+  /** `runner` is a member to which the log is sent, and another one may take its place. */
+  readonly canMove?: true;
   readonly job: JobId;
   readonly attempt: number;
   readonly stream: 'stdout' | 'stderr' | 'both';

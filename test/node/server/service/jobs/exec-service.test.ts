@@ -53,6 +53,7 @@ function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
       },
     },
     here,
+    workers: { openExec: async (_worker, request) => here.open(request) },
     access: { record: async (...noted) => void recorded.push(noted) },
   });
   const principal = { id: 'token:ann', token: null, kind: 'token' } as const;

@@ -1,0 +1,113 @@
+import type { Duplex } from 'node:stream';
+import { z } from 'zod';
+import { sleep } from '../../../src/async/sleep.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { nodeId } from '../../platform/messages/message-shapes.ts';
+import { decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import { execRequest, type MemberExec, relayExec } from '../../worker/exec/exec-here.ts';
+import { attemptWait, exec } from '../../worker/protocol/streams.ts';
+import type { SessionLocator } from '../leader/session-locator.ts';
+import { dispatch } from '../p2p/dispatch-messages.ts';
+import type { PeerNetwork } from '../p2p/network.ts';
+import type { WorkerPort, WorkerSession } from './worker-session.ts';
+
+/** How long a command waits for a worker that moves: until it has connected, and renewed its lease there. */
+const SEARCH_MS = 10_000;
+const SEARCH_PAUSE_MS = 250;
+/** How long a worker has to say what an attempt waits for, and a member to pass that on. */
+const ANSWER_MS = { worker: 1_000, member: 1_500 } as const;
+
+const relayedExec = execRequest.extend({ kind: z.literal('workerExec'), worker: nodeId });
+const anyExec = z.object({ kind: z.string() });
+
+export interface WorkerAttemptsDependencies {
+  readonly self: NodeId;
+  readonly network: Pick<PeerNetwork, 'request' | 'connect'>;
+  readonly locator: Pick<SessionLocator, 'locate'>;
+}
+
+/** Reaches the attempts of a worker through the member that has its session. The caller checks the permissions. */
+export class WorkerAttempts {
+  readonly #parts: WorkerAttemptsDependencies;
+  readonly #searchMs: number;
+  #sessions: Pick<WorkerPort, 'sessionOf'> | null = null;
+
+  constructor(dependencies: WorkerAttemptsDependencies, { searchMs = SEARCH_MS }: { readonly searchMs?: number } = {}) {
+    this.#parts = dependencies;
+    this.#searchMs = searchMs;
+  }
+
+  connectSessions(sessions: Pick<WorkerPort, 'sessionOf'>): void {
+    this.#sessions = sessions;
+  }
+
+  hasSession(worker: NodeId): boolean {
+    return this.#sessionOf(worker) !== undefined;
+  }
+
+  /** Returns a stream as `ExecHere.open` does, whose contents are not trusted. @throws Fault `runnerUnavailable` */
+  async openExec(worker: NodeId, request: MemberExec, signal: AbortSignal): Promise<Duplex> {
+    const { network } = this.#parts;
+    const giveUpAt = performance.now() + this.#searchMs;
+    while (!this.hasSession(worker)) {
+      const member = await this.#otherMemberOf(worker);
+      const hasSession = { kind: 'hasSession', worker } as const;
+      if (member !== null && (await dispatch(network, member, hasSession, ANSWER_MS.member).catch(() => false)))
+        return await network.connect(member, encodeVersioned({ kind: 'workerExec', worker, ...request }), signal);
+      if (performance.now() >= giveUpAt) break;
+      await sleep(SEARCH_PAUSE_MS, { signal });
+    }
+    return this.#openHere(worker, request);
+  }
+
+  /** Connects a client of another member, as `ExecHere.answer`. @returns false if the request is not for a worker */
+  answerExec(body: Uint8Array, client: Duplex): boolean {
+    if (!isRelayed(body)) return false;
+    relayExec(client, () => {
+      const { kind: _, worker, ...request } = decodeRequest(relayedExec, body);
+      return this.#openHere(worker, request);
+    });
+    return true;
+  }
+
+  /** Why an attempt cannot start; null if there is no reason or the worker does not report one. */
+  async waitOf(worker: NodeId, attempt: AttemptKey): Promise<string | null> {
+    if (this.hasSession(worker)) return await this.waitHere(worker, attempt);
+    const member = await this.#otherMemberOf(worker);
+    if (member === null) return null;
+    const request = { kind: 'getAttemptWait', ...attempt, worker } as const;
+    return (await dispatch(this.#parts.network, member, request, ANSWER_MS.member).catch(() => null))?.reason ?? null;
+  }
+
+  /** As `waitOf`, for a worker whose session is at this member. */
+  async waitHere(worker: NodeId, attempt: AttemptKey): Promise<string | null> {
+    const answer = this.#sessionOf(worker)?.connection.call(attemptWait, attempt, { timeoutMs: ANSWER_MS.worker });
+    return (await answer?.catch(() => null))?.reason ?? null;
+  }
+
+  #openHere(worker: NodeId, request: MemberExec): Duplex {
+    const session = this.#sessionOf(worker);
+    if (session === undefined)
+      throw new Fault('runnerUnavailable', 'the worker of the job is not connected to the cluster; try again');
+    return session.connection.open(exec, request);
+  }
+
+  #sessionOf(worker: NodeId): WorkerSession | undefined {
+    return this.#sessions?.sessionOf(worker);
+  }
+
+  async #otherMemberOf(worker: NodeId): Promise<NodeId | null> {
+    const member = await this.#parts.locator.locate(worker);
+    return member === this.#parts.self ? null : member;
+  }
+}
+
+function isRelayed(body: Uint8Array): boolean {
+  try {
+    return decodeRequest(anyExec, body).kind === 'workerExec';
+  } catch {
+    return false;
+  }
+}

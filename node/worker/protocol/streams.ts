@@ -1,0 +1,69 @@
+import { z } from 'zod';
+import { count, jobId } from '../../platform/messages/message-shapes.ts';
+import { execRequest } from '../exec/exec-here.ts';
+import { defineCall, defineStream } from './messages.ts';
+
+/** The messages for the logs of a worker's jobs, for commands in them, and for what they wait for. */
+
+export const LOG_CALL_LIMITS = {
+  /** A worker adds no further piece to a call once it has this many bytes of output. */
+  bytes: 512 * 1024,
+  logs: 256,
+  /** Of all logs in the call together. */
+  pieces: 1024,
+} as const;
+
+const REASON_LENGTH_MAX = 1024;
+
+const attemptKey = { job: jobId, attempt: z.int().positive() };
+const stream = z.enum(['stdout', 'stderr']);
+const offsets = z.object({ stdout: count, stderr: count });
+
+const sentLog = z.object({
+  ...attemptKey,
+  /** Where the first piece of each output begins. */
+  from: offsets,
+  /** `ageMs`: how long ago it was written, so that the worker's clock does not matter. */
+  pieces: z.array(z.object({ stream, ageMs: count, data: z.instanceof(Uint8Array) })).max(LOG_CALL_LIMITS.pieces),
+  /**
+   * Readers are sent to this member as soon as it has these sizes, which no other member exceeds. Absent: the attempt
+   * has ended, and the report of its end does that.
+   */
+  readableAt: offsets.optional(),
+});
+export type SentLog = z.output<typeof sentLog>;
+
+const logReceipt = z.discriminatedUnion('kind', [
+  /** `sizes`: what the member has, and where the worker continues. `full`: outputs of which it accepts no more. */
+  z.object({ kind: z.literal('held'), sizes: offsets, full: z.array(stream) }),
+  /** It is not a current attempt of this worker. */
+  z.object({ kind: z.literal('stale') }),
+]);
+export type LogReceipt = z.output<typeof logReceipt>;
+
+/** To the member, which handles one such call of a session at a time. It is safe to repeat. */
+export const appendLogs = defineCall(
+  'appendLogs',
+  z
+    .array(sentLog)
+    .max(LOG_CALL_LIMITS.logs)
+    .refine((logs) => logs.reduce((sum, { pieces }) => sum + pieces.length, 0) <= LOG_CALL_LIMITS.pieces, {
+      error: `may have at most ${LOG_CALL_LIMITS.pieces} pieces`,
+    }),
+  z.array(logReceipt),
+);
+
+/** To the worker. The bytes are the frames of `RunnerSupervisor.openExec`. */
+export const exec = defineStream('exec', execRequest);
+
+/** To the worker: why an attempt cannot start yet. */
+export const attemptWait = defineCall(
+  'attemptWait',
+  z.object(attemptKey),
+  z.object({
+    reason: z
+      .string()
+      .transform((reason) => reason.slice(0, REASON_LENGTH_MAX))
+      .nullable(),
+  }),
+);
