@@ -21,6 +21,7 @@ import type { EventFeed } from './service/jobs/event-feed.ts';
 import type { JobWatch } from './service/jobs/job-watch.ts';
 import type { DataFolder } from './storage/data-folder.ts';
 import type { JobMetrics } from './service/jobs/job-metrics.ts';
+import type { Gateway } from './workers/gateway.ts';
 
 /** The parts of a node that react to the log. */
 export interface ReactingParts {
@@ -56,6 +57,7 @@ export class Reactions implements ReplicaListener {
   #parts: ReactingParts | null = null;
   #running: RunningParts | null = null;
   #pipelines: PipelineLayer | null = null;
+  #gateway: Pick<Gateway, 'changed' | 'restored'> | null = null;
   /** The level of the cluster for which the data folder was last prepared. */
   #level = 0;
 
@@ -70,6 +72,10 @@ export class Reactions implements ReplicaListener {
 
   connectRunner(parts: RunningParts): void {
     this.#running = parts;
+  }
+
+  connectGateway(gateway: Pick<Gateway, 'changed' | 'restored'>): void {
+    this.#gateway = gateway;
   }
 
   connectPipelines(layer: PipelineLayer): void {
@@ -106,6 +112,8 @@ export class Reactions implements ReplicaListener {
     // Connect to members at their new addresses.
     if (membersChanged) membership.refresh();
     if (membersChanged) blobMembers.refresh();
+    // Send assignments to the workers that are connected to this node.
+    this.#gateway?.changed(changes);
     // Start and stop attempts on this machine.
     this.#running?.host.changed(changes);
   }
@@ -154,6 +162,7 @@ export class Reactions implements ReplicaListener {
     watch.restored();
     feed.restored(replica.applier.applied);
     audit.changed();
+    this.#gateway?.restored();
     this.#running?.host.reconcile([]);
   }
 }

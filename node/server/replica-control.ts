@@ -14,8 +14,8 @@ import { STOPPED_RUNNERS } from '../../src/state/commands/stop-runner.ts';
 import { memoryRuleOf } from '../../src/state/placement/memory-rule.ts';
 import type { Command } from '../../src/state/proposal.ts';
 import { levelOf } from '../../src/state/tables/cluster-level.ts';
-import { jobsOnRunner } from '../../src/state/tables/queries.ts';
-import { type ClusterState, isLive } from '../../src/state/tables/state.ts';
+import { liveJobsOn } from '../../src/state/tables/queries.ts';
+import type { ClusterState } from '../../src/state/tables/state.ts';
 import type { Assignments, CacheNames, EndedEvent, ImageNames, Lease, ReportSink } from '../worker/control/control.ts';
 import type { TimingConfig } from './config/config.ts';
 import type { Renewal } from './p2p/dispatch-messages.ts';
@@ -33,11 +33,7 @@ type LeaseTiming = Pick<TimingConfig, 'lostAfterMs'>;
 
 export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runner: NodeId): Assignments {
   return {
-    list: () =>
-      [...jobsOnRunner(replica.state, runner)].flatMap((id) => {
-        const job = replica.state.jobs.get(id);
-        return job !== undefined && isLive(job) ? [job] : [];
-      }),
+    list: () => liveJobsOn(replica.state, runner),
     count: () => replica.state.allocations.get(runner)?.jobs.size ?? 0,
     job: (id) => replica.state.jobs.get(id),
     successorOf: (id) => replica.state.successors.get(id),

@@ -31,7 +31,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
   src: words(`base async testing resources access content invocations test-runs jobs pipelines projects matching queue schedules gitlab
     state scheduling api client`),
   'node/server': words(`observability cron secrets storage config p2p replica recovery identity cluster blobs logs
-    leader hosted service http`),
+    leader hosted workers service http`),
 };
 
 const MAX_FILES = 25;

@@ -64,6 +64,7 @@ export class Connection<Peer = unknown> {
   #heardAt = performance.now();
   /** When everything that was read so far is paid for at the allowed rate. */
   #paidAt = 0;
+  #wasClosedByPeer = false;
   #pinged: 'no' | 'waiting' = 'no';
 
   constructor(dependencies: ConnectionDependencies<Peer>, { side }: { readonly side: 'member' | 'worker' }) {
@@ -89,6 +90,11 @@ export class Connection<Peer = unknown> {
   /** Aborted, with the reason, when the connection ends. */
   get signal(): AbortSignal {
     return this.#ended.signal;
+  }
+
+  /** Whether the reason for the end is what the other side has sent. */
+  get wasClosedByPeer(): boolean {
+    return this.#wasClosedByPeer;
   }
 
   /** The time since anything arrived. */
@@ -238,6 +244,7 @@ export class Connection<Peer = unknown> {
           throw new Rejection('invalidRequest', 'a stream was opened with an id that is not free');
         return void this.#accept(frame);
       case 'close':
+        this.#wasClosedByPeer = true;
         return this.#end(decodeError(frame.error));
       case 'data':
       case 'credit':

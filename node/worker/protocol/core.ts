@@ -18,7 +18,7 @@ export const PROTOCOL_VERSIONS = { oldest: 1, current: 1 } as const;
 export const REPORTS_MAX = 256;
 /** Sums of many such amounts are still exact. */
 const AMOUNT_MAX = 2 ** 46;
-const DIGEST = /^sha256:[0-9a-f]{64}$/;
+const DIGEST = /^(sha256|blake3):[0-9a-f]{64}$/;
 
 /** A worker trusts its members, so what they send is not checked in depth. */
 const fromMember = <Value>() => z.custom<Value>((value) => typeof value === 'object' && value !== null);
@@ -105,7 +105,10 @@ export const register = defineCall(
     incarnation,
     total: resources,
     labels: namesTo(labelValue),
-    ended: z.array(job).readonly(),
+    ended: z.array(job).max(LIMITS.runnerAttempts).readonly(),
+    /** The time until the machine ends, and the attempts after which the worker does. */
+    remainingMs: count.optional(),
+    maxJobs: z.int().positive().optional(),
   }),
   fromMember<ReportResult>(),
 );

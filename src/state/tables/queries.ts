@@ -1,10 +1,10 @@
 import type { Timestamp } from '../../base/time.ts';
 import type { JobId, NodeId } from '../../base/ids.ts';
-import type { QueuedJob } from '../../jobs/job.ts';
+import type { LiveJob, QueuedJob } from '../../jobs/job.ts';
 import { type Resources, ZERO } from '../../resources/resources.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import { type JobTotals, NO_TOTALS } from './job-totals.ts';
-import type { ClusterState, HeapState } from './state.ts';
+import { type ClusterState, type HeapState, isLive } from './state.ts';
 
 /** Queries of the state in memory. None copies anything that grows with the cluster. */
 
@@ -32,6 +32,13 @@ export function queuedByQueue(state: ClusterState): ReadonlyMap<string, { readon
 /** Jobs assigned to or running at a runner. */
 export function jobsOnRunner(state: ClusterState, runner: NodeId): ReadonlySet<JobId> {
   return state.allocations.get(runner)?.jobs ?? NONE;
+}
+
+export function liveJobsOn(state: ClusterState, runner: NodeId): readonly LiveJob[] {
+  return [...jobsOnRunner(state, runner)].flatMap((id) => {
+    const job = state.jobs.get(id);
+    return job !== undefined && isLive(job) ? [job] : [];
+  });
 }
 
 /** Room that no live attempt takes; below zero where a runner came back with less. */

@@ -8,21 +8,24 @@ interface Upgrade {
   readonly socket: Duplex;
   /** What has arrived after the request. */
   readonly head: Buffer;
+  readonly response: ServerResponse;
 }
 
 const upgrades = new WeakMap<IncomingMessage, Upgrade>();
 
 /** Whether the request is for a WebSocket that this API has. Other upgrade requests are treated as plain HTTP. */
 export function isForWebSocket({ url = '', headers }: Pick<IncomingMessage, 'url' | 'headers'>): boolean {
-  return headers.upgrade?.toLowerCase() === 'websocket' && /^\/v1\/jobs\/[^/?]+\/exec(\?|$)/.test(url);
+  return (
+    headers.upgrade?.toLowerCase() === 'websocket' && /^\/v1\/(jobs\/[^/?]+\/exec|workers\/session)(\?|$)/.test(url)
+  );
 }
 
 /** Passes requests for a WebSocket to the router, like all others, so that they are checked and refused alike. */
 export function routeWebSockets(server: Server, route: RequestListener): void {
   server.on('upgrade', (request, socket, head) => {
     socket.on('error', () => socket.destroy());
-    upgrades.set(request, { socket, head });
     const response = new ServerResponse(request);
+    upgrades.set(request, { socket, head, response });
     response.shouldKeepAlive = false;
     response.assignSocket(socket as Parameters<ServerResponse['assignSocket']>[0]);
     response.once('finish', () => socket.end());
@@ -33,6 +36,17 @@ export function routeWebSockets(server: Server, route: RequestListener): void {
 /** Whether the connection was taken from the HTTP server, so that it may carry a WebSocket by now. */
 export function isUpgrade(request: IncomingMessage): boolean {
   return upgrades.has(request);
+}
+
+/**
+ * For an accepted WebSocket that outlives its request: it no longer counts as a request in flight, and its owner checks
+ * its credential and closes it.
+ */
+export function endRequest(request: IncomingMessage): void {
+  const upgrade = upgrades.get(request);
+  if (upgrade === undefined || upgrade.socket.destroyed) return;
+  upgrade.response.detachSocket(upgrade.socket as Parameters<ServerResponse['detachSocket']>[0]);
+  upgrade.response.emit('close');
 }
 
 /** The token that a web page puts among the subprotocols; null when there is none. */

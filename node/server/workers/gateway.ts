@@ -1,0 +1,267 @@
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import type { WebSocket } from 'ws';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
+import { toRejection } from '../../../src/base/refusal.ts';
+import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { ChangeEvent } from '../../../src/state/apply.ts';
+import { liveJobsOn } from '../../../src/state/tables/queries.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { Connection } from '../../worker/protocol/connection.ts';
+import * as core from '../../worker/protocol/core.ts';
+import { Handlers } from '../../worker/protocol/handlers.ts';
+import type { Call } from '../../worker/protocol/messages.ts';
+import type { TimingConfig } from '../config/config.ts';
+import type { WorkerCredentials } from '../identity/worker-credentials.ts';
+import type { LeaseBatcher } from '../leader/lease-batcher.ts';
+import type { Replica } from '../replica/replica.ts';
+import { AssignmentFeed, type FeedDependencies } from './assignment-feed.ts';
+import { GatewayMetrics } from './gateway-metrics.ts';
+import { ReportBatcher } from './report-batcher.ts';
+import { SessionAdmission } from './session-admission.ts';
+import { currentJob, notItsAttempt, WorkerReports } from './worker-reports.ts';
+import type { WorkerPort, WorkerSession } from './worker-session.ts';
+
+/** One timer reviews all sessions at this interval. */
+const REVIEW_MS = 1_000;
+/** A worker has this long for its `hello`, and for the answer to each ping. */
+const PING_MS = 20_000;
+/** A smaller difference between the clocks may be the delay of the message. */
+const CLOCK_TOLERANCE_MS = 2_000;
+/** Renewals of one session that wait for the leader. */
+const RENEWALS_MAX = 8;
+
+export interface GatewayDependencies extends FeedDependencies {
+  readonly self: NodeId;
+  readonly replica: FeedDependencies['replica'] & Pick<Replica, 'propose'>;
+  readonly credentials: Pick<WorkerCredentials, 'authenticate' | 'catchUp'>;
+  readonly renewals: Pick<LeaseBatcher, 'renew'>;
+  readonly registry: Registry;
+  readonly logger: Logger;
+  readonly now: () => number;
+}
+
+class Session implements WorkerSession {
+  readonly id: NodeId;
+  readonly connection: Connection<WorkerSession>;
+  readonly #state: () => ClusterState;
+  phase: 'new' | 'greeting' | 'open' = 'new';
+  clockOffsetMs = 0;
+  renewing = 0;
+  reviewsUntilPing = PING_MS / REVIEW_MS;
+
+  constructor(id: NodeId, state: () => ClusterState, connect: (session: Session) => Connection<WorkerSession>) {
+    this.id = id;
+    this.#state = state;
+    this.connection = connect(this);
+  }
+
+  jobs(): readonly LiveJob[] {
+    return liveJobsOn(this.#state(), this.id);
+  }
+
+  jobOf(attempt: AttemptKey): LiveJob {
+    const job = currentJob(this.#state(), this.id, attempt);
+    if (job === null) throw toRejection(notItsAttempt(attempt));
+    return job;
+  }
+}
+
+/** The sessions of the workers that are connected to this member. Nothing here has to move with a worker (ADR 81). */
+export class Gateway implements WorkerPort {
+  readonly handlers = new Handlers<WorkerSession>();
+  readonly #dependencies: GatewayDependencies;
+  readonly #leaseMs: number;
+  readonly #sessions = new Map<NodeId, Session>();
+  readonly #listeners: ((session: WorkerSession) => void)[] = [];
+  readonly #admission = new SessionAdmission(() => performance.now());
+  readonly #feed: AssignmentFeed;
+  readonly #metrics: GatewayMetrics;
+  readonly #timer = setInterval(() => this.#review(), REVIEW_MS).unref();
+  #stopping: Fault | null = null;
+
+  constructor(dependencies: GatewayDependencies, timing: Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>) {
+    const { replica, now, credentials } = dependencies;
+    this.#dependencies = dependencies;
+    this.#leaseMs = timing.leaseMs;
+    this.#feed = new AssignmentFeed(dependencies);
+    this.#metrics = new GatewayMetrics(dependencies, () => this.#sessions.size);
+    const reports = new WorkerReports(
+      {
+        replica,
+        now,
+        batcher: new ReportBatcher(replica),
+        refused: (worker, call, refusal) => this.#metrics.refused(worker, call, toRejection(refusal)),
+      },
+      timing,
+    );
+    const done = () => ({});
+    this.#serve(core.hello, (request, session) => this.#hello(request, session));
+    this.#serve(core.register, (request, session) => reports.register(session, request));
+    this.#serve(core.started, (request, session) => reports.started(session, request));
+    this.#serve(core.ended, (request, session) => reports.ended(session, request));
+    this.#serve(core.handBack, (request, session) => reports.handBack(session, request).then(done));
+    this.#serve(core.stop, ({ incarnation }, session) => reports.stop(session, incarnation).then(done));
+    this.#serve(core.leave, (_, session) => reports.leave(session).then(done));
+    this.#serve(core.catchUp, () => credentials.catchUp().then(done));
+    this.#serve(core.renew, ({ incarnation }, session) => this.#renew(session, incarnation));
+  }
+
+  sessionOf(worker: NodeId): WorkerSession | undefined {
+    const session = this.#sessions.get(worker);
+    return session?.phase === 'open' ? session : undefined;
+  }
+
+  addToAssignments(name: string, describe: (job: LiveJob) => unknown): void {
+    this.#feed.addExtra(name, describe);
+  }
+
+  onSession(listener: (session: WorkerSession) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /**
+   * Begins the session of the worker with this token.
+   * @param upgrade called once the worker is admitted
+   * @throws Rejection `unauthenticated`, NotAdmitted; Fault
+   */
+  async accept(bearer: string | null, upgrade: () => Promise<WebSocket>): Promise<void> {
+    let id: NodeId | null = null;
+    try {
+      ({ id } = await this.#dependencies.credentials.authenticate(bearer));
+      if (this.#stopping !== null) throw this.#stopping;
+      this.#admission.admit(id);
+      this.#begin(id, await upgrade());
+    } catch (error) {
+      this.#metrics.refused(id, 'connect', error);
+      throw error;
+    }
+  }
+
+  changed(events: readonly ChangeEvent[]): void {
+    if (this.#sessions.size === 0) return;
+    this.#feed.changed(events);
+    for (const event of events) {
+      const session = event.kind === 'runner' && event.runner === null ? this.#sessions.get(event.id) : undefined;
+      // Not at once, so that `leave` is answered.
+      if (session !== undefined) setImmediate(() => this.#checkCredential(session));
+    }
+  }
+
+  restored(): void {
+    this.#feed.restored();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#stopping = new Fault('stopping', 'this node is stopping');
+    for (const { connection } of this.#sessions.values()) connection.close(this.#stopping);
+  }
+
+  #begin(id: NodeId, socket: WebSocket): void {
+    const replaced = new Rejection('conflict', 'a newer session of this worker has replaced this one');
+    this.#sessions.get(id)?.connection.close(replaced);
+    const { replica } = this.#dependencies;
+    const session = new Session(
+      id,
+      () => replica.state,
+      (peer) => this.#connect(peer, socket),
+    );
+    const { connection } = session;
+    this.#sessions.set(id, session);
+    connection.signal.addEventListener('abort', () => {
+      this.#sessions.delete(id);
+      this.#feed.unfollow(id);
+      const by = connection.wasClosedByPeer ? 'worker' : 'other';
+      this.#metrics.ended(id, connection.signal.reason as Rejection | Fault, by);
+    });
+    if (this.#stopping !== null) connection.close(this.#stopping);
+  }
+
+  #connect(peer: Session, socket: WebSocket): Connection<WorkerSession> {
+    const admit = (name: string): void => {
+      if (!this.#hasCredential(peer)) throw credentialEnded();
+      if (peer.phase === (name === core.hello.name ? 'new' : 'open')) return;
+      throw new Rejection('wrongState', 'a session begins with one hello, and waits for its answer');
+    };
+    const failed = (name: string, error: unknown): void => this.#metrics.refused(peer.id, name, error);
+    const throttled = (): void => this.#metrics.throttled(peer.id);
+    return new Connection({ socket, handlers: this.handlers, peer, admit, failed, throttled }, { side: 'member' });
+  }
+
+  #serve<Request, Answer>(
+    call: Call<Request, Answer>,
+    handler: (request: Request, session: Session) => Promise<NoInfer<Answer>>,
+  ): void {
+    this.handlers.onCall(call, async (request, session) => {
+      const answer = await handler(request, session as Session);
+      this.#feed.flush(session.id);
+      return answer;
+    });
+  }
+
+  async #hello(hello: { readonly protocol: number; readonly now: number }, session: Session): Promise<core.Welcome> {
+    const { self, replica, credentials, now } = this.#dependencies;
+    const { id, connection } = session;
+    const { oldest, current } = core.PROTOCOL_VERSIONS;
+    if (hello.protocol < oldest) {
+      const versions = `version ${hello.protocol} of the protocol, and this member needs at least ${oldest}`;
+      throw new Rejection('wrongVersion', `the worker speaks ${versions}: upgrade the worker`);
+    }
+    session.phase = 'greeting';
+    const offsetMs = now() - hello.now;
+    if (Math.abs(offsetMs) > CLOCK_TOLERANCE_MS) {
+      session.clockOffsetMs = offsetMs;
+      this.#metrics.wrongClock(id, offsetMs);
+    }
+    // Afterwards this replica knows every attempt that the worker has heard of, so it may refuse reports on others.
+    await credentials.catchUp();
+    this.#checkCredential(session);
+    connection.signal.throwIfAborted();
+    session.phase = 'open';
+    this.#feed.follow(id, {
+      send: (update) => connection.notify(core.assignments, update),
+      failed: (error) => {
+        this.#metrics.refused(id, core.assignments.name, error);
+        connection.close(new Fault('peerUnreachable', 'the member could not send the assignments'));
+      },
+    });
+    for (const listener of this.#listeners) listener(session);
+    // This is how the leader learns which member has the session.
+    const known = replica.state.runners.get(id);
+    if (known !== undefined) void this.#renew(session, known.incarnation);
+    return { protocol: Math.min(hello.protocol, current), member: self, leaseMs: this.#leaseMs, now: now() };
+  }
+
+  async #renew(session: Session, incarnation: Incarnation): Promise<'renewed' | 'unknown' | 'unreachable'> {
+    if (session.renewing >= RENEWALS_MAX) return 'unreachable';
+    session.renewing++;
+    const answer = await this.#dependencies.renewals.renew({ runner: session.id, incarnation });
+    session.renewing--;
+    return answer;
+  }
+
+  #review(): void {
+    for (const session of this.#sessions.values()) {
+      this.#checkCredential(session);
+      if (--session.reviewsUntilPing > 0) continue;
+      session.reviewsUntilPing = PING_MS / REVIEW_MS;
+      if (session.phase === 'open') session.connection.ping();
+      else session.connection.close(new Fault('timedOut', 'the session did not begin in time'));
+    }
+  }
+
+  #hasCredential({ id }: Session): boolean {
+    return this.#dependencies.replica.state.workerCredentials.has(id);
+  }
+
+  #checkCredential(session: Session): void {
+    if (!this.#hasCredential(session)) session.connection.close(credentialEnded());
+  }
+}
+
+function credentialEnded(): Rejection {
+  return new Rejection('unauthenticated', 'this worker has left, was lost for too long, or its token was revoked');
+}

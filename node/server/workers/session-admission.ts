@@ -1,0 +1,45 @@
+import { Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { Allowance } from './allowance.ts';
+
+/** The sessions that begin at one member, and those of one worker. */
+const OF_ALL = { everyMs: 5, burst: 100, keys: 1 } as const;
+const OF_EACH = { everyMs: 500, burst: 10, keys: LIMITS.workers } as const;
+/** A refused worker is asked to return within this time, so that it has another try before its lease ends. */
+const RETURN_MS_MAX = 4_000;
+
+export class NotAdmitted extends Rejection {
+  readonly retryAfterMs: number;
+
+  constructor(message: string, retryAfterMs: number) {
+    super('tooManyRequests', message);
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+/** Spreads the beginnings of sessions over time, because they share an event loop with consensus. */
+export class SessionAdmission {
+  readonly #now: () => number;
+  readonly #all: Allowance;
+  readonly #each: Allowance;
+  /** When the worker that was refused last is to return. */
+  #returnAt = 0;
+
+  constructor(now: () => number) {
+    this.#now = now;
+    this.#all = new Allowance(now, OF_ALL);
+    this.#each = new Allowance(now, OF_EACH);
+  }
+
+  /** @throws NotAdmitted */
+  admit(worker: NodeId): void {
+    const waitMs = this.#each.take(worker);
+    if (waitMs > 0) throw new NotAdmitted('this worker connects too often', waitMs);
+    if (this.#all.take('') === 0) return;
+    const now = this.#now();
+    this.#returnAt = Math.max(this.#returnAt, now) + OF_ALL.everyMs;
+    if (this.#returnAt > now + RETURN_MS_MAX) this.#returnAt = now + OF_ALL.everyMs;
+    throw new NotAdmitted('too many workers connect to this member at once', this.#returnAt - now);
+  }
+}

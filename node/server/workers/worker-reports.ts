@@ -1,0 +1,172 @@
+import type { z } from 'zod';
+import { assert, Fault } from '../../../src/base/errors.ts';
+import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type Refusal, refuse, toRejection } from '../../../src/base/refusal.ts';
+import type { LiveJob } from '../../../src/jobs/job.ts';
+import { followOn } from '../../../src/scheduling/follow-on.ts';
+import { endOf } from '../../../src/state/commands/ended.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import type { ReportResult } from '../../worker/control/control.ts';
+import type * as core from '../../worker/protocol/core.ts';
+import { Allowance } from './allowance.ts';
+import type { ReportBatcher } from './report-batcher.ts';
+
+type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
+
+/** Each registration is written to the log, whether or not it changes anything. */
+const REGISTRATIONS = { everyMs: 1_000, burst: 20, keys: LIMITS.workers } as const;
+const OK = { ok: true } as const;
+
+export interface Reporter {
+  readonly id: NodeId;
+  /** What to add to a time of its clock. */
+  readonly clockOffsetMs: number;
+}
+
+export interface WorkerReportsDependencies {
+  readonly replica: { readonly state: ClusterState };
+  readonly batcher: Pick<ReportBatcher, 'propose'>;
+  readonly now: () => number;
+  readonly refused: (worker: NodeId, call: string, refusal: Refusal) => void;
+}
+
+/** The job, if this is a current attempt of this worker. */
+export function currentJob(state: ClusterState, worker: NodeId, { job: id, attempt }: AttemptKey): LiveJob | null {
+  const job = state.jobs.get(id);
+  if (job === undefined || !isLive(job)) return null;
+  return job.current.runner === worker && job.current.attempt === attempt ? job : null;
+}
+
+/** It is the same for a job that does not exist, so that a worker learns nothing about the jobs of others. */
+export function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
+  return refuse('staleAttempt', `attempt ${attempt} of the job ${job} is not a current attempt of this worker`);
+}
+
+/**
+ * Turns what workers report into commands of the cluster. `apply` trusts those, so nothing is proposed that concerns
+ * another runner, and nothing that would change nothing.
+ */
+export class WorkerReports {
+  readonly #dependencies: WorkerReportsDependencies;
+  readonly #lostAfterMs: number;
+  readonly #registrations = new Allowance(() => performance.now(), REGISTRATIONS);
+
+  constructor(dependencies: WorkerReportsDependencies, { lostAfterMs }: { readonly lostAfterMs: number }) {
+    this.#dependencies = dependencies;
+    this.#lostAfterMs = lostAfterMs;
+  }
+
+  async register({ id }: Reporter, request: RequestOf<typeof core.register>): Promise<ReportResult> {
+    if (this.#registrations.take(id) > 0) throw new Fault('overloaded', 'this worker registers too often');
+    const { incarnation, total, labels, ended, remainingMs, maxJobs } = request;
+    return await this.#proposeOne(id, 'register', {
+      kind: 'registerWorker',
+      runner: id,
+      incarnation,
+      total,
+      labels,
+      lostAfterMs: this.#lostAfterMs,
+      ...(ended.length > 0 && { ended: ended.filter((job) => this.#holds(id, job)) }),
+      ...(remainingMs !== undefined && { remainingMs }),
+      ...(maxJobs !== undefined && { maxJobs }),
+    });
+  }
+
+  started(worker: Reporter, starts: RequestOf<typeof core.started>): Promise<readonly ReportResult[]> {
+    const steps = starts.map((start) => {
+      const job = this.#jobOf(worker.id, start);
+      if (job === null) return notItsAttempt(start);
+      if (job.state === 'running') return OK;
+      const { attempt, incarnation } = start;
+      return { kind: 'started', job: job.id, attempt, incarnation, at: this.#timeOf(worker, job, start.at) } as const;
+    });
+    return this.#propose(worker.id, 'started', steps);
+  }
+
+  ended(worker: Reporter, { ends, ahead }: RequestOf<typeof core.ended>): Promise<readonly ReportResult[]> {
+    const { replica } = this.#dependencies;
+    const steps = ends.map((report) => {
+      const job = this.#jobOf(worker.id, report);
+      if (job === null) return notItsAttempt(report);
+      const { attempt, incarnation } = report;
+      const startedAt = report.startedAt === null ? null : this.#timeOf(worker, job, report.startedAt);
+      const endedAt = Math.max(startedAt ?? 0, this.#timeOf(worker, job, report.endedAt));
+      const end = endOf(report.end, levelOf(replica.state));
+      return { kind: 'ended', job: job.id, attempt, incarnation, startedAt, endedAt, end } as const;
+    });
+    const jobs = steps.flatMap((step) => ('kind' in step ? [step.job] : []));
+    const place = () => followOn(replica.state, worker.id, jobs, { random: Math.random, ahead });
+    return this.#propose(worker.id, 'ended', steps, place);
+  }
+
+  async handBack({ id }: Reporter, jobs: RequestOf<typeof core.handBack>): Promise<void> {
+    const { replica, batcher } = this.#dependencies;
+    const own = jobs.filter(({ job: jobId, index }) => {
+      const job = replica.state.jobs.get(jobId);
+      if (job?.state !== 'assigned' || job.index !== index) return false;
+      return job.current.runner === id && job.current.takesOverFrom !== undefined;
+    });
+    await batcher.propose(
+      id,
+      own.map(({ job, index }) => ({ kind: 'handBack', job, index })),
+    );
+  }
+
+  async stop({ id }: Reporter, incarnation: Incarnation): Promise<void> {
+    const known = this.#dependencies.replica.state.runners.get(id);
+    if (known?.incarnation !== incarnation || known.state === 'lost' || known.stopped !== undefined) return;
+    await this.#proposeOne(id, 'stop', { kind: 'stopRunner', runner: id, incarnation });
+  }
+
+  /** The credential of a worker that has never registered expires by itself. @throws Rejection */
+  async leave({ id }: Reporter): Promise<void> {
+    const known = this.#dependencies.replica.state.runners.get(id);
+    if (known === undefined) return;
+    const { incarnation } = known;
+    const result = await this.#proposeOne(id, 'leave', { kind: 'leaveRunner', runner: id, incarnation });
+    if (!result.ok) throw toRejection(result);
+  }
+
+  #holds(worker: NodeId, job: JobId): boolean {
+    return this.#dependencies.replica.state.allocations.get(worker)?.jobs.has(job) === true;
+  }
+
+  #jobOf(worker: NodeId, report: AttemptKey & { readonly incarnation: Incarnation }): LiveJob | null {
+    const job = currentJob(this.#dependencies.replica.state, worker, report);
+    return job?.current.incarnation === report.incarnation ? job : null;
+  }
+
+  /** Whatever the worker's clock says, the attempt ran between its assignment and now. */
+  #timeOf({ clockOffsetMs }: Reporter, { current }: LiveJob, at: number): number {
+    return Math.max(current.assignedAt, Math.min(Math.round(at + clockOffsetMs), this.#dependencies.now()));
+  }
+
+  async #proposeOne(worker: NodeId, call: string, command: Command): Promise<ReportResult> {
+    const [result] = await this.#propose(worker, call, [command]);
+    assert(result !== undefined, 'each command has a result');
+    return result;
+  }
+
+  /** @param steps for each item of the call, its command, or its result if that is known already */
+  async #propose(
+    worker: NodeId,
+    call: string,
+    steps: readonly (Command | ReportResult)[],
+    place?: () => readonly Command[],
+  ): Promise<readonly ReportResult[]> {
+    const { batcher, refused } = this.#dependencies;
+    const commands = steps.filter((step) => 'kind' in step);
+    const results = (await batcher.propose(worker, commands, place)).values();
+    return steps.map((step) => {
+      const result = 'kind' in step ? results.next().value : step;
+      assert(result !== undefined, 'each command has a result');
+      if (result.ok) return OK;
+      refused(worker, call, result);
+      return result;
+    });
+  }
+}
