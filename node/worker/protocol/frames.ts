@@ -4,7 +4,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 
 const id = z.int().nonnegative();
 const name = z.string().max(64);
-const bytes = z.instanceof(Uint8Array);
+const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
 
 /** Each WebSocket message is one frame. Errors have the format of `encodeError`. */
 const frame = z.discriminatedUnion('kind', [

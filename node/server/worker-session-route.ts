@@ -1,10 +1,10 @@
-import { endpoint } from '../../../../src/api/endpoints/endpoint.ts';
-import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../../../worker/protocol/connection.ts';
-import { bearerOf } from '../requests/bearer.ts';
-import { handle, type Route, type RouteProtocol } from '../requests/route.ts';
-import { acceptWebSocket, endRequest } from '../requests/web-socket.ts';
-import type { Gateway } from '../../workers/gateway.ts';
-import { NotAdmitted } from '../../workers/session-admission.ts';
+import { endpoint } from '../../src/api/endpoints/endpoint.ts';
+import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../worker/protocol/connection.ts';
+import { bearerOf } from './http/requests/bearer.ts';
+import { handle, type Route, type RouteProtocol } from './http/requests/route.ts';
+import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
+import type { Gateway } from './workers/gateway.ts';
+import { NotAdmitted } from './workers/session-admission.ts';
 
 const openSession = endpoint({
   method: 'GET',
