@@ -57,6 +57,10 @@ import { StateService } from './service/cluster/state-service.ts';
 import { UpgradeService } from './service/cluster/upgrade-service.ts';
 import { TokenRecovery } from './service/access/token-recovery.ts';
 import { TokenService } from './identity/token-service.ts';
+import { WorkerCredentials } from './identity/worker-credentials.ts';
+import { WorkerAttempts } from './workers/worker-attempts.ts';
+import { WorkerLogs } from './workers/worker-logs.ts';
+import { isWorkerId } from '../../src/access/worker-credential.ts';
 import { SecretSealer } from './secrets/sealer.ts';
 import { type Room, roomNow } from '../platform/fs/disk-room.ts';
 import { VERSION } from '../platform/version.ts';
@@ -77,6 +81,8 @@ export interface Services {
   readonly mirror: MirroredImages;
   readonly reader: LogReader;
   readonly execHere: ExecHere;
+  readonly workerAttempts: WorkerAttempts;
+  readonly workerLogs: WorkerLogs;
   readonly membership: Membership;
   readonly duties: LeaderDuties;
   readonly renewals: LeaseBatcher;
@@ -159,6 +165,10 @@ export async function createServices(
   const handOver = async (id: NodeId): Promise<number> =>
     id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
   const execHere = new ExecHere({ logger, supervisor: running.supervisor }, { mode: config.exec });
+  const workerAttempts = new WorkerAttempts({ self, network, locator });
+  const workerLogs = new WorkerLogs({ replica, logs: hostedLogs, logger, now: Date.now });
+  const attemptWait: MemberInquiry['attemptWait'] = (runner, attempt) =>
+    isWorkerId(runner) ? workerAttempts.waitOf(runner, attempt) : inquiry.attemptWait(runner, attempt);
   const access = new AccessNotes({ replica, logger });
   const audit = new AuditLog(replica);
   const ofJobs = {
@@ -181,17 +191,18 @@ export async function createServices(
     rates: new RequestRates(() => replica.state),
     storage,
     state: new StateService({ replica, capacity }),
-    jobs: new JobService({ replica, jobs, watch, loadOf, room, inquiry }),
+    jobs: new JobService({ replica, jobs, watch, loadOf, room, inquiry: { attemptWait } }),
     groups: new GroupService({ replica, watch }),
     schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
-    exec: new ExecService({ self, replica, jobs, network, here: execHere, access }),
+    exec: new ExecService({ self, replica, jobs, network, here: execHere, workers: workerAttempts, access }),
     pipelines: running.pipelines,
     events: feed,
     cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),
     audit,
     accessNotes: access,
     tokens,
+    workerCredentials: new WorkerCredentials(replica),
     tokenRecovery: new TokenRecovery({ self, replica, now: Date.now }),
     identities: new JobIdentities({ replica, now: Date.now, access }, founding),
     tokenExchanges: new TokenExchanges({ replica, catchUp: () => tokens.catchUp(), now: Date.now, logger }, founding),
@@ -222,7 +233,7 @@ export async function createServices(
   shutdown.defer(() => access.stop());
   const settling = { removed: removed.promise, wrong: wrong.promise };
   const others = { execHere, reader, membership, duties, renewals, locator, upgrades, waits, comparison };
-  return { core, jobs, jobTokens, tokens, sealer, blobs, mirror, ...others, ...settling };
+  return { core, jobs, jobTokens, tokens, sealer, blobs, mirror, workerAttempts, workerLogs, ...others, ...settling };
 }
 
 function trimCaches(

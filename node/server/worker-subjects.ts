@@ -1,6 +1,7 @@
 import type { Foundation } from './foundation.ts';
 import type { Replica } from './replica/replica.ts';
 import type { Services } from './services.ts';
+import { serveStreams } from './workers/serve-streams.ts';
 import type { WorkerPort } from './workers/worker-session.ts';
 
 export interface MemberParts {
@@ -14,4 +15,6 @@ export interface MemberParts {
  * The member's side of each subject of the protocol besides the core messages. Each is called once, at the start. The
  * files in workers/ must not import this folder, so each line passes the parts that its subject needs.
  */
-export const SUBJECTS: readonly ((port: WorkerPort, parts: MemberParts) => void)[] = [];
+export const SUBJECTS: readonly ((port: WorkerPort, parts: MemberParts) => void)[] = [
+  (port, { services }) => serveStreams(port, services),
+];

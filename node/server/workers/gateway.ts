@@ -22,7 +22,7 @@ import { GatewayMetrics } from './gateway-metrics.ts';
 import { ReportBatcher } from './report-batcher.ts';
 import { SessionAdmission } from './session-admission.ts';
 import { currentJob, notItsAttempt, WorkerReports } from './worker-reports.ts';
-import type { WorkerPort, WorkerSession } from './worker-session.ts';
+import type { CompleteEnd, WorkerPort, WorkerSession } from './worker-session.ts';
 
 /** One timer reviews all sessions at this interval. */
 const REVIEW_MS = 1_000;
@@ -80,6 +80,7 @@ export class Gateway implements WorkerPort {
   readonly #feed: AssignmentFeed;
   readonly #metrics: GatewayMetrics;
   readonly #timer = setInterval(() => this.#review(), REVIEW_MS).unref();
+  #completeEnd: CompleteEnd = (_job, end) => [end];
   #stopping: Fault | null = null;
 
   constructor(dependencies: GatewayDependencies, timing: Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>) {
@@ -92,6 +93,7 @@ export class Gateway implements WorkerPort {
       {
         replica,
         now,
+        completeEnd: (job, end) => this.#completeEnd(job, end),
         batcher: new ReportBatcher(replica),
         refused: (worker, call, refusal) => this.#metrics.refused(worker, call, toRejection(refusal)),
       },
@@ -116,6 +118,10 @@ export class Gateway implements WorkerPort {
 
   addToAssignments(name: string, describe: (job: LiveJob) => unknown): void {
     this.#feed.addExtra(name, describe);
+  }
+
+  completeEnds(complete: CompleteEnd): void {
+    this.#completeEnd = complete;
   }
 
   onSession(listener: (session: WorkerSession) => void): void {

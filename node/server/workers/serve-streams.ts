@@ -5,9 +5,10 @@ import type { WorkerPort } from './worker-session.ts';
 
 /** The member's side of logs, exec and the explanation of waits. */
 export function serveStreams(
-  port: Pick<WorkerPort, 'handlers' | 'sessionOf'>,
+  port: Pick<WorkerPort, 'handlers' | 'sessionOf' | 'completeEnds'>,
   { workerLogs, workerAttempts }: { readonly workerLogs: WorkerLogs; readonly workerAttempts: WorkerAttempts },
 ): void {
   port.handlers.onCall(appendLogs, (logs, session) => workerLogs.append(session, logs));
+  port.completeEnds((job, end) => workerLogs.complete(job, end));
   workerAttempts.connectSessions(port);
 }

@@ -48,22 +48,15 @@ export class WorkerLogs {
   }
 
   /**
-   * Returns the end of a current attempt with what this member knows about its log, and the command that must precede
-   * it in the same proposal.
+   * Returns the commands for the end of a current attempt. The last is that end, with what this member has of its log.
    * @throws Fault `logUnavailable` if this member has less than the worker has delivered, which then sends the rest
    */
-  complete(
-    { current }: LiveJob,
-    command: EndedCommand,
-  ): { readonly before: readonly StartedCommand[]; readonly ended: EndedCommand } {
+  complete({ current }: LiveJob, command: EndedCommand): readonly (StartedCommand | EndedCommand)[] {
     const { logs } = this.#parts;
     const { job, attempt, incarnation, startedAt } = command;
     const { silent, logBytes: delivered = 0, ...end } = command.end;
-    const ending = (reported: AttemptEnd, ...before: StartedCommand[]) => ({
-      before,
-      ended: { ...command, end: reported },
-    });
-    if (startedAt === null && current.via === undefined) return ending(end);
+    const ending = (reported: AttemptEnd, ...before: StartedCommand[]) => [...before, { ...command, end: reported }];
+    if (startedAt === null) return ending(end);
     if (silent === true && current.via === undefined) return ending({ ...end, silent });
     const { stdout, stderr } = logs.sizes(command);
     const logBytes = stdout + stderr;
@@ -73,7 +66,7 @@ export class WorkerLogs {
       return ending(current.via === undefined ? { ...end, silent: true } : end);
     const reported = { ...withCuts(end, cuts), logBytes };
     if (current.via === logs.self || (current.via !== undefined && delivered === 0)) return ending(reported);
-    return ending(reported, { kind: 'started', job, attempt, incarnation, at: startedAt ?? 0, via: logs.self });
+    return ending(reported, { kind: 'started', job, attempt, incarnation, at: startedAt, via: logs.self });
   }
 
   async #store(session: Sender, log: SentLog): Promise<LogReceipt> {

@@ -14,6 +14,7 @@ import type { ReportResult } from '../../worker/control/control.ts';
 import type * as core from '../../worker/protocol/core.ts';
 import { Allowance } from './allowance.ts';
 import type { ReportBatcher } from './report-batcher.ts';
+import type { CompleteEnd } from './worker-session.ts';
 
 type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
 
@@ -31,6 +32,7 @@ export interface WorkerReportsDependencies {
   readonly replica: { readonly state: ClusterState };
   readonly batcher: Pick<ReportBatcher, 'propose'>;
   readonly now: () => number;
+  readonly completeEnd?: CompleteEnd;
   readonly refused: (worker: NodeId, call: string, refusal: Refusal) => void;
 }
 
@@ -88,17 +90,19 @@ export class WorkerReports {
   }
 
   ended(worker: Reporter, { ends, ahead }: RequestOf<typeof core.ended>): Promise<readonly ReportResult[]> {
-    const { replica } = this.#dependencies;
-    const steps = ends.map((report) => {
+    const { replica, completeEnd } = this.#dependencies;
+    const jobs: JobId[] = [];
+    const steps = ends.map((report): readonly Command[] | Refusal => {
       const job = this.#jobOf(worker.id, report);
       if (job === null) return notItsAttempt(report);
       const { attempt, incarnation } = report;
       const startedAt = report.startedAt === null ? null : this.#timeOf(worker, job, report.startedAt);
       const endedAt = Math.max(startedAt ?? 0, this.#timeOf(worker, job, report.endedAt));
       const end = endOf(report.end, levelOf(replica.state));
-      return { kind: 'ended', job: job.id, attempt, incarnation, startedAt, endedAt, end } as const;
+      const command = { kind: 'ended', job: job.id, attempt, incarnation, startedAt, endedAt, end } as const;
+      jobs.push(job.id);
+      return completeEnd?.(job, command) ?? [command];
     });
-    const jobs = steps.flatMap((step) => ('kind' in step ? [step.job] : []));
     const place = () => followOn(replica.state, worker.id, jobs, { random: Math.random, ahead });
     return this.#propose(worker.id, 'ended', steps, place);
   }
@@ -151,18 +155,18 @@ export class WorkerReports {
     return result;
   }
 
-  /** @param steps for each item of the call, its command, or its result if that is known already */
+  /** @param steps for each item of the call, its commands, of which the last gives the result, or that result */
   async #propose(
     worker: NodeId,
     call: string,
-    steps: readonly (Command | ReportResult)[],
+    steps: readonly (Command | readonly Command[] | ReportResult)[],
     place?: () => readonly Command[],
   ): Promise<readonly ReportResult[]> {
     const { batcher, refused } = this.#dependencies;
-    const commands = steps.filter((step) => 'kind' in step);
-    const results = (await batcher.propose(worker, commands, place)).values();
+    const commands = steps.flatMap((step) => ('ok' in step ? [] : step));
+    const results = [...(await batcher.propose(worker, commands, place))];
     return steps.map((step) => {
-      const result = 'kind' in step ? results.next().value : step;
+      const result = 'ok' in step ? step : results.splice(0, 'kind' in step ? 1 : step.length).at(-1);
       assert(result !== undefined, 'each command has a result');
       if (result.ok) return OK;
       refused(worker, call, result);

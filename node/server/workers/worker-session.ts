@@ -1,5 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { EndedCommand } from '../../../src/state/commands/ended.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Connection } from '../../worker/protocol/connection.ts';
 import type { Handlers } from '../../worker/protocol/handlers.ts';
@@ -15,6 +17,9 @@ export interface WorkerSession {
   jobOf(attempt: AttemptKey): LiveJob;
 }
 
+/** Returns the commands for the end of a current attempt, of which that end is the last. An error fails the call. */
+export type CompleteEnd = (job: LiveJob, end: EndedCommand) => readonly Command[];
+
 /** What a subject, such as files or logs, uses to add its part of the protocol. */
 export interface WorkerPort {
   /** For calls, notifications and streams from workers. */
@@ -23,6 +28,8 @@ export interface WorkerPort {
   sessionOf(worker: NodeId): WorkerSession | undefined;
   /** Adds `extras[name]` to each assignment, unless the value is undefined. It must be quick. */
   addToAssignments(name: string, describe: (job: LiveJob) => unknown): void;
+  /** For the one subject that knows the log of an attempt. */
+  completeEnds(complete: CompleteEnd): void;
   /** Called after each `hello`. The signal of the connection reports the end. */
   onSession(listener: (session: WorkerSession) => void): void;
 }

@@ -189,6 +189,13 @@ export class RunnerHost {
     }
   }
 
+  /** The attempt is no longer assigned here, and how it ended is not known. */
+  dropped(attempt: AttemptKey): void {
+    this.#startQueue.gone(attempt);
+    this.#starter.stop(attempt);
+    this.#dependencies.supervisor.stop(attempt, 'lost');
+  }
+
   /** As in `PlannedEnd`. */
   isRunnerTerminated(): Promise<boolean> {
     return this.#plannedEnd.isRunnerTerminated();
@@ -429,12 +436,15 @@ export class RunnerHost {
     const isEarly = job === undefined && this.#session?.registered !== 'yes';
     // Also the end that an earlier runner process left on disk must not bring the job back to that process.
     const isPlanned = event.end.causedBy === 'stoppedRunner';
-    if (isEarly || isPlanned || mayHaveOutputs(event, job)) {
+    // A long log then does not delay the ends of other jobs.
+    const delivery = event.end.silent === true ? undefined : this.#dependencies.logs.deliver?.(event);
+    if (isEarly || isPlanned || delivery !== undefined || mayHaveOutputs(event, job)) {
       this.#storing.set(name, event.job);
       if (isPlanned) await this.#plannedEnd.announce(event.incarnation);
       if (isEarly) await this.#caughtUp;
       this.#unreported.delete(name);
       const end = await this.#endWithOutputs(event);
+      await delivery;
       this.#storing.delete(name);
       this.#reports.ended({ ...event, end }, room);
     } else {

@@ -11,3 +11,15 @@ test('the refusal of a command names the limit that was reached', async () => {
   there.end(encodeFrame(refusal(new Rejection('tooManyRequests', 'too many', details))));
   await expect(processChannel(here).messages().next()).rejects.toMatchObject({ code: 'tooManyRequests', details });
 });
+
+test.each([
+  ['ends without an exit', [{ kind: 'started' }], 'peerUnreachable'],
+  ['sends an exit without a code', [{ kind: 'exited' }], 'peerUnreachable'],
+  ['sends output that is not bytes', [{ kind: 'output', stream: 'stdout', data: 1 }], 'peerUnreachable'],
+  ['refuses with a code about the client', [refusal(new Rejection('unauthenticated', 'no'))], 'runnerUnavailable'],
+  ['does not allow commands', [refusal(new Rejection('notSupported', 'no'))], 'notSupported'],
+])('a command fails if its worker %s', async (_what, messages, code) => {
+  const [here, there] = duplexPair();
+  there.end(Buffer.concat(messages.map(encodeFrame)));
+  await expect(Array.fromAsync(processChannel(here, 'worker').messages())).rejects.toMatchObject({ code });
+});
