@@ -50,7 +50,9 @@ export function followOn(
   wanted.push(...room.freed.flatMap((demand) => times(depth, demand)));
   const free = wanted.reduce(add, room.free);
   const only = { ...allocation, free, jobs: room.staying };
-  const chosen = schedule(state, { limit: ends.size + wanted.length, random, ending: room.plans, only });
+  const jobsLeft = (allocation.record.worker?.jobsLeft ?? Infinity) - allocation.jobs.size;
+  const limit = Math.min(jobsLeft, ends.size + wanted.length);
+  const chosen = schedule(state, { limit, random, ending: room.plans, only });
   return depth === 0 ? chosen : appendToChains(state, room, chosen, { depth, places: ends.size });
 }
 

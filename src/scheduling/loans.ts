@@ -1,13 +1,16 @@
 import TinyQueue from 'tinyqueue';
+import type { JobId, NodeId } from '../base/ids.ts';
 import type { LiveJob, QueuedJob, WaitingJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { accepts, couldHold } from '../matching/feasibility.ts';
+import { maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import { hasTimeFor } from '../matching/worker.ts';
 import { orderKey } from '../queue/lane.ts';
 import { pathOfShare } from '../queue/share-account.ts';
 import { dominantShare, NO_USE, type Use, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
+import { someRunnerCouldHold } from '../state/admission/some-runner.ts';
 import {
   acceptsLoan,
   type Counted,
@@ -21,7 +24,8 @@ import {
 } from '../state/placement/lending.ts';
 import { ancestorsOf } from '../state/placement/victims.ts';
 import type { Command } from '../state/proposal.ts';
-import { type Allocation, type ClusterState, projectSettingsOf, settingsOf } from '../state/tables/state.ts';
+import { type Allocation, type ClusterState, isLive, projectSettingsOf, settingsOf } from '../state/tables/state.ts';
+import { COMPARE_ALL_UP_TO } from './rank.ts';
 
 type Assign = Extract<Command, { kind: 'assign' }>;
 export type LendPermit = Extract<Command, { kind: 'lendPermit' }>;
@@ -29,11 +33,13 @@ export type LendPermit = Extract<Command, { kind: 'lendPermit' }>;
 /** The maximum number of loans in one call, and of comparisons with runners and lenders. */
 const MOST_LOANS = 128;
 const MAX_CHECKS = 200_000;
+/** Examining one of many runners costs as much as this many comparisons. */
+const RUNNER_CHECKS = 5;
 /** More than the processors of two runners differ by, in thousandths. */
 const BETWEEN_RANKS = 2 ** 40;
 
 export interface LoanOptions {
-  /** The runners to consider. */
+  /** The runners to consider: `allocationList`, or a few hosted ones. */
   readonly runners: readonly Allocation[];
   /** The ordinary assignments of the same round. */
   readonly assigned: readonly Assign[];
@@ -107,13 +113,15 @@ export class Loans {
   readonly #runners: readonly Allocation[];
   readonly #reserved: ReadonlySet<Allocation>;
   readonly #lenders: readonly LiveJob[];
-  readonly #lendersAt: ReadonlyMap<string, readonly LiveJob[]>;
+  readonly #lendersAt: ReadonlyMap<NodeId, readonly LiveJob[]>;
   /** The runners on which a job may find more room than an ordinary round offers it. */
   readonly #promising: readonly Allocation[];
   readonly #rooms = new Map<Allocation, Room>();
   readonly #placed: JobPlan[] = [];
   /** By top-level project. */
   readonly #uses = new Map<string, Use>();
+  /** Where the next search among many runners begins. */
+  #start = 0;
   checks = 0;
 
   constructor(state: ClusterState, { runners, assigned, reserved }: LoanOptions) {
@@ -122,7 +130,10 @@ export class Loans {
     this.#reserved = new Set(reserved);
     this.#lenders = lendersAmong(state, state.nested.lenders, Infinity);
     this.#lendersAt = Map.groupBy(this.#lenders, ({ current }) => current.runner);
-    this.#promising = runners.filter((one) => this.#lendersAt.has(one.record.id) || this.#reserved.has(one));
+    this.#promising =
+      runners.length <= COMPARE_ALL_UP_TO
+        ? runners.filter((one) => this.#lendersAt.has(one.record.id) || this.#reserved.has(one))
+        : [...new Set([...this.#listed(this.#lendersAt.keys()), ...reserved])];
     for (const { job, placement } of assigned) {
       const [plan, allocation] = [state.jobs.get(job)?.plan, state.allocations.get(placement.runner)];
       if (plan !== undefined && allocation !== undefined) this.#count(plan, allocation);
@@ -155,16 +166,22 @@ export class Loans {
     return { kind: 'assign', job: job.id, attempt: attemptOf(job), placement, borrowsAt: depth };
   }
 
-  /** Prefers ready runners, then free processors, then the runner of an ancestor, then the least oversubscribed. */
+  /**
+   * Prefers ready runners, then free processors, then the runner of an ancestor, then the least oversubscribed. Of many
+   * ready runners that can take the job, only a sample is compared.
+   */
   #choose(runners: readonly Allocation[], job: QueuedJob, depth: number): Allocation | null {
     const { plan } = job;
     const ancestors = ancestorsOf(this.#state, job);
     let best: { readonly allocation: Allocation; readonly cost: number } | null = null;
-    for (const allocation of runners) {
+    let ready = 0;
+    for (const allocation of runners.length <= COMPARE_ALL_UP_TO ? runners : this.#inTurn(runners, ancestors)) {
       this.checks += 1;
       const { record } = allocation;
+      if (!hasTimeFor(record, plan, this.#state.cluster?.clock ?? 0)) continue;
       const lenders = this.#lendersAt.get(record.id)?.filter((lender) => depthOf(lender) < depth) ?? [];
       const room = this.#roomAt(allocation);
+      if (room.attempts >= maxAttemptsOf(record)) continue;
       if (!fitsWithLoan(allocation, room, lenders, plan) || !acceptsLoan(allocation, lenders, plan)) continue;
       // A reservation stands while it frees the runner. It cannot do so if the large job waits for lenders.
       if (this.#reserved.has(allocation) && lenders.length === 0 && room.free.cpuMilli < record.total.cpuMilli)
@@ -175,12 +192,30 @@ export class Loans {
       const rank = (isDraining ? 4 : 0) + (room.free.cpuMilli >= plan.demand.cpuMilli ? 0 : 2) + (isOwn ? 0 : 1);
       const cost = rank * BETWEEN_RANKS - room.free.cpuMilli;
       if (best === null || cost < best.cost) best = { allocation, cost };
+      if (!isDraining && (ready += 1) >= COMPARE_ALL_UP_TO) break;
     }
     return best?.allocation ?? null;
   }
 
+  /** Yields the runners of the ancestors, then all of them from where the last search ended. */
+  *#inTurn(runners: readonly Allocation[], ancestors: ReadonlySet<JobId>): Generator<Allocation, undefined> {
+    const live = [...ancestors].flatMap((id) => this.#state.jobs.get(id) ?? []).filter(isLive);
+    yield* this.#listed(live.map(({ current }) => current.runner));
+    for (let left = runners.length; left > 0; left -= 1) {
+      this.checks += RUNNER_CHECKS - 1;
+      this.#start = (this.#start + 1) % runners.length;
+      yield runners[this.#start] as Allocation;
+    }
+    return undefined;
+  }
+
+  #listed(ids: Iterable<NodeId>): Allocation[] {
+    const { allocations, runnerIndex } = this.#state;
+    return [...ids].flatMap((id) => allocations.get(id) ?? []).filter((one) => runnerIndex.has(one));
+  }
+
   #hasOtherRunner(plan: JobPlan): boolean {
-    return this.#state.allocationList.some(({ record }) => accepts(record, plan) && couldHold(record, plan));
+    return someRunnerCouldHold(this.#state, plan, (record) => record.hosted === undefined && takesJobs(record));
   }
 
   #count(plan: JobPlan, allocation: Allocation): void {

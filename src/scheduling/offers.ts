@@ -1,119 +1,128 @@
-import { assert } from '../base/errors.ts';
+import type { NodeId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
 import type { Placement, QueuedJob } from '../jobs/job.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
-import { LIMITS } from '../base/limits.ts';
-import { formatConstraint } from '../resources/constraint.ts';
-import { add, amountOf, fits, PLENTY, type Resources, subtract, ZERO } from '../resources/resources.ts';
-import type { Allocation } from '../state/tables/state.ts';
+import { add, fits, type Resources, subtract } from '../resources/resources.ts';
+import type { Allocation, ClusterState } from '../state/tables/state.ts';
 import { compareClaims, roomAfterClaims, unclaimed } from '../state/placement/claims.ts';
-import { accepts, hasRoom, takesJobs, type Wanted } from '../matching/feasibility.ts';
+import { hasRoom, maxAttemptsOf, takesJobs, type Wanted } from '../matching/feasibility.ts';
+import type { Warmth } from '../matching/warm-runners.ts';
 import type { LoadOf } from './measured-load.ts';
-import { COMPARE_ALL_UP_TO, costAt, pickBest, PROBES, type Random, type Offer } from './rank.ts';
+import { admits, type Need } from './need.ts';
+import { COMPARE_ALL_UP_TO, costAt, pickBest, probe, type Random, type Offer, savingOf } from './rank.ts';
 import { mayUse } from './reservation.ts';
+import { type Effort, mayHaveRoom } from './room-views.ts';
 
 /** The resources that a runner offers during one call. `free` shrinks with each decision; the state is not changed. */
 export interface RunnerOffer extends Offer {
-  readonly placement: Placement;
+  readonly allocation: Allocation;
   free: Resources;
   attempts: number;
   readonly load: number;
 }
 
 /**
- * The search for runners for one class of jobs: random probes while most runners have room, then a list of those that
- * do.
+ * The search for runners for one need: random probes while most runners have room, then a list of those that may have.
  */
 export interface Search {
-  readonly wanted: Wanted;
-  /** Positions of runners with room; null while random probes still succeed. Runners that are full are removed. */
-  candidates: number[] | null;
-  /**
-   * Whether each runner meets the constraints, evaluated on demand: 0 for unknown, else `YES` or `NO`. Null: all do.
-   */
-  readonly accepting: Uint8Array | null;
+  readonly need: Need;
+  /** Null while random probes still succeed. Runners that turn out to have no room are removed. */
+  candidates: Allocation[] | null;
 }
 
-/** The values that are compared for each runner, in one array: CPU, memory, GPU, disk, attempts. */
-const COLUMNS = 5;
-const YES = 1;
-const NO = 2;
+export type Runners = Pick<ClusterState, 'cluster' | 'runnerIndex' | 'allocations' | 'warmRunners'>;
+
+export interface OffersOptions {
+  readonly random: Random;
+  readonly loadOf: LoadOf;
+  /** Offers only this runner, which need not be one of the state. */
+  readonly only: Allocation | undefined;
+}
+
+type Strategy = QueueSettings['strategy'];
 
 /** @param free the resources that the job may use there */
-export function offerOf({ record, jobs }: Allocation, free: Resources, loadOf: LoadOf): RunnerOffer {
-  const placement = { runner: record.id, incarnation: record.incarnation };
-  return { placement, total: record.total, free, attempts: jobs.size, load: loadOf(record.id) };
+export function offerOf(allocation: Allocation, free: Resources, loadOf: LoadOf): RunnerOffer {
+  const { record, jobs } = allocation;
+  return { allocation, total: record.total, free, attempts: jobs.size, load: loadOf(record.id) };
 }
 
-/** The cost of a placement; lower is better. */
-export function costOf(offer: RunnerOffer, demand: Resources, strategy: QueueSettings['strategy']): number {
-  return costAt(offer, demand, strategy) + offer.load;
+export function placementAt({ record }: Allocation): Placement {
+  return { runner: record.id, incarnation: record.incarnation };
 }
 
-/** The resources that all ready runners offer during one call of the scheduler. */
-export class Offers {
-  readonly #random: Random;
-  readonly #loadOf: LoadOf;
+/** The cost of placing a job; lower is better. */
+export function costOf(demand: Resources, strategy: Strategy, warm: ReadonlyMap<NodeId, Warmth>) {
+  return (offer: RunnerOffer): number =>
+    costAt(offer, demand, strategy) + offer.load - savingOf(warm.get(offer.allocation.record.id), strategy);
+}
+
+/** Adds to the drawn runners those that have files of the job and room for it. */
+export function withWarm(
+  { allocations, runnerIndex }: Runners,
+  drawn: readonly Allocation[],
+  warm: ReadonlyMap<NodeId, Warmth>,
+  canTake: (allocation: Allocation) => boolean,
+): readonly Allocation[] {
+  if (warm.size === 0 || drawn.length === 0 || runnerIndex.list.length <= COMPARE_ALL_UP_TO) return drawn;
+  const known = [...warm.keys()].flatMap((id) => allocations.get(id) ?? []);
+  return [...drawn, ...known.filter((one) => runnerIndex.has(one) && !drawn.includes(one) && canTake(one))];
+}
+
+const NOT_WARM: ReadonlyMap<NodeId, Warmth> = new Map();
+
+/** The resources that the ready runners offer during one call of the scheduler. It touches only those that it needs. */
+export class Offers implements Effort {
+  readonly #state: Runners;
+  readonly #options: OffersOptions;
   readonly #allocations: readonly Allocation[];
   /** Created on first use. */
-  readonly #offers: (RunnerOffer | undefined)[];
-  readonly #free: Float64Array;
-  /** The largest free amount of each resource on any runner: a larger demand fits nowhere. */
-  readonly #mostFree: Resources;
-  /** Claims of jobs that are not placed yet, by position. */
-  readonly #claims = new Map<number, QueuedJob[]>();
-  /** Created on first use. */
-  #positions: Map<Allocation, number> | null = null;
-  /** Whether each runner meets a set of constraints. */
-  readonly #acceptingBy = new Map<string, Uint8Array>();
-  /** The demands that runners are reserved for, by position. */
-  readonly #kept = new Map<number, readonly Resources[]>();
+  readonly #offers = new Map<Allocation, RunnerOffer>();
+  /** Claims of jobs that are not placed yet. */
+  readonly #claims = new Map<Allocation, QueuedJob[]>();
+  /** The demands that runners are reserved for. */
+  readonly #kept = new Map<Allocation, readonly Resources[]>();
+  readonly #keptDemands = new Set<Resources>();
   /**
    * Set when a job with a reservation was placed: fewer runners have to be reserved now, so jobs that were refused may
    * fit.
    */
   keepsTooMany = false;
-  /** The number of comparisons so far. */
-  checks = 0;
+  /** The number of comparisons that found no room so far. */
+  looks = 0;
 
-  constructor(
-    allocations: readonly Allocation[],
-    { random, loadOf }: { readonly random: Random; readonly loadOf: LoadOf },
-  ) {
-    this.#random = random;
-    this.#loadOf = loadOf;
-    this.#allocations = allocations.filter(({ record }) => takesJobs(record));
-    this.#offers = Array.from(this.#allocations, () => undefined);
-    this.#free = new Float64Array(this.#allocations.length * COLUMNS);
-    for (let at = 0; at < this.#allocations.length; at += 1) {
-      const allocation = this.#allocations[at] as Allocation;
-      this.#setFree(at, unclaimed(allocation), allocation.jobs.size);
-      if (allocation.claims !== undefined) this.#claims.set(at, [...allocation.claims.values()]);
+  constructor(state: Runners, options: OffersOptions) {
+    const { only } = options;
+    this.#state = state;
+    this.#options = options;
+    this.#allocations = only === undefined ? state.runnerIndex.list : [only];
+    for (const allocation of only === undefined ? state.runnerIndex.claimed : this.#allocations) {
+      const { claims, record } = allocation;
+      if (claims !== undefined && takesJobs(record)) this.#claims.set(allocation, [...claims.values()]);
     }
-    this.#mostFree = mostOf(this.#allocations);
   }
 
-  search(wanted: Wanted): Search {
-    const isHopeless = !fits(wanted.demand, this.#mostFree);
-    return { wanted, candidates: isHopeless ? [] : null, accepting: this.#acceptingFor(wanted) };
+  /** Whether such a job fits anywhere. */
+  hasRoom(search: Search): boolean {
+    return this.#draw(search).length > 0;
   }
 
-  /** Allocates resources for one such job; null: it fits nowhere. */
-  take(search: Search, strategy: QueueSettings['strategy']): Placement | null {
-    const { demand } = search.wanted;
-    const drawn = this.#draw(search).map((at) => ({ at, ...this.#offer(at) }));
-    const best = pickBest(drawn, (offer) => costOf(offer, demand, strategy), this.#random);
-    if (best === null) return null;
-    this.keepsTooMany ||= this.#isKeptFor(search.wanted);
-    return this.#place(best.at, demand);
+  /** Allocates resources for a job with this need; null: it fits nowhere. */
+  take(search: Search, { spec }: QueuedJob, strategy: Strategy): Placement | null {
+    const { need } = search;
+    const drawn = this.#draw(search);
+    if (drawn.length === 0) return null;
+    const warm = this.#allocations.length > 1 ? this.#state.warmRunners.of(spec) : NOT_WARM;
+    const offers = withWarm(this.#state, drawn, warm, (one) => this.#canTake(one, need)).map((one) => this.#offer(one));
+    const best = pickBest(offers, costOf(need.demand, strategy, warm), this.#options.random);
+    this.keepsTooMany ||= this.#isKeptFor(need);
+    return best === null ? null : this.#place(best, need.demand);
   }
 
   /** Allocates resources that are claimed only by jobs that come after this one; null: there are none. */
   takeClaimed(job: QueuedJob): Placement | null {
-    for (const [at, claims] of this.#claims) {
-      const { record } = this.#allocations[at] as Allocation;
-      const { free, attempts } = this.#offer(at);
-      const offer = { free: roomAfterClaims(free, claims, job), attempts };
-      if (accepts(record, job.plan) && hasRoom(offer, job.plan)) return this.#place(at, job.plan.demand);
+    for (const allocation of this.#claims.keys()) {
+      if (this.#fitsAmongClaims(allocation, job)) return this.#place(this.#offer(allocation), job.plan.demand);
     }
     return null;
   }
@@ -129,184 +138,134 @@ export class Offers {
 
   /** Allocates the resources that the job claims; null: it has no claim, or they are not free yet. */
   takeOwn(job: QueuedJob): Placement | null {
-    const at = this.#claimOf(job);
-    if (at === null) return null;
-    const { free, attempts } = this.#offer(at);
-    const room = roomAfterClaims(free, this.#claims.get(at) ?? [], job);
-    if (!hasRoom({ free: room, attempts }, job.plan)) return null;
+    const allocation = this.#claimOf(job);
+    if (allocation === null || !this.#fitsAmongClaims(allocation, job)) return null;
     this.dropClaim(job);
-    return this.#place(at, job.plan.demand);
+    return this.#place(this.#offer(allocation), job.plan.demand);
   }
 
   /** Removes the claim of a job that was placed, so that others may use the resources. */
   dropClaim(job: QueuedJob): void {
-    const at = this.#claimOf(job);
-    if (at === null) return;
-    const left = this.#claims.get(at)?.filter((other) => other !== job) ?? [];
-    this.#claims.set(at, left);
-    const offer = this.#offer(at);
+    const allocation = this.#claimOf(job);
+    if (allocation === null) return;
+    this.#claims.set(allocation, this.#claims.get(allocation)?.filter((other) => other !== job) ?? []);
+    const offer = this.#offer(allocation);
     offer.free = add(offer.free, job.plan.demand);
-    this.#setFree(at, offer.free, offer.attempts);
   }
 
-  /** The position of the runner where the job has a claim. */
-  #claimOf(job: QueuedJob): number | null {
-    if (job.claim === undefined) return null;
-    for (const [at, claims] of this.#claims) if (claims.includes(job)) return at;
-    return null;
-  }
-
-  /** The resources that are free for this job after the decisions so far; null: the runner is not ready. */
-  roomFor(allocation: Allocation, job: QueuedJob): Resources | null {
-    const at = this.#positionOf(allocation);
-    if (at === undefined) return null;
-    return roomAfterClaims(this.#offer(at).free, this.#claims.get(at) ?? [], job);
+  /** The resources that are free for this job after the decisions so far. */
+  roomFor(allocation: Allocation, job: QueuedJob): Resources {
+    return roomAfterClaims(this.#freeAt(allocation), this.#claims.get(allocation) ?? [], job);
   }
 
   /** Records a preemption: `freed` will be freed on the runner, for a job that needs `taken`. */
   exchange(allocation: Allocation, freed: Resources, taken: Resources): void {
-    const at = this.#positionOf(allocation);
-    assert(at !== undefined, 'preemption happens only on a runner that has an offer');
-    const offer = this.#offer(at);
+    const offer = this.#offer(allocation);
     offer.free = subtract(add(offer.free, freed), taken);
-    this.#setFree(at, offer.free, offer.attempts);
-  }
-
-  #positionOf(allocation: Allocation): number | undefined {
-    this.#positions ??= new Map(this.#allocations.map((each, at) => [each, at]));
-    return this.#positions.get(allocation);
-  }
-
-  #place(at: number, demand: Resources): Placement {
-    const offer = this.#offer(at);
-    offer.free = subtract(offer.free, demand);
-    offer.attempts += 1;
-    this.#setFree(at, offer.free, offer.attempts);
-    return offer.placement;
   }
 
   /** Reserves a runner: it accepts no job with a smaller demand until one with this demand fits. */
   keep(allocation: Allocation, demand: Resources): void {
-    const at = this.#positionOf(allocation);
-    if (at !== undefined) this.#kept.set(at, [...(this.#kept.get(at) ?? []), demand]);
+    this.#kept.set(allocation, [...(this.#kept.get(allocation) ?? []), demand]);
+    this.#keptDemands.add(demand);
   }
 
   get kept(): readonly Allocation[] {
-    return Array.from(this.#kept.keys(), (at) => this.#allocations[at] as Allocation);
+    return [...this.#kept.keys()];
   }
 
-  #draw(search: Search): readonly number[] {
+  /** The runner where the job has a claim. */
+  #claimOf(job: QueuedJob): Allocation | null {
+    if (job.claim === undefined) return null;
+    const allocation = this.#options.only ?? this.#state.allocations.get(job.claim.runner);
+    return allocation !== undefined && this.#claims.get(allocation)?.includes(job) === true ? allocation : null;
+  }
+
+  #fitsAmongClaims(allocation: Allocation, job: QueuedJob): boolean {
+    const { attempts } = this.#offer(allocation);
+    return (
+      attempts < attemptLimitOf(allocation) &&
+      hasRoom({ free: this.roomFor(allocation, job), attempts }, job.plan) &&
+      admits(allocation, job.plan, this.#state.cluster?.clock ?? 0)
+    );
+  }
+
+  #place(offer: RunnerOffer, demand: Resources): Placement {
+    offer.free = subtract(offer.free, demand);
+    offer.attempts += 1;
+    return placementAt(offer.allocation);
+  }
+
+  #draw(search: Search): readonly Allocation[] {
+    const { need } = search;
+    const all = this.#allocations;
     if (search.candidates === null) {
-      const found = this.#allocations.length > COMPARE_ALL_UP_TO ? this.#probe(search) : [];
-      if (found.length > 0) return found;
-      search.candidates = this.#scan(search);
+      if (all.length <= COMPARE_ALL_UP_TO) search.candidates = [...all];
+      else {
+        const found = probe(all, (one) => this.#canTake(one, need), this.#options.random);
+        if (found.length > 0) return found;
+        search.candidates = [...mayHaveRoom(this.#state.runnerIndex, need, this)];
+      }
     }
-    return this.#drawFrom(search.candidates, search.wanted);
+    return this.#drawFrom(search.candidates, need);
   }
 
-  #probe(search: Search): number[] {
-    const found: number[] = [];
-    for (let probes = 0; probes < PROBES && found.length < 2; probes += 1) {
-      const at = Math.floor(this.#random() * this.#allocations.length);
-      if (found[0] !== at && this.#hasRoom(at, search.wanted) && this.#accepts(at, search)) found.push(at);
-    }
-    return found;
-  }
-
-  #scan(search: Search): number[] {
-    const found: number[] = [];
-    for (let at = 0; at < this.#allocations.length; at += 1) {
-      if (this.#hasRoom(at, search.wanted) && this.#accepts(at, search)) found.push(at);
-    }
-    this.checks += this.#allocations.length;
-    return found;
-  }
-
-  #drawFrom(candidates: number[], wanted: Wanted): readonly number[] {
-    const drawn: number[] = [];
+  #drawFrom(candidates: Allocation[], need: Need): readonly Allocation[] {
+    const drawn: Allocation[] = [];
     while (candidates.length > COMPARE_ALL_UP_TO && drawn.length < 2) {
-      const position = Math.floor(this.#random() * candidates.length);
-      const at = candidates[position] ?? 0;
-      if (this.#hasRoom(at, wanted)) drawn.push(at);
+      const position = Math.floor(this.#options.random() * candidates.length);
+      const allocation = candidates[position] as Allocation;
+      if (this.#canTake(allocation, need)) drawn.push(allocation);
       else removeAt(candidates, position);
     }
     if (candidates.length > COMPARE_ALL_UP_TO) return drawn;
     for (let position = candidates.length - 1; position >= 0; position -= 1) {
-      if (!this.#hasRoom(candidates[position] ?? 0, wanted)) removeAt(candidates, position);
+      if (!this.#canTake(candidates[position] as Allocation, need)) removeAt(candidates, position);
     }
     return candidates;
   }
 
-  #hasRoom(at: number, wanted: Wanted): boolean {
-    const { demand } = wanted;
-    const room = this.#free;
-    const first = at * COLUMNS;
-    if (demand.cpuMilli > (room[first] ?? 0) || demand.memoryBytes > (room[first + 1] ?? 0)) return false;
-    if (demand.gpu > (room[first + 2] ?? 0) || demand.diskBytes > (room[first + 3] ?? 0)) return false;
-    if ((room[first + 4] ?? 0) < 1) return false;
-    const kept = this.#kept.size === 0 ? undefined : this.#kept.get(at);
-    if (kept?.every((other) => mayUse(other, wanted)) === false) return false;
-    for (const _ in demand.custom) return fits(demand, this.#offer(at).free);
-    return true;
+  #canTake(allocation: Allocation, need: Need): boolean {
+    const canTake = this.#hasRoom(allocation, need) && admits(allocation, need, need.now);
+    if (!canTake) this.looks += 1;
+    return canTake;
+  }
+
+  #hasRoom(allocation: Allocation, wanted: Wanted): boolean {
+    const offer = this.#offers.get(allocation);
+    const free = offer?.free ?? unclaimed(allocation);
+    // As in `roomFor`, loans do not keep out jobs without processors.
+    const isOverdrawn = free.cpuMilli < 0 && (allocation.borrowers ?? 0) > 0;
+    if (!fits(wanted.demand, isOverdrawn ? { ...free, cpuMilli: 0 } : free)) return false;
+    if ((offer?.attempts ?? allocation.jobs.size) >= attemptLimitOf(allocation)) return false;
+    return this.#kept.get(allocation)?.every((other) => mayUse(other, wanted)) ?? true;
   }
 
   #isKeptFor(wanted: Wanted): boolean {
-    for (const demands of this.#kept.values()) if (demands.some((kept) => mayUse(kept, wanted))) return true;
+    for (const kept of this.#keptDemands) if (mayUse(kept, wanted)) return true;
     return false;
   }
 
-  #accepts(at: number, { wanted, accepting }: Search): boolean {
-    if (accepting === null) return true;
-    if (accepting[at] === 0) accepting[at] = accepts((this.#allocations[at] as Allocation).record, wanted) ? YES : NO;
-    return accepting[at] === YES;
+  #freeAt(allocation: Allocation): Resources {
+    return this.#offers.get(allocation)?.free ?? unclaimed(allocation);
   }
 
-  #acceptingFor({ constraints }: Wanted): Uint8Array | null {
-    // Hosted runners, which may require a constraint, are offered one at a time.
-    if (constraints.length === 0 && this.#allocations[0]?.record.hosted === undefined) return null;
-    const key = constraints.map(formatConstraint).join('\n');
-    const known = this.#acceptingBy.get(key) ?? new Uint8Array(this.#allocations.length);
-    this.#acceptingBy.set(key, known);
-    return known;
-  }
-
-  #setFree(at: number, free: Resources, attempts: number): void {
-    const first = at * COLUMNS;
-    // As in `roomFor`, loans do not keep out jobs without processors.
-    const hasLoans = (this.#allocations[at]?.borrowers ?? 0) > 0;
-    this.#free[first] = hasLoans ? Math.max(0, free.cpuMilli) : free.cpuMilli;
-    this.#free[first + 1] = free.memoryBytes;
-    this.#free[first + 2] = free.gpu;
-    this.#free[first + 3] = free.diskBytes;
-    this.#free[first + 4] = LIMITS.runnerAttempts - attempts;
-  }
-
-  #offer(at: number): RunnerOffer {
-    const known = this.#offers[at];
+  #offer(allocation: Allocation): RunnerOffer {
+    const known = this.#offers.get(allocation);
     if (known !== undefined) return known;
-    const allocation = this.#allocations[at] as Allocation;
-    const made = offerOf(allocation, unclaimed(allocation), this.#loadOf);
-    this.#offers[at] = made;
+    const made = offerOf(allocation, unclaimed(allocation), this.#options.loadOf);
+    this.#offers.set(allocation, made);
     return made;
   }
 }
 
-/** Moves the last element into the gap, since the order of candidates does not matter. */
-function removeAt(candidates: number[], position: number): void {
-  const last = candidates.pop();
-  if (last !== undefined && position < candidates.length) candidates[position] = last;
+/** A hosted runner stands for all of its kind, so its own limit does not count. */
+function attemptLimitOf({ record }: Allocation): number {
+  return record.hosted === undefined ? maxAttemptsOf(record) : LIMITS.runnerAttempts;
 }
 
-function mostOf(allocations: readonly Allocation[]): Resources {
-  let { cpuMilli, memoryBytes, gpu, diskBytes } = ZERO;
-  const custom: Record<string, number> = {};
-  for (const { free } of allocations) {
-    if (free === PLENTY) return free;
-    cpuMilli = Math.max(cpuMilli, free.cpuMilli);
-    memoryBytes = Math.max(memoryBytes, free.memoryBytes);
-    gpu = Math.max(gpu, free.gpu);
-    diskBytes = Math.max(diskBytes, free.diskBytes);
-    for (const name in free.custom) custom[name] = Math.max(amountOf(custom, name), amountOf(free.custom, name));
-  }
-  return { cpuMilli, memoryBytes, gpu, diskBytes, custom };
+/** Moves the last element into the gap, since the order of candidates does not matter. */
+function removeAt(candidates: Allocation[], position: number): void {
+  const last = candidates.pop();
+  if (last !== undefined && position < candidates.length) candidates[position] = last;
 }

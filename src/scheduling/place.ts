@@ -2,18 +2,21 @@ import type { JobId } from '../base/ids.ts';
 import type { Placement, QueuedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import type { JobPlan } from '../jobs/plan.ts';
+import type { JobSpec } from '../jobs/spec.ts';
 import type { Command } from '../state/proposal.ts';
 import { nothingWaitsAhead } from '../state/placement/placement.ts';
 import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
 import { roomFor } from '../state/placement/claims.ts';
-import { accepts, hasRoom } from '../matching/feasibility.ts';
-import type { JobClass } from '../queue/lane.ts';
+import { hasRoom } from '../matching/feasibility.ts';
+import { classKey, type JobClass, orderKey } from '../queue/lane.ts';
 import { type LendPermit, lendPermits, lendProcessors } from './loans.ts';
 import type { LoadOf } from './measured-load.ts';
+import { admits, type Need, needOf } from './need.ts';
 import { MOST_UNPLACED, preempt } from './preemption.ts';
-import { COMPARE_ALL_UP_TO, pickBest, PROBES, type Random } from './rank.ts';
+import { COMPARE_ALL_UP_TO, pickBest, probe, type Random } from './rank.ts';
 import { demandsKeeping, reserve } from './reservation.ts';
-import { costOf, type Search, offerOf, Offers } from './offers.ts';
+import { mayHaveRoom } from './room-views.ts';
+import { costOf, type Search, offerOf, Offers, placementAt, type Runners, withWarm } from './offers.ts';
 import { type QueueState, type Turn, FairShareOrder } from './fair-share-order.ts';
 
 /** The maximum number of comparisons of a job class with a runner in one call, about ten milliseconds … */
@@ -22,6 +25,10 @@ const MAX_CHECKS = 2_000_000;
 const MAX_CHECKS_ALONE = 50_000;
 /** … Looking at a class costs as much as this many comparisons. */
 const CLASS_CHECKS = 100;
+/** … and looking at one of many runners, which is seldom in the processor's cache, as much as this many. */
+const LOOK_CHECKS = 20;
+/** How many jobs after one whose timeout is too long for the free workers are tried in its place. */
+const SHORTER_JOBS = 256;
 /** When not all classes could be considered in order, this many random ones are tried as well. */
 const SAMPLED_CLASSES = 8;
 
@@ -35,7 +42,7 @@ const NO_LOAD: LoadOf = () => 0;
 const NEW_JOB = '' as JobId;
 
 /** What the scheduler reads: queued jobs, the current usage, and the runners. */
-export type Schedulable = QueueState & Pick<ClusterState, 'allocationList'>;
+export type Schedulable = QueueState & Runners & Pick<ClusterState, 'allocationList'>;
 
 export interface ScheduleOptions {
   /** The maximum number of assignments. */
@@ -53,16 +60,27 @@ export interface ScheduleOptions {
  * The fast path of the node that accepts a submission: chooses a runner for a new job, as far as this node's state is
  * current.
  * @param load by how much machines are busier than the state says
+ * @param files of the job: runners that have them are preferred
  * @returns null when queued jobs come first or no runner has room: the job is then queued
  */
-export function placeOne(state: ClusterState, plan: JobPlan, random: Random, load: LoadOf = NO_LOAD): Placement | null {
+export function placeOne(
+  state: ClusterState,
+  plan: JobPlan,
+  random: Random,
+  load: LoadOf = NO_LOAD,
+  files: Pick<JobSpec, 'image' | 'inputs'> = {},
+): Placement | null {
   if (!nothingWaitsAhead(state, plan)) return null;
-  const job: NewJob = { plan, id: NEW_JOB, sequence: Infinity };
-  const offers = findCandidates(state.allocationList, job, random).map((allocation) =>
+  const job = { plan, id: NEW_JOB, sequence: Infinity };
+  const now = state.cluster?.clock ?? 0;
+  const canTake = (one: Allocation): boolean =>
+    hasRoom({ free: roomFor(job, one), attempts: one.jobs.size }, plan) && admits(one, plan, now);
+  const warm = state.warmRunners.of(files);
+  const offers = withWarm(state, findCandidates(state, plan, canTake, random), warm, canTake).map((allocation) =>
     offerOf(allocation, roomFor(job, allocation), load),
   );
-  const { strategy } = settingsOf(state, plan.queue);
-  return pickBest(offers, (offer) => costOf(offer, plan.demand, strategy), random)?.placement ?? null;
+  const best = pickBest(offers, costOf(plan.demand, settingsOf(state, plan.queue).strategy, warm), random);
+  return best === null ? null : placementAt(best.allocation);
 }
 
 /**
@@ -108,7 +126,7 @@ export function scheduleRound(
 function playRound(state: Schedulable, options: ScheduleOptions): Round {
   const order = new FairShareOrder(state, options.ending ?? []);
   const { only, random, load: loadOf = NO_LOAD } = options;
-  const offers = new Offers(only === undefined ? state.allocationList : [only], { random, loadOf });
+  const offers = new Offers(state, { random, loadOf, only });
   const round: Round = {
     order,
     offers,
@@ -117,12 +135,14 @@ function playRound(state: Schedulable, options: ScheduleOptions): Round {
     priority: Infinity,
     commands: [],
     unplaced: [],
+    misfits: [],
     fitNowhere: new Set(),
   };
   const isCompletedByLeader = options.only !== undefined && options.only.record.hosted === undefined;
   const maxChecks = isCompletedByLeader ? MAX_CHECKS_ALONE : MAX_CHECKS;
+  const lookChecks = only === undefined && state.allocationList.length > COMPARE_ALL_UP_TO ? LOOK_CHECKS : 1;
   while (round.commands.length < options.limit && !isFutile(state, round)) {
-    if (offers.checks + order.passed * CLASS_CHECKS > maxChecks) {
+    if (offers.looks * lookChecks + order.passed * CLASS_CHECKS > maxChecks) {
       order.isCutShort = true;
       break;
     }
@@ -130,20 +150,19 @@ function playRound(state: Schedulable, options: ScheduleOptions): Round {
     if (turn === null) break;
     reserveFor(state, round, options, turn);
     round.seen.add(turn.jobClass);
-    const placement =
-      offers.takeOwn(turn.job) ??
-      offers.take(searchFor(turn.jobClass, round), turn.strategy) ??
-      offers.takeClaimed(turn.job);
+    const placement = offers.takeOwn(turn.job) ?? take(state, round, turn) ?? offers.takeClaimed(turn.job);
     if (placement === null) {
       if (round.unplaced.length < MOST_UNPLACED) round.unplaced.push(turn);
-      round.fitNowhere.add(turn.jobClass.key);
       order.pass();
+      if (!offers.hasRoom(searchFor(needOf(state, turn.jobClass, {}), round))) round.fitNowhere.add(turn.jobClass.key);
+      else if (state.runnerIndex.hasEnds) round.misfits.push(turn);
     } else {
       round.commands.push(assignment(turn.job, placement));
       offers.dropClaim(turn.job);
       order.serve();
     }
   }
+  for (const turn of round.misfits.slice(0, MOST_UNPLACED)) placeShorter(state, round, turn, options.limit);
   if (order.isCutShort) placeSamples(state, round, options);
   placeClaimants(round, options.limit);
   return round;
@@ -153,7 +172,7 @@ function playRound(state: Schedulable, options: ScheduleOptions): Round {
 interface Round {
   readonly order: FairShareOrder;
   readonly offers: Offers;
-  /** By the key of the class, which lanes share: if its jobs fit nowhere for one lane, they fit nowhere for another. */
+  /** By the key of the need, which lanes share: if its jobs fit nowhere for one lane, they fit nowhere for another. */
   readonly searches: Map<string, Search>;
   /** Classes that were considered. */
   readonly seen: Set<JobClass>;
@@ -162,7 +181,9 @@ interface Round {
   readonly commands: Assign[];
   /** The first jobs that did not fit. */
   readonly unplaced: Turn[];
-  /** The keys of classes that did not fit. */
+  /** Jobs that did not fit only because of what workers accept. */
+  readonly misfits: Turn[];
+  /** The keys of classes that fit nowhere, whatever their project and timeout are. */
   readonly fitNowhere: Set<string>;
 }
 
@@ -207,17 +228,46 @@ function reserveFor(state: Schedulable, round: Round, { only, limit }: ScheduleO
   } else for (const demand of demandsKeeping(only, state, near, priority)) round.offers.keep(only, demand);
 }
 
-function searchFor(jobClass: JobClass, { offers, searches }: Round): Search {
-  const known = searches.get(jobClass.key);
+function searchFor(need: Need, { searches }: Round): Search {
+  const known = searches.get(need.key);
   if (known !== undefined) return known;
-  const made = offers.search(jobClass);
-  searches.set(jobClass.key, made);
+  const made = { need, candidates: null };
+  searches.set(need.key, made);
   return made;
+}
+
+function take(
+  state: Schedulable,
+  round: Round,
+  { job, jobClass, strategy }: Pick<Turn, 'job' | 'jobClass' | 'strategy'>,
+): Placement | null {
+  if (round.fitNowhere.has(jobClass.key)) return null;
+  return round.offers.take(searchFor(needOf(state, jobClass, job.plan), round), job, strategy);
+}
+
+/** Lets later jobs of a class use workers that end before the timeout of the job that was passed. */
+function placeShorter(state: Schedulable, round: Round, { job: passed, jobClass }: Turn, limit: number): void {
+  const { order, offers, commands } = round;
+  const { project } = passed.plan;
+  if (!offers.hasRoom(searchFor(needOf(state, jobClass, { project }), round))) return;
+  let tooLongMs = passed.plan.timeoutMs ?? 0;
+  for (const job of jobClass.jobs.valuesFrom(orderKey(passed)).take(SHORTER_JOBS)) {
+    if (commands.length >= limit || tooLongMs === 0 || job.plan.priority < passed.plan.priority) return;
+    if ((job.plan.timeoutMs ?? 0) >= tooLongMs || job.claim !== undefined) continue;
+    const strategy = order.strategyFor(job.plan, job.plan);
+    if (strategy === null) return;
+    const placement = take(state, round, { job, jobClass, strategy });
+    if (placement === null) tooLongMs = job.plan.timeoutMs ?? 0;
+    else {
+      commands.push(assignment(job, placement));
+      order.serveOutOfTurn(job.plan, job.plan);
+    }
+  }
 }
 
 /** Tries random classes, so that none starves when more classes come before it than one call can consider. */
 function placeSamples(state: Schedulable, round: Round, { limit, random }: ScheduleOptions): void {
-  const { order, offers, seen, commands } = round;
+  const { order, seen, commands } = round;
   for (let i = 0; i < SAMPLED_CLASSES && commands.length < limit; i += 1) {
     const within = random();
     const lane = state.queue.sampleLane(random());
@@ -226,7 +276,7 @@ function placeSamples(state: Schedulable, round: Round, { limit, random }: Sched
     if (lane === undefined || jobClass === undefined || first === undefined || seen.has(jobClass)) continue;
     seen.add(jobClass);
     const strategy = order.strategyFor(lane, jobClass);
-    const placement = strategy === null ? null : offers.take(searchFor(jobClass, round), strategy);
+    const placement = strategy === null ? null : take(state, round, { job: first, jobClass, strategy });
     if (placement === null) continue;
     commands.push(assignment(first, placement));
     order.serveOutOfTurn(lane, jobClass);
@@ -238,27 +288,18 @@ function assignment(job: QueuedJob, placement: Placement): Assign {
 }
 
 /** All runners with room if there are few runners; two random ones if there are many. */
-function findCandidates(runners: readonly Allocation[], job: NewJob, random: Random): readonly Allocation[] {
-  if (runners.length > COMPARE_ALL_UP_TO) {
-    const found = probe(runners, job, random);
-    if (found.size > 0) return [...found];
-  }
-  return runners.filter((allocation) => canTake(allocation, job));
-}
-
-function probe(runners: readonly Allocation[], job: NewJob, random: Random): Set<Allocation> {
-  const found = new Set<Allocation>();
-  for (let probes = 0; probes < PROBES && found.size < 2; probes += 1) {
-    const allocation = runners[Math.floor(random() * runners.length)];
-    if (allocation !== undefined && canTake(allocation, job)) found.add(allocation);
-  }
-  return found;
-}
-
-type NewJob = Pick<QueuedJob, 'id' | 'plan' | 'sequence'>;
-
-function canTake(allocation: Allocation, job: NewJob): boolean {
-  const { record, jobs } = allocation;
-  const { plan } = job;
-  return accepts(record, plan) && hasRoom({ free: roomFor(job, allocation), attempts: jobs.size }, plan);
+function findCandidates(
+  state: ClusterState,
+  plan: JobPlan,
+  canTake: (allocation: Allocation) => boolean,
+  random: Random,
+): readonly Allocation[] {
+  const draw = (runners: readonly Allocation[]): readonly Allocation[] =>
+    runners.length > COMPARE_ALL_UP_TO ? probe(runners, canTake, random) : runners.filter(canTake);
+  const found = draw(state.allocationList);
+  if (found.length > 0 || state.allocationList.length <= COMPARE_ALL_UP_TO) return found;
+  const need = needOf(state, { ...plan, key: classKey(plan) }, plan);
+  const likely = mayHaveRoom(state.runnerIndex, need, { looks: 0 });
+  const drawn = draw(likely);
+  return drawn.length > 0 ? drawn : likely.filter(canTake);
 }

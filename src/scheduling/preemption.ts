@@ -4,8 +4,8 @@ import { mayOutrank, outranks } from '../jobs/plan.ts';
 import { add, fits, type Resources, ZERO } from '../resources/resources.ts';
 import type { Command } from '../state/proposal.ts';
 import { type Allocation, type ClusterState, isLive } from '../state/tables/state.ts';
-import { accepts } from '../matching/feasibility.ts';
-import type { Random } from './rank.ts';
+import { admits } from './need.ts';
+import { COMPARE_ALL_UP_TO, type Random } from './rank.ts';
 import type { Offers } from './offers.ts';
 import type { QueueState, Turn, FairShareOrder } from './fair-share-order.ts';
 import { ancestorsOf, chooseVictims, comingFree, compareVictims, sparedBecause } from '../state/placement/victims.ts';
@@ -21,7 +21,8 @@ const MOST_PREEMPTIONS = 16;
  */
 export const MOST_LOOKED_AT = 20_000;
 
-type Preemptable = QueueState & Pick<ClusterState, 'jobs' | 'allocationList' | 'successors'>;
+type Preemptable = QueueState &
+  Pick<ClusterState, 'jobs' | 'allocations' | 'allocationList' | 'successors' | 'stopping'>;
 
 /** The result of a round of the scheduler. */
 export interface Outlook {
@@ -35,6 +36,8 @@ export interface Outlook {
 /** The search for the jobs of one class. */
 interface VictimSearch extends Pick<Outlook, 'offers' | 'random'> {
   readonly stopping: ReadonlySet<LiveJob>;
+  /** The lowest priority that a victim can have. */
+  readonly lowest: number;
   /** How many more runners and attempts it may examine. */
   left: number;
 }
@@ -51,7 +54,7 @@ export function preempt(state: Preemptable, { offers, order, unplaced, random }:
   const lowest = lowestPriority(state);
   const classes = unplaced.filter(({ job }) => mayOutrank(job.plan, lowest)).map(({ jobClass }) => jobClass);
   for (const jobClass of classes) {
-    const search: VictimSearch = { offers, stopping, random, left: MOST_LOOKED_AT / classes.length };
+    const search: VictimSearch = { offers, stopping, lowest, random, left: MOST_LOOKED_AT / classes.length };
     for (const job of jobClass.jobs.values()) {
       if (!mayOutrank(job.plan, lowest) || commands.length >= MOST_PREEMPTIONS) break;
       if (job.claim !== undefined) continue;
@@ -80,24 +83,28 @@ export function lowestPriority({ queues, use }: QueueState): number {
   return lowest;
 }
 
-/** The runner where preemption does the least harm. Null: there is none, or resources are about to be freed anyway. */
+/**
+ * The runner where preemption does the least harm, of a sample if there are many with victims of the lowest priority.
+ * Null: there is none, or resources are about to be freed anyway.
+ */
 function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch): Choice | null {
-  const { offers, stopping, random } = search;
-  const { allocationList, jobs, cluster } = state;
+  const { offers, stopping, lowest } = search;
+  const { jobs, cluster } = state;
   const { demand } = job.plan;
+  const now = cluster?.clock ?? 0;
   const ancestors = ancestorsOf({ jobs }, job);
-  const offset = Math.floor(random() * allocationList.length);
+  const soonFree = whereStopping(state, stopping);
   let best: Choice | null = null;
-  for (let i = 0; i < allocationList.length && search.left > 0; i += 1) {
+  let good = 0;
+  for (const allocation of inSearchOrder(state.allocationList, soonFree, search.random)) {
+    if (search.left <= 0 || (good >= COMPARE_ALL_UP_TO && !soonFree.has(allocation))) break;
     search.left -= 1;
-    const allocation = allocationList[(offset + i) % allocationList.length] as Allocation;
-    if (!accepts(allocation.record, job.plan) || !fits(demand, allocation.record.total)) continue;
-    const free = offers.roomFor(allocation, job);
-    if (free === null) continue;
+    if (!admits(allocation, job.plan, now) || !fits(demand, allocation.record.total)) continue;
     search.left -= allocation.jobs.size;
     const held = [...allocation.jobs].map((id) => jobs.get(id)).filter((other) => other !== undefined && isLive(other));
-    const room = add(free, comingFree(state, held, cluster?.clock ?? 0));
+    const room = add(offers.roomFor(allocation, job), comingFree(state, held, now));
     if (fits(demand, room)) return null;
+    if (good >= COMPARE_ALL_UP_TO) continue;
     const candidates = held.filter(
       (other) =>
         outranks(job.plan, other.plan) &&
@@ -107,9 +114,28 @@ function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch):
     );
     const victims = chooseVictims(candidates, demand, room);
     if (victims === null) continue;
+    if (victims.every(({ plan }) => plan.priority === lowest)) good += 1;
     if (best === null || compareVictims(victims, best.victims) < 0) best = { allocation, victims };
   }
   return best;
+}
+
+/** The runners on which attempts are being stopped. Empty if there are so few runners that all are examined anyway. */
+function whereStopping(state: Preemptable, chosen: ReadonlySet<LiveJob>): ReadonlySet<Allocation> {
+  if (state.allocationList.length <= COMPARE_ALL_UP_TO) return new Set();
+  const earlier = state.stopping.values().take(MOST_LOOKED_AT);
+  const all = [...earlier, ...[...chosen].flatMap(({ current }) => state.allocations.get(current.runner) ?? [])];
+  return new Set(all.filter(({ record }) => record.hosted === undefined));
+}
+
+/** Yields `first`, then the other runners from a random start. */
+function* inSearchOrder(all: readonly Allocation[], first: ReadonlySet<Allocation>, random: Random) {
+  yield* first;
+  const offset = Math.floor(random() * all.length);
+  for (let i = 0; i < all.length; i += 1) {
+    const allocation = all[(offset + i) % all.length] as Allocation;
+    if (!first.has(allocation)) yield allocation;
+  }
 }
 
 function commandFor(job: QueuedJob, { allocation, victims }: Choice): Preempt {

@@ -1,5 +1,6 @@
 import { unreachable } from '../base/errors.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
+import type { Warmth } from '../matching/warm-runners.ts';
 import { amountOf, type Resources } from '../resources/resources.ts';
 
 /** Uniform in [0, 1). */
@@ -17,8 +18,32 @@ export interface Offer {
  * constant cost.
  */
 export const COMPARE_ALL_UP_TO = 32;
-/** How many random runners are probed for two with room, before all runners are scanned. */
-export const PROBES = 16;
+/** How many random runners are probed for two with room, before an index is asked. */
+const PROBES = 16;
+/** When spreading, a runner that has the large files of a job counts as this much less used. */
+const LARGE_SAVING = 0.25;
+/** It decides only between runners that are equally used. */
+const TIE_SAVING = 1e-9;
+
+/** Up to two random runners that can take a job. */
+export function probe<Runner>(
+  runners: readonly Runner[],
+  canTake: (runner: Runner) => boolean,
+  random: Random,
+): Runner[] {
+  const found: Runner[] = [];
+  for (let probes = 0; probes < PROBES && found.length < 2; probes += 1) {
+    const runner = runners[Math.floor(random() * runners.length)];
+    if (runner !== undefined && runner !== found[0] && canTake(runner)) found.push(runner);
+  }
+  return found;
+}
+
+/** By how much the cost of a runner is lower because it has files of the job. Packing comes before files. */
+export function savingOf(warmth: Warmth | undefined, strategy: QueueSettings['strategy']): number {
+  if (warmth === undefined) return 0;
+  return warmth === 'large' && strategy === 'spread' ? LARGE_SAVING : TIE_SAVING;
+}
 
 /**
  * The share of the scarcest resource that is in use once the job is placed. Spreading minimizes it, packing maximizes

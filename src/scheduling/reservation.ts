@@ -5,7 +5,8 @@ import type { Wanted } from '../matching/feasibility.ts';
 import { CLASSES_PER_LANE } from '../queue/front-classes.ts';
 import type { Lane } from '../queue/lane.ts';
 import type { QueuedJob } from '../jobs/job.ts';
-import { shortfallOf, ShortfallTable } from './shortfall-table.ts';
+import { type Need, needOf } from './need.ts';
+import { shortfallOf, shortfallsFor } from './shortfalls.ts';
 
 /**
  * A runner is reserved for a job that has waited longer than this and that is next, or nearly next, in fair-share
@@ -42,7 +43,7 @@ export interface RunnerReservation {
 
 /** Jobs with the same demand, the first of which has waited for long. */
 interface Kind {
-  readonly wanted: Wanted;
+  readonly wanted: Need;
   /** `next` if one of them is next in fair-share order. */
   readonly turn: 'next' | 'near';
   readonly waitingSince: Timestamp;
@@ -50,7 +51,7 @@ interface Kind {
   jobs: number;
 }
 
-type Cluster = Pick<ClusterState, 'cluster' | 'queue' | 'turns' | 'allocationList'>;
+type Cluster = Pick<ClusterState, 'cluster' | 'queue' | 'turns' | 'allocationList' | 'runnerIndex'>;
 
 /**
  * Chooses runners to reserve for jobs that smaller jobs keep passing: those with the smallest shortfall. Their free
@@ -69,18 +70,19 @@ export function reserve(
   if (cluster === null) return [];
   const kinds = passedKinds(state, near, priority, cluster.clock - RESERVE_AFTER_MS);
   if (kinds.length === 0) return [];
-  const table = new ShortfallTable(allocationList);
   const choices = kinds.map((kind) => {
-    const { nearest, able } = table.nearest(kind.wanted, mostOf, limit);
-    return { kind, nearest: able > 1 || isKeptAlone(kind, cluster.clock) ? nearest : [] };
+    const shortfalls = shortfallsFor(state.runnerIndex, kind.wanted);
+    const isNeeded = shortfalls.roomy <= limit && (shortfalls.able > 1 || isKeptAlone(kind, cluster.clock));
+    const nearest = isNeeded ? shortfalls.nearest(mostOf(shortfalls.able)) : [];
+    return { kind, nearest, untried: nearest.values() };
   });
   const most = Math.ceil(allocationList.length / RUNNERS_PER_RESERVATION);
   const kept = new Map<Allocation, Resources>();
   // One runner for each kind, then a second one for each, so that no kind takes them all.
   for (let round = 0; choices.some(({ nearest }) => round < nearest.length); round += 1) {
-    for (const { kind, nearest } of choices) {
+    for (const { kind, nearest, untried } of choices) {
       if (round >= Math.min(kind.jobs, nearest.length) || kept.size >= most) continue;
-      const allocation = nearest.find((one) => !kept.has(one));
+      const allocation = untried.find((one) => !kept.has(one));
       if (allocation !== undefined) kept.set(allocation, kind.wanted.demand);
     }
   }
@@ -146,9 +148,9 @@ function isAmongNearest(only: Allocation, allocations: readonly Allocation[], ki
 }
 
 /** The kinds that jobs with smaller demands keep passing, the longest waiting first. */
-function passedKinds({ queue, turns }: Cluster, near: NearTurns, priority: number, since: Timestamp): Kind[] {
-  return kindsThatWait(turns, near, priority, since)
-    .filter(({ wanted }) => isPassed(queue, wanted))
+function passedKinds(state: Cluster, near: NearTurns, priority: number, since: Timestamp): Kind[] {
+  return kindsThatWait(state, near, priority, since)
+    .filter(({ wanted }) => isPassed(state.queue, wanted))
     .toSorted((a, b) => a.waitingSince - b.waitingSince)
     .slice(0, MOST_KINDS);
 }
@@ -163,7 +165,7 @@ function isPassed(queue: Cluster['queue'], wanted: Wanted): boolean {
   return false;
 }
 
-function kindsThatWait(turns: Cluster['turns'], near: NearTurns, priority: number, since: Timestamp): Kind[] {
+function kindsThatWait(state: Cluster, near: NearTurns, priority: number, since: Timestamp): Kind[] {
   const hasWaited = (first: QueuedJob | undefined): boolean =>
     first !== undefined && first.plan.priority === priority && first.queuedAt <= since && first.claim === undefined;
   const next = near.next.classes
@@ -171,16 +173,21 @@ function kindsThatWait(turns: Cluster['turns'], near: NearTurns, priority: numbe
     .filter((jobClass) => hasWaited(jobClass.jobs.first()) && near.turnOf(near.next, jobClass) === 'next');
   const nextKeys = new Set(next.map(({ key }) => key));
   const kinds: Kind[] = [];
-  for (const sameClass of turns.frontClasses().ofPriority(priority)) {
-    let kind: Kind | null = null;
+  for (const sameClass of state.turns.frontClasses().ofPriority(priority)) {
+    // Workers may distinguish jobs of one class by their project and timeout.
+    const byNeed = new Map<string, Kind>();
+    let jobs = 0;
     for (const { lane, jobClass, first } of sameClass.values()) {
-      if (first.queuedAt > since || (kind !== null && kind.jobs >= MOST_RESERVED)) break;
+      if (first.queuedAt > since || jobs >= MOST_RESERVED) break;
       if (!hasWaited(first) || near.turnOf(lane, jobClass) === null) continue;
       const turn = nextKeys.has(jobClass.key) ? 'next' : 'near';
-      kind ??= { wanted: jobClass, turn, waitingSince: first.queuedAt, jobs: 0 };
+      const wanted = needOf(state, jobClass, first.plan);
+      const kind = byNeed.get(wanted.key) ?? { wanted, turn, waitingSince: first.queuedAt, jobs: 0 };
+      byNeed.set(wanted.key, kind);
+      jobs += jobClass.jobs.size;
       kind.jobs += jobClass.jobs.size;
     }
-    if (kind !== null) kinds.push(kind);
+    kinds.push(...byNeed.values());
   }
   return kinds;
 }

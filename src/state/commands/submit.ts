@@ -38,6 +38,7 @@ import { isolateForQueue, isolateChild } from '../admission/isolation.ts';
 import { checkSecrets, refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
 import { joinShared, repeatedShare } from '../jobs/shared-jobs.ts';
 import { refuseMoreJobs } from '../admission/storage-limits.ts';
+import { someRunnerCouldHold } from '../admission/some-runner.ts';
 import { planOrRefuse } from '../admission/plan-or-refuse.ts';
 import { limitJobOf } from '../admission/limited-jobs.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -143,7 +144,8 @@ export function submitAs(
   if (unknown !== null) return unknown;
   const infeasible =
     isolated.infeasible === 'refuse'
-      ? (whyInfeasible(state.runners.values(), plan) ?? demandOverLimit(state, plan))
+      ? ((someRunnerCouldHold(state, plan) ? null : whyInfeasible(state.runners.values(), plan)) ??
+        demandOverLimit(state, plan))
       : null;
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   const spec = compactSpec(isolated);

@@ -44,12 +44,14 @@ export function allocate(state: ClusterState, record: RunnerRecord): void {
   if (known === undefined) {
     const allocation: Allocation = { record, tieBreaker: hash32(record.id), free: record.total, jobs: new Set() };
     state.allocations.set(record.id, allocation);
-    if (record.hosted === undefined) state.allocationList.push(allocation);
+    if (record.hosted === undefined) state.runnerIndex.add(allocation);
     return;
   }
   if (known.record.total !== record.total)
     known.free = subtract(record.total, subtract(known.record.total, known.free));
+  const before = known.record;
   known.record = record;
+  state.runnerIndex.replace(known, before);
 }
 
 /** Removes a runner, at which nothing may run. */
@@ -59,7 +61,7 @@ export function deallocate(state: ClusterState, id: NodeId): void {
   state.allocations.delete(id);
   if (allocation === undefined) return;
   state.use.changeRunner(allocation.record.total, null);
-  if (allocation.record.hosted === undefined) state.allocationList.splice(state.allocationList.indexOf(allocation), 1);
+  state.runnerIndex.remove(allocation);
 }
 
 /** Adds an unfinished job to everything that is derived from jobs. */
@@ -124,6 +126,7 @@ function enterClaim(state: ClusterState, job: QueuedJob, claim: Claim): void {
   const allocation = allocationOf(state, claim.runner);
   allocation.claims ??= new Map();
   allocation.claims.set(job.id, job);
+  state.runnerIndex.change(allocation);
   state.due.set({ kind: 'claim', key: job.id, at: claimReviewAt(claim) });
 }
 
@@ -131,6 +134,7 @@ function leaveClaim(state: ClusterState, job: QueuedJob, { runner }: Claim): voi
   const allocation = allocationOf(state, runner);
   allocation.claims?.delete(job.id);
   if (allocation.claims?.size === 0) delete allocation.claims;
+  state.runnerIndex.change(allocation);
   state.due.delete('claim', job.id);
 }
 
@@ -141,6 +145,8 @@ function reserve(state: ClusterState, job: LiveJob): void {
   else state.successors.set(takesOverFrom.job, job.id);
   allocation.jobs.add(job.id);
   if (job.current.borrowsAt !== undefined) allocation.borrowers = (allocation.borrowers ?? 0) + 1;
+  state.runnerIndex.change(allocation);
+  if (job.cancel !== null || job.preempt !== undefined) state.stopping.set(job.id, allocation);
   state.use.open(job.plan);
   state.use.take(job.plan);
   state.projectUse.take(job.plan);
@@ -154,6 +160,9 @@ function release(state: ClusterState, job: LiveJob): void {
   else state.successors.delete(takesOverFrom.job);
   allocation.jobs.delete(job.id);
   if (job.current.borrowsAt !== undefined) allocation.borrowers = (allocation.borrowers ?? 0) - 1;
+  state.runnerIndex.change(allocation);
+  if (job.cancel !== null || job.preempt !== undefined) state.stopping.delete(job.id);
+  if (state.allocationList.length > 1) state.warmRunners.note(job);
   state.use.giveBack(job.plan);
   state.projectUse.giveBack(job.plan);
   state.use.close(job.plan);

@@ -1,6 +1,8 @@
 import type { JobId, NodeId } from '../../base/ids.ts';
 import type { Job, LiveJob, QueuedJob, UnfinishedJob } from '../../jobs/job.ts';
 import { DEFAULT_QUEUE, type QueueSettings } from '../../jobs/queue-settings.ts';
+import { RunnerIndex } from '../../matching/runner-index.ts';
+import { WarmRunners } from '../../matching/warm-runners.ts';
 import { DEFAULT_PROJECT, type ProjectSettings } from '../../projects/project-settings.ts';
 import type { Resources } from '../../resources/resources.ts';
 import { NestedJobs } from '../../queue/nested-jobs.ts';
@@ -44,8 +46,15 @@ export class ClusterState extends Tables {
   cluster: ClusterRecord | null = null;
   readonly jobs = new Map<JobId, UnfinishedJob>();
   readonly allocations = new Map<NodeId, Allocation>();
-  /** Those of members as a list, for random choices. Hosted runners are not in it, because they request their jobs. */
-  readonly allocationList: Allocation[] = [];
+  /** Those of members and workers. Hosted runners are not in it, because they request their jobs. */
+  readonly runnerIndex = new RunnerIndex<Allocation>();
+  /** The same as a list, for random choices. */
+  readonly allocationList = this.runnerIndex.list;
+  /** Runners that could hold recent submissions, the latest first. Each replica has its own. */
+  readonly recentlyFound: NodeId[] = [];
+  readonly warmRunners = new WarmRunners();
+  /** The runners of the attempts that are being cancelled or preempted. */
+  readonly stopping = new Map<JobId, Allocation>();
   /** From a job with a live attempt to the job that takes over its room. */
   readonly successors = new Map<JobId, JobId>();
   readonly queue = new JobQueue();

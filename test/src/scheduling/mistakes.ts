@@ -96,9 +96,9 @@ export const MISTAKES: readonly Mistake[] = [
   {
     what: 'the reserved runners are those with the largest shortfall',
     breaks: 'bigJob',
-    file: 'src/scheduling/shortfall-table.ts',
-    find: '(shortfalls[a] as number) - (shortfalls[b] as number) ||',
-    replace: '(shortfalls[b] as number) - (shortfalls[a] as number) ||',
+    file: 'src/scheduling/shortfalls.ts',
+    find: 'a.shortfall - b.shortfall ||',
+    replace: 'b.shortfall - a.shortfall ||',
   },
   {
     what: 'a reserved runner accepts smaller jobs',

@@ -304,7 +304,7 @@ export class JobService {
 
   /** The fast path: proposes a placement by the state of this node, which apply accepts or ignores. */
   #place(spec: JobSpec): Placement | null {
-    return placeOne(this.#replica.state, planOf(spec), Math.random, this.#parts.loadOf);
+    return placeOne(this.#replica.state, planOf(spec), Math.random, this.#parts.loadOf, spec);
   }
 }
 

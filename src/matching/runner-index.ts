@@ -1,0 +1,195 @@
+import type { Constraint } from '../resources/constraint.ts';
+import type { Capacity } from './feasibility.ts';
+import { ListedSet } from './listed-set.ts';
+
+/** Something that is derived from the runners, and updated when it is used. */
+export interface RunnerView<Runner> {
+  /** Adds the runner, or takes note of what has changed there. */
+  put(runner: Runner): void;
+  /** The runner may be unknown to the view. */
+  remove(runner: Runner): void;
+}
+
+/** Views that share a limit. */
+export interface ViewKind<Runner, View extends RunnerView<Runner>> {
+  readonly most: number;
+  /** Prevents two kinds with different views from being confused. */
+  readonly type: abstract new (...parts: never[]) => View;
+}
+
+interface Kept<Runner> {
+  readonly view: RunnerView<Runner>;
+  /** The number of changes in the journal that it has seen. */
+  seen: number;
+}
+
+/** The journal has at least this many entries before it is shortened, and twice as many as there are runners. */
+const LEAST_JOURNAL = 256;
+
+/**
+ * The runners on which the scheduler places jobs, with indexes that spare it from looking at all of them. A change
+ * costs one entry in a journal. A view catches up with the journal when it is used, and is dropped when building it
+ * again would be about as cheap. Replicas have different views and orders, so no result of `apply` may depend on them.
+ */
+export class RunnerIndex<Runner extends { readonly record: Capacity; readonly claims?: object }> {
+  /** In no particular order. */
+  readonly list: readonly Runner[];
+  /** The runners at which queued jobs have claims. */
+  readonly claimed = new Set<Runner>();
+  readonly #listed = new ListedSet<Runner>();
+  readonly #withProjects = new Set<Runner>();
+  readonly #withEnds = new Set<Runner>();
+  /** By label and value. A label is indexed from the first time that a job asks for it and a runner has it. */
+  readonly #byLabel = new Map<string, Map<string, Set<Runner>>>();
+  /** How many runners have each label. */
+  readonly #labelCounts = new Map<string, number>();
+  readonly #views = new Map<object, Map<string, Kept<Runner>>>();
+  #journal: Runner[] = [];
+
+  constructor() {
+    this.list = this.#listed.list;
+  }
+
+  /** Whether any worker is limited to some projects. */
+  get hasProjects(): boolean {
+    return this.#withProjects.size > 0;
+  }
+
+  /** Whether the end of any worker is known. */
+  get hasEnds(): boolean {
+    return this.#withEnds.size > 0;
+  }
+
+  has(runner: Runner): boolean {
+    return this.#listed.has(runner);
+  }
+
+  add(runner: Runner): void {
+    this.#listed.add(runner);
+    this.#enterLabels(runner);
+    this.replace(runner, runner.record);
+  }
+
+  remove(runner: Runner): void {
+    if (!this.has(runner)) return;
+    this.change(runner);
+    this.#leaveLabels(runner, runner.record.labels);
+    for (const set of [this.claimed, this.#withProjects, this.#withEnds]) set.delete(runner);
+    this.#listed.delete(runner);
+  }
+
+  /** Notes that the record of a runner was replaced. */
+  replace(runner: Runner, before: Capacity): void {
+    if (!this.has(runner)) return;
+    const { labels, worker } = runner.record;
+    include(this.#withProjects, runner, worker?.projects);
+    include(this.#withEnds, runner, worker?.endsAt);
+    if (before.labels !== labels) {
+      this.#leaveLabels(runner, before.labels);
+      this.#enterLabels(runner);
+    }
+    this.change(runner);
+  }
+
+  /** Notes that the attempts or claims of a runner have changed. */
+  change(runner: Runner): void {
+    if (runner.record.hosted !== undefined) return;
+    include(this.claimed, runner, runner.claims);
+    if (this.#views.size === 0) return;
+    if (this.#journal.length >= Math.max(LEAST_JOURNAL, 2 * this.list.length)) this.#shortenJournal();
+    this.#journal.push(runner);
+  }
+
+  /** The runners that meet the most selective `==` or `in`; null: no such constraint leaves fewer than `most`. */
+  labelled(constraints: readonly Constraint[], most: number): readonly Runner[] | null {
+    let fewest: readonly ReadonlySet<Runner>[] | null = null;
+    let least = most;
+    for (const { label, operator, values } of constraints) {
+      if (operator !== 'in') continue;
+      const byValue = this.#valuesOf(label);
+      const sets = [...new Set(values)].flatMap((value) => byValue?.get(value) ?? []);
+      const count = sets.reduce((sum, { size }) => sum + size, 0);
+      if (count < least) [fewest, least] = [sets, count];
+    }
+    return fewest?.flatMap((runners) => [...runners]) ?? null;
+  }
+
+  /** The view with this key after all changes so far; null: it is not kept. */
+  view<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>, key: string): View | null {
+    const kept = this.#views.get(kind)?.get(key);
+    if (kept === undefined || !(kept.view instanceof kind.type)) return null;
+    const journal = this.#journal;
+    for (let at = kept.seen; at < journal.length; at += 1) {
+      const runner = journal[at] as Runner;
+      if (runner === journal[at + 1]) continue;
+      if (this.has(runner)) kept.view.put(runner);
+      else kept.view.remove(runner);
+    }
+    kept.seen = journal.length;
+    return kept.view;
+  }
+
+  mayKeep<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>): boolean {
+    return (this.#views.get(kind)?.size ?? 0) < kind.most;
+  }
+
+  /** @param view one that is up to date */
+  keep<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>, key: string, view: View): View {
+    const views = this.#views.get(kind) ?? new Map<string, Kept<Runner>>();
+    this.#views.set(kind, views.set(key, { view, seen: this.#journal.length }));
+    return view;
+  }
+
+  #shortenJournal(): void {
+    const dropped = this.#journal.length >> 1;
+    this.#journal = this.#journal.slice(dropped);
+    for (const [kind, views] of this.#views) {
+      for (const [key, kept] of views) {
+        kept.seen -= dropped;
+        if (kept.seen < 0) views.delete(key);
+      }
+      if (views.size === 0) this.#views.delete(kind);
+    }
+  }
+
+  #valuesOf(label: string): ReadonlyMap<string, ReadonlySet<Runner>> | undefined {
+    if (this.#labelCounts.has(label) && !this.#byLabel.has(label)) {
+      this.#byLabel.set(label, new Map());
+      for (const runner of this.list) this.#enterLabel(runner, label);
+    }
+    return this.#byLabel.get(label);
+  }
+
+  #enterLabels(runner: Runner): void {
+    for (const label of Object.keys(runner.record.labels)) {
+      this.#labelCounts.set(label, (this.#labelCounts.get(label) ?? 0) + 1);
+      this.#enterLabel(runner, label);
+    }
+  }
+
+  #enterLabel(runner: Runner, label: string): void {
+    const { labels } = runner.record;
+    const byValue = this.#byLabel.get(label);
+    const value = Object.hasOwn(labels, label) ? labels[label] : undefined;
+    if (byValue !== undefined && value !== undefined) byValue.set(value, (byValue.get(value) ?? new Set()).add(runner));
+  }
+
+  #leaveLabels(runner: Runner, labels: Capacity['labels']): void {
+    for (const [label, value] of Object.entries(labels)) {
+      const byValue = this.#byLabel.get(label);
+      byValue?.get(value)?.delete(runner);
+      if (byValue?.get(value)?.size === 0) byValue.delete(value);
+      const left = (this.#labelCounts.get(label) ?? 0) - 1;
+      this.#labelCounts.set(label, left);
+      if (left > 0) continue;
+      this.#labelCounts.delete(label);
+      this.#byLabel.delete(label);
+    }
+  }
+}
+
+/** Keeps the runner in the set as long as it has the value. */
+function include<Runner>(set: Set<Runner>, runner: Runner, value: unknown): void {
+  if (value !== undefined) set.add(runner);
+  else if (set.size > 0) set.delete(runner);
+}

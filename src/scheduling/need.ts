@@ -1,0 +1,46 @@
+import type { Timestamp } from '../base/time.ts';
+import type { JobPlan } from '../jobs/plan.ts';
+import { accepts, type Wanted } from '../matching/feasibility.ts';
+import { hasTimeFor } from '../matching/worker.ts';
+import type { Allocation, ClusterState } from '../state/tables/state.ts';
+
+/** Indexes compare the remaining time of workers as it was at the beginning of such a period. */
+const PERIOD_MS = 60_000;
+
+/** What decides on which runners a job may start: its class, and its project and timeout if workers ask for them. */
+export interface Need extends Wanted {
+  /** Equal for equal needs within one period. It is the key of the class if nothing else matters. */
+  readonly key: string;
+  readonly timeoutMs: number | null;
+  readonly now: Timestamp;
+}
+
+type Cluster = Pick<ClusterState, 'cluster' | 'runnerIndex'>;
+
+/** @param job what is left out of it is not compared with the workers */
+export function needOf(
+  { cluster, runnerIndex }: Cluster,
+  { key, demand, constraints }: Wanted & { readonly key: string },
+  job: Partial<Pick<JobPlan, 'project' | 'timeoutMs'>>,
+): Need {
+  const now = cluster?.clock ?? 0;
+  const timeoutMs = runnerIndex.hasEnds ? (job.timeoutMs ?? null) : null;
+  const timed = timeoutMs === null ? key : `${key}\ntimeout ${timeoutMs} ${periodOf(now)}`;
+  const { project } = job;
+  if (project === undefined || !runnerIndex.hasProjects) return { key: timed, demand, constraints, timeoutMs, now };
+  return { key: `${timed}\nproject ${project}`, demand, constraints, timeoutMs, now, project };
+}
+
+/** The same need for a view that is kept: it holds for every runner that meets the need later in this period. */
+export function lasting(need: Need): Need {
+  return { ...need, now: need.timeoutMs === null ? 0 : periodOf(need.now) };
+}
+
+/** Whether the runner accepts such a job now or when its other jobs have ended. */
+export function admits({ record, jobs }: Allocation, job: Omit<Need, 'key' | 'now'>, now: Timestamp): boolean {
+  return jobs.size < (record.worker?.jobsLeft ?? Infinity) && hasTimeFor(record, job, now) && accepts(record, job);
+}
+
+function periodOf(now: Timestamp): Timestamp {
+  return now - (now % PERIOD_MS);
+}

@@ -1,0 +1,102 @@
+import type { RunnerView } from '../matching/runner-index.ts';
+import { type HeapEntry, IndexedHeap } from '../queue/indexed-heap.ts';
+import { amountOf, fits, type Resources } from '../resources/resources.ts';
+import { unclaimed } from '../state/placement/claims.ts';
+import type { Allocation, ClusterState } from '../state/tables/state.ts';
+import { admits, lasting, type Need } from './need.ts';
+import { COMPARE_ALL_UP_TO } from './rank.ts';
+
+interface Entry extends HeapEntry {
+  readonly allocation: Allocation;
+  shortfall: number;
+}
+
+/** The runners that could ever run one kind of jobs, in the order of how much they are short of its demand. */
+class Shortfalls implements RunnerView<Allocation> {
+  readonly #need: Need;
+  readonly #entries = new Map<Allocation, Entry>();
+  // Ties are broken in an order that is the same on all nodes.
+  readonly #heap = new IndexedHeap<Entry>(
+    (a, b) => a.shortfall - b.shortfall || a.allocation.tieBreaker - b.allocation.tieBreaker,
+  );
+  /** The number of runners that have room now. */
+  roomy = 0;
+
+  constructor(among: readonly Allocation[], need: Need) {
+    this.#need = need;
+    for (const allocation of among) this.put(allocation);
+  }
+
+  get able(): number {
+    return this.#entries.size;
+  }
+
+  nearest(count: number): readonly Allocation[] {
+    return Array.from(this.#heap.values().take(count), ({ allocation }) => allocation);
+  }
+
+  put(allocation: Allocation): void {
+    const shortfall = shortfallOf(allocation, this.#need);
+    if (shortfall === Infinity) return this.remove(allocation);
+    const entry = this.#entries.get(allocation) ?? { allocation, shortfall: Infinity, heapIndex: -1 };
+    if (entry.shortfall === shortfall) return;
+    if (entry.heapIndex === -1) this.#entries.set(allocation, entry);
+    this.roomy += Number(shortfall <= 0) - Number(entry.shortfall <= 0);
+    entry.shortfall = shortfall;
+    this.#heap.put(entry);
+  }
+
+  remove(allocation: Allocation): void {
+    const entry = this.#entries.get(allocation);
+    if (entry === undefined) return;
+    if (entry.shortfall <= 0) this.roomy -= 1;
+    this.#entries.delete(allocation);
+    this.#heap.remove(entry);
+  }
+}
+
+const KEPT = { most: 32, type: Shortfalls };
+
+/** Valid until the state changes. */
+export function shortfallsFor(index: ClusterState['runnerIndex'], need: Need): Shortfalls {
+  const { list } = index;
+  if (list.length <= COMPARE_ALL_UP_TO) return new Shortfalls(list, need);
+  const known = index.view(KEPT, need.key);
+  if (known !== null) return known;
+  const made = new Shortfalls(index.labelled(need.constraints, list.length) ?? list, lasting(need));
+  return index.mayKeep(KEPT) ? index.keep(KEPT, need.key, made) : made;
+}
+
+/**
+ * The largest share of a runner's resources that must still be freed for a demand: zero or less if it fits now,
+ * infinite if it never will.
+ */
+export function shortfallOf(allocation: Allocation, need: Need): number {
+  const { record } = allocation;
+  const { demand } = need;
+  const free = unclaimed(allocation);
+  if (!fits(demand, record.total) || !admits(allocation, need, need.now)) return Infinity;
+  return Math.max(
+    shortfallShare(demand.cpuMilli, free.cpuMilli, record.total.cpuMilli),
+    shortfallShare(demand.memoryBytes, free.memoryBytes, record.total.memoryBytes),
+    shortfallShare(demand.gpu, free.gpu, record.total.gpu),
+    shortfallShare(demand.diskBytes, free.diskBytes, record.total.diskBytes),
+    customShortfall(allocation, demand),
+  );
+}
+
+function customShortfall(allocation: Allocation, { custom }: Resources): number {
+  const { total } = allocation.record;
+  const free = unclaimed(allocation);
+  let shortfall = -1;
+  for (const name in custom) {
+    const wanted = amountOf(custom, name);
+    if (wanted > amountOf(total.custom, name)) return Infinity;
+    shortfall = Math.max(shortfall, shortfallShare(wanted, amountOf(free.custom, name), amountOf(total.custom, name)));
+  }
+  return shortfall;
+}
+
+function shortfallShare(demand: number, free: number, total: number): number {
+  return demand === 0 ? -1 : (demand - free) / total;
+}
