@@ -23,7 +23,7 @@ import {
   SUBMIT,
   WAIT,
 } from './commands/jobs/job-commands.ts';
-import { DEV, UP } from './commands/node/node-commands.ts';
+import { DEV, UP, WORKER } from './commands/node/node-commands.ts';
 import { RECOVER, REJOIN, RESTORE } from './commands/node/recovery-commands.ts';
 import { PIPELINE } from './commands/pipelines/pipeline-commands.ts';
 import { COMPLETION, SHOW_VERSION } from './commands/program/program-commands.ts';
@@ -41,6 +41,7 @@ export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
   'Nodes:': [
     withAction(DEV, () => import('./commands/node/dev.ts')),
     withAction(UP, () => import('./commands/node/up.ts')),
+    withAction(WORKER, () => import('./commands/node/worker.ts')),
   ],
   'Submitting:': [
     withAction(RUN, () => import('./commands/jobs/run.ts')),

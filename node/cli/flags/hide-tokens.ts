@@ -2,8 +2,8 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 
 /** The value of `--token`, and a join token, which also contains the key of the cluster. */
 const TOKENS = /(?<=\0--token[\0=])[^\0]{2,}|(?<=\0--join[\0=]qj1_)[^\0]+/g;
-/** The place of `arg_start` in /proc/PID/stat (proc(5)), counted from the field after the name of the program. */
-const ARGUMENTS_ADDRESS_FIELD = 45;
+/** The places of `arg_start` and `env_start` in /proc/PID/stat (proc(5)), counted from the field after the name of the program. */
+const ADDRESS_FIELDS = { cmdline: 45, environ: 47 } as const;
 
 /**
  * Overwrites tokens in the arguments of this process as `ps` shows them, to every user and job of the machine.
@@ -11,13 +11,23 @@ const ARGUMENTS_ADDRESS_FIELD = 45;
  */
 export function hideTokens(args: readonly string[]): void {
   if (!args.some((arg) => arg.startsWith('--token') || arg.startsWith('--join'))) return;
+  overwrite('cmdline', TOKENS);
+}
+
+/** Removes a variable, also from what other processes of the same user can read about this one. */
+export function hideVariable(name: string): void {
+  overwrite('environ', new RegExp(`(?<=(?:^|\\0)${name}=)[^\\0]+`, 'g'));
+  Reflect.deleteProperty(process.env, name);
+}
+
+function overwrite(file: keyof typeof ADDRESS_FIELDS, pattern: RegExp): void {
   try {
     const stat = readFileSync('/proc/self/stat', 'latin1');
-    const address = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[ARGUMENTS_ADDRESS_FIELD]);
+    const address = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[ADDRESS_FIELDS[file]]);
     if (!(address > 0)) return;
     const memory = openSync('/proc/self/mem', 'r+');
     try {
-      for (const { 0: token, index } of readFileSync('/proc/self/cmdline', 'latin1').matchAll(TOKENS)) {
+      for (const { 0: token, index } of readFileSync(`/proc/self/${file}`, 'latin1').matchAll(pattern)) {
         writeSync(memory, '*'.repeat(token.length), address + index, 'latin1');
       }
     } finally {

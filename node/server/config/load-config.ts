@@ -1,4 +1,3 @@
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -90,12 +89,6 @@ async function configOf(
   };
   checkTogether(config);
   return config;
-}
-
-/** Follows the XDG base directories for state, so it does not depend on the current directory. */
-export function defaultDataDir(env: Readonly<Record<string, string | undefined>>): string {
-  const state = env['XDG_STATE_HOME'] ?? '';
-  return join(state.startsWith('/') ? state : join(homedir(), '.local', 'state'), 'quorate');
 }
 
 async function addressesOf(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {

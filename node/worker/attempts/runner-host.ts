@@ -165,7 +165,7 @@ export class RunnerHost {
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) {
       if (event.kind === 'job') this.#onJob(event.job, event.before);
-      if (event.kind === 'runner' && event.id === this.#dependencies.self) this.#machineCheck.review();
+      if (event.kind === 'runner' && event.id === this.#dependencies.self) this.runnerChanged();
     }
     this.#followLevel();
   }
@@ -187,6 +187,11 @@ export class RunnerHost {
       if (!wanted.has(attemptName(attempt)) && !this.#storing.has(attemptName(attempt)))
         supervisor.stop(attempt, 'lost');
     }
+  }
+
+  /** The record of this runner may have changed. */
+  runnerChanged(): void {
+    this.#machineCheck.review();
   }
 
   /** The attempt is no longer assigned here, and how it ended is not known. */

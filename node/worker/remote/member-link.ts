@@ -1,12 +1,15 @@
 import type { HttpAnswer } from '../../platform/http/http-answer.ts';
 import type { HttpRequest } from '../../platform/http/http-client.ts';
 import type { Connection } from '../protocol/connection.ts';
+import type { Handlers } from '../protocol/handlers.ts';
 
 /**
  * A worker's link to the cluster. It outlives connections: after one has ended, the next may lead to another member.
  * Calls and streams of a connection fail with it, and their callers decide whether to repeat them.
  */
 export interface MemberLink {
+  /** For the messages of every connection. */
+  readonly handlers: Handlers<null>;
   /** Null between two connections. */
   readonly current: Connection | null;
   /**
@@ -15,8 +18,8 @@ export interface MemberLink {
    */
   connection(signal?: AbortSignal): Promise<Connection>;
   /**
-   * The listener is called with the current connection, if any, and with each later one before its first message is
-   * read. It registers the handlers of a subject, and sends again what a new member must know.
+   * The listener is called with the current connection, if any, and with each later one once its assignments have
+   * arrived. It sends again what a new member must know.
    */
   onConnect(listener: (connection: Connection) => void): void;
   /**

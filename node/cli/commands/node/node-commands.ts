@@ -1,22 +1,10 @@
 import { LOG_LEVELS } from '../../../server/config/config.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { defineFlags, flagGroup, type FlagValues } from '../../flags/define-flags.ts';
+import { CONNECTION_FLAGS } from '../../flags/options.ts';
 
-/** Their values are validated when the node starts, together with those of the environment and of --config. */
-const NODE_FLAGS = defineFlags({
-  '--data <DIR>': 'data folder of this node',
-  '--http <HOST:PORT>': 'listen address of the HTTP API (default: 127.0.0.1:8750)',
-  '--http-tls-cert <FILE>': 'TLS certificate chain of the HTTP API, in PEM (default: no TLS)',
-  '--http-tls-key <FILE>': 'private key for --http-tls-cert',
-  '--p2p <HOST:PORT>': 'listen address for other nodes (default: 127.0.0.1:8751)',
-  '--grpc <HOST:PORT>': 'listen address of the gRPC services (default: 127.0.0.1:8752)',
-  '--grpc-tls-cert <FILE>': 'TLS certificate chain of the gRPC services, in PEM (default: no TLS)',
-  '--grpc-tls-key <FILE>': 'private key for --grpc-tls-cert',
-  '--join <TOKEN>': { help: 'join a cluster with this join token, or read the token from @FILE', repeatable: true },
-  '--bootstrap': 'create a new cluster in an empty data folder',
-  '--no-print-tokens':
-    'print the files with the tokens of a new cluster instead of the tokens, for output that is logged',
-  '--no-runner': 'do not run jobs on this machine',
+/** What a machine offers to jobs, whether it is a node or a worker. */
+const JOB_FLAGS = defineFlags({
   '--cpu <N>': 'CPUs available to jobs (default: all)',
   '--gpu <N>': 'GPUs available to jobs (default: none)',
   '--memory <SIZE>': 'memory available to jobs (default: all)',
@@ -33,6 +21,24 @@ const NODE_FLAGS = defineFlags({
   '--sandbox-path <DIR>': { help: 'let sandboxes read this folder, e.g. with tools in /opt', repeatable: true },
   '--job-user <USER>': "user that jobs run as, if the node runs as root (default: the node's user)",
   '--no-exec': 'disable exec and shell for the jobs on this machine',
+});
+
+/** Their values are validated when the node starts, together with those of the environment and of --config. */
+const NODE_FLAGS = defineFlags({
+  '--data <DIR>': 'data folder of this node',
+  '--http <HOST:PORT>': 'listen address of the HTTP API (default: 127.0.0.1:8750)',
+  '--http-tls-cert <FILE>': 'TLS certificate chain of the HTTP API, in PEM (default: no TLS)',
+  '--http-tls-key <FILE>': 'private key for --http-tls-cert',
+  '--p2p <HOST:PORT>': 'listen address for other nodes (default: 127.0.0.1:8751)',
+  '--grpc <HOST:PORT>': 'listen address of the gRPC services (default: 127.0.0.1:8752)',
+  '--grpc-tls-cert <FILE>': 'TLS certificate chain of the gRPC services, in PEM (default: no TLS)',
+  '--grpc-tls-key <FILE>': 'private key for --grpc-tls-cert',
+  '--join <TOKEN>': { help: 'join a cluster with this join token, or read the token from @FILE', repeatable: true },
+  '--bootstrap': 'create a new cluster in an empty data folder',
+  '--no-print-tokens':
+    'print the files with the tokens of a new cluster instead of the tokens, for output that is logged',
+  '--no-runner': 'do not run jobs on this machine',
+  ...JOB_FLAGS,
   '--advertise <ADDR>': { help: 'HOST:PORT at which other nodes reach this one', repeatable: true },
   '--advertise-url <URL>': 'URL at which clients reach the HTTP API of this node',
   '--allow-host <NAME>': { help: 'accept requests for this host name', repeatable: true },
@@ -89,4 +95,45 @@ only those. --data defaults to $XDG_STATE_HOME/quorate or ~/.local/state/quorate
   quorate up --bootstrap               the first node; prints an admin token and a join token
   quorate up --join @join.token        each additional node
   quorate up                           restart a node`,
+});
+
+const WORKER_FLAGS = defineFlags({
+  '--url <URL>': {
+    ...CONNECTION_FLAGS['--url <URL>'],
+    help: 'addresses of members or of a load balancer, separated by commas',
+  },
+  '--token <TOKEN>': 'token of the pool; @FILE reads it from a file, and @- from standard input',
+  '--ca <FILE>': "certificates that members are checked with, in PEM (default: the system's)",
+  '--data <DIR>': 'data folder of this worker (default: ~/.local/state/quorate-worker)',
+  '--name <NAME>': 'name in the list of runners (default: the host name)',
+  ...JOB_FLAGS,
+  '--blob-space <SIZE>': 'maximum disk space for cached inputs and layers (default: 64GiB)',
+  '--log-level <LEVEL>': NODE_FLAGS['--log-level <LEVEL>'],
+  '--json': 'print the id as JSON when the worker is ready',
+  ...flagGroup('Ending:', {
+    '--deadline <TIME>': 'when the machine ends, e.g. 4h or 2030-01-31T08:00:00Z (default: the limit of a Slurm job)',
+    '--spot <PROVIDER>': 'end at the notice of a spot machine: aws, gcp or azure; PROVIDER=URL asks another address',
+    '--idle-exit <DURATION>': 'end after this time without a job',
+    '--max-age <DURATION>': 'take no jobs after this time, and end after the last one',
+    '--max-jobs <N>': 'end after this many jobs',
+    '--unreachable-exit <DURATION>': 'end after this time without a member (default: 5m)',
+    '--keep-jobs': 'leave the jobs running on TERM, for a restart within the lease',
+  }),
+});
+
+export type WorkerOptions = FlagValues<typeof WORKER_FLAGS>;
+
+export const WORKER = defineCommand({
+  name: 'worker',
+  description: 'run jobs of a cluster on this machine, without becoming a member',
+  summary: 'start a worker, which only runs jobs',
+  connectionFlags: false,
+  flags: WORKER_FLAGS,
+  epilog: `
+Flags with a value can also be set by variables named after them (QUORATE_URL, QUORATE_TOKEN, QUORATE_MAX_JOBS, …).
+On TERM the worker ends its jobs, which are queued again without penalty, and leaves the cluster.
+
+Exit codes: 0 planned end, 1 failure of this machine, 2 invalid usage, 3 no member reachable, 4 refused or revoked.
+
+  quorate token create --worker --pool linux          prints the command for a new machine`,
 });

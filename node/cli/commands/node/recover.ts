@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { UsageError } from '../../../client/usage-error.ts';
-import { defaultDataDir } from '../../../server/config/load-config.ts';
+import { defaultDataDir } from '../../../server/config/default-data-dir.ts';
 import { openSurvivor, type Survivor } from '../../../server/recovery/recover.ts';
 import { differenceText } from '../../../server/recovery/wrong-state.ts';
 import type { Action } from '../../flags/define-command.ts';

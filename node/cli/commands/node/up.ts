@@ -1,6 +1,6 @@
 import { quote } from '../../../../src/base/quote.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
-import { defaultDataDir } from '../../../server/config/load-config.ts';
+import { defaultDataDir } from '../../../server/config/default-data-dir.ts';
 import type { RunningNode } from '../../../server/node.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { UP } from './node-commands.ts';

@@ -4,7 +4,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING, type NodeConfig } from '../../../../node/server/config/config.ts';
-import { type ConfigRequest, defaultDataDir, loadNodeConfig } from '../../../../node/server/config/load-config.ts';
+import { defaultDataDir } from '../../../../node/server/config/default-data-dir.ts';
+import { type ConfigRequest, loadNodeConfig } from '../../../../node/server/config/load-config.ts';
 import { FLAG_OF, SETTING_NAMES, variableOf } from '../../../../node/server/config/settings.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 

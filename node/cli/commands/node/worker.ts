@@ -1,0 +1,47 @@
+import { flushCompileCache } from 'node:module';
+import { Fault } from '../../../../src/base/errors.ts';
+import { unencryptedToken } from '../../../../src/client/http/unencrypted-token.ts';
+import { logOutput } from '../../../platform/log-output.ts';
+import { createLogger } from '../../../server/observability/logger.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { hideVariable } from '../../flags/hide-tokens.ts';
+import { EXIT } from '../../terminal/exit-codes.ts';
+import { interruptExitCode } from '../../terminal/interrupt.ts';
+import { textLog } from './log-text.ts';
+import type { WORKER } from './node-commands.ts';
+import { workerConfig } from './worker-config.ts';
+
+/** A second signal ends the process at once. */
+export const worker: Action<typeof WORKER> = async (context, _, options) => {
+  const config = await workerConfig(context, options);
+  hideVariable('QUORATE_TOKEN');
+  const stopping = new AbortController();
+  const stopListening = context.onSignal((signal) => {
+    if (stopping.signal.aborted) process.exit(interruptExitCode(signal));
+    stopping.abort();
+  });
+  try {
+    const stderr = logOutput();
+    const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
+    const detail = unencryptedToken({ urls: config.urls, token: '' });
+    if (detail !== null) logger.warn({ detail }, 'the credential and the secrets of jobs are not encrypted');
+    const { runWorker } = await import('../../../worker/remote/process/start-worker.ts');
+    const ready = async ({ id, runnerPid }: { readonly id: string; readonly runnerPid: number }): Promise<void> => {
+      flushCompileCache();
+      const { dataDir, name } = config;
+      const value = { workerId: id, name, dataDir, pids: { worker: process.pid, runner: runnerPid } };
+      await context.print({ value, text: `The worker ${id} is up\n  data  ${dataDir}` });
+    };
+    const reason = await runWorker({ logger, signal: stopping.signal, ready }, config);
+    logger.info({ reason }, 'the worker has ended');
+    return EXIT.done;
+  } catch (error) {
+    if (!(error instanceof Fault) || error.code !== 'peerUnreachable') throw error;
+    const { printReport } = await import('../../terminal/report-error.ts');
+    const next = 'check --url, --ca and the proxy variables';
+    const report = { exitCode: EXIT.unreachable, what: error.message, code: error.code, next };
+    return await printReport(context.stderr, report, context.format);
+  } finally {
+    stopListening();
+  }
+};

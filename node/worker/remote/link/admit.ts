@@ -1,0 +1,69 @@
+import type { Logger } from 'pino';
+import { z } from 'zod';
+import type { WorkerCredential } from '../../../../src/access/worker-credential.ts';
+import { retry } from '../../../../src/async/retry.ts';
+import { Backoff } from '../../../../src/base/backoff.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { ANSWER_BYTES_MAX, answerError } from './answer-error.ts';
+import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
+import { RECONNECT } from './member-session.ts';
+
+export interface Admission {
+  readonly poolToken: string;
+  readonly credential: WorkerCredential;
+  /** The worker's name for users. */
+  readonly name: string;
+  /** How long it is tried. */
+  readonly unreachableMs: number;
+  readonly signal: AbortSignal;
+}
+
+const ANSWER_MS = 15_000;
+/** Other members may not know a token yet that was created a moment ago, or may have a later version. */
+const REFUSALS_MAX = 3;
+
+const admitted = z.object({ pool: z.string() });
+
+/**
+ * Makes the worker's own credential valid, and returns its pool. It is safe to repeat.
+ * @throws Rejection from the cluster; Fault `peerUnreachable`; the reason of the signal
+ */
+export function admit(
+  { addresses, logger }: { readonly addresses: MemberAddresses; readonly logger: Logger },
+  admission: Admission,
+): Promise<string> {
+  const until = performance.now() + admission.unreachableMs;
+  const backoff = new Backoff(Math.random, RECONNECT);
+  let refusals = 0;
+  let logged = '';
+  const delayMs = (error: unknown): number | null => {
+    if (!(error instanceof Fault || error instanceof Rejection)) return null;
+    if (error instanceof Rejection && ++refusals >= Math.min(REFUSALS_MAX, addresses.count)) return null;
+    if (performance.now() > until) return null;
+    if (error.message !== logged && !admission.signal.aborted)
+      logger.warn({ reason: (logged = error.message) }, 'the worker is not admitted yet');
+    addresses.failed(addresses.current);
+    return backoff.nextDelayMs();
+  };
+  return retry(() => ask(addresses.current, admission), { delayMs, signal: admission.signal });
+}
+
+async function ask(address: MemberAddress, { poolToken, credential, name, signal }: Admission): Promise<string> {
+  const answer = await address.send('/v1/workers', {
+    method: 'POST',
+    headers: { authorization: `Bearer ${poolToken}`, 'content-type': 'application/json' },
+    body: Buffer.from(JSON.stringify({ id: credential.id, hash: credential.hash, name })),
+    signal: AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]),
+  });
+  if (answer.status !== 200) {
+    const error = await answerError(answer);
+    if (error.code !== 'notFound') throw error;
+    throw new Rejection('needsUpgrade', `${answer.url.host} does not accept workers: check the URL, or upgrade it`);
+  }
+  const text = (await answer.bytes(ANSWER_BYTES_MAX)).toString();
+  try {
+    return admitted.parse(JSON.parse(text)).pool;
+  } catch {
+    throw new Fault('peerUnreachable', `${answer.summary}, which is not the answer of a member`);
+  }
+}

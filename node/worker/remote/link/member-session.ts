@@ -1,0 +1,178 @@
+import type { Logger } from 'pino';
+import { sleepOrAbort } from '../../../../src/async/sleep.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
+import { Backoff } from '../../../../src/base/backoff.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
+import type { HttpRequest } from '../../../platform/http/http-client.ts';
+import { VERSION } from '../../../platform/version.ts';
+import { Connection, type Failure } from '../../protocol/connection.ts';
+import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
+import { Handlers } from '../../protocol/handlers.ts';
+import type { MemberLink } from '../member-link.ts';
+import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
+import { openSocket } from './open-socket.ts';
+
+/** Several attempts must fit into a lease. */
+export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
+/** The workers of a member that has failed return spread over this time. */
+const SPREAD_MS = 500;
+/** A connection that ends sooner counts as a failed attempt. */
+const STABLE_MS = 2_000;
+const HELLO_MS = 10_000;
+const WAIT_MS = 10_000;
+/** Renewals find a dead connection sooner. This is for a worker that sends none. */
+const PING_MS = 20_000;
+
+export interface SessionDependencies {
+  readonly addresses: MemberAddresses;
+  readonly logger: Logger;
+  /** The highest log index of the assignments that the worker has seen. */
+  readonly index: () => number;
+}
+
+export interface SessionOptions {
+  /** The worker's own. */
+  readonly token: string;
+  /** The session ends after this time without a connection. */
+  readonly unreachableMs: number;
+}
+
+/** Keeps a worker connected to one of the members. */
+export class MemberSession implements MemberLink {
+  readonly handlers = new Handlers<null>();
+  readonly #dependencies: SessionDependencies;
+  readonly #options: SessionOptions;
+  readonly #over = new AbortController();
+  readonly #ended = Promise.withResolvers<Failure>();
+  readonly #welcome = Promise.withResolvers<Welcome>();
+  readonly #listeners: ((connection: Connection) => void)[] = [];
+  #next = Promise.withResolvers<Connection>();
+  /** It includes the time before the answer to `hello`. */
+  #open: Connection | null = null;
+  #current: Connection | null = null;
+  #lastFailure = '';
+
+  constructor(dependencies: SessionDependencies, options: SessionOptions) {
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  /** Resolves with Rejection `unauthenticated`, Fault `peerUnreachable`, or the reason that `close` was given. */
+  get ended(): Promise<Failure> {
+    return this.#ended.promise;
+  }
+
+  get current(): Connection | null {
+    return this.#current?.signal.aborted === false ? this.#current : null;
+  }
+
+  /** Resolves with the first connection. @throws what `ended` resolves with */
+  async start(): Promise<Welcome> {
+    void this.#run();
+    const first = await Promise.race([this.#welcome.promise, this.ended]);
+    if (first instanceof Error) throw first;
+    return first;
+  }
+
+  async connection(signal?: AbortSignal): Promise<Connection> {
+    const { current } = this;
+    if (current !== null) return current;
+    const over = this.#over.signal;
+    const next = await withTimeout(this.#next.promise, WAIT_MS, AbortSignal.any(signal ? [signal, over] : [over]));
+    if (next !== TIMED_OUT) return next;
+    signal?.throwIfAborted();
+    if (over.aborted) throw new Fault('stopping', 'the worker is stopping');
+    throw new Fault('peerUnreachable', `the worker has no connection to a member: ${this.#lastFailure}`);
+  }
+
+  onConnect(listener: (connection: Connection) => void): void {
+    this.#listeners.push(listener);
+    if (this.current !== null) listener(this.current);
+  }
+
+  request(path: string, request: HttpRequest): Promise<HttpAnswer> {
+    const headers = { ...request.headers, authorization: `Bearer ${this.#options.token}` };
+    return this.#dependencies.addresses.current.send(path, { ...request, headers });
+  }
+
+  /** Ends the session permanently. */
+  close(reason: Failure = new Fault('stopping', 'the worker is stopping')): void {
+    this.#over.abort(reason);
+    this.#ended.resolve(reason);
+    this.#open?.close(reason);
+  }
+
+  async #run(): Promise<void> {
+    const { addresses, logger } = this.#dependencies;
+    const { signal } = this.#over;
+    const backoff = new Backoff(Math.random, RECONNECT);
+    let connectedAt = performance.now();
+    while (!signal.aborted) {
+      const address = addresses.current;
+      try {
+        const connection = await this.#connect(address);
+        const since = performance.now();
+        const { message } = await this.#serve(connection);
+        connectedAt = performance.now();
+        if (connectedAt - since >= STABLE_MS) backoff.reset();
+        this.#lastFailure = message;
+        if (!signal.aborted) logger.info({ url: address.base, reason: message }, 'the connection has ended');
+      } catch (error) {
+        if (!(error instanceof Rejection || error instanceof Fault)) throw error;
+        if (!signal.aborted) this.#failed(error, performance.now() - connectedAt);
+      }
+      addresses.failed(address);
+      const isFirst = backoff.failures === 0;
+      const delayMs = backoff.nextDelayMs();
+      await sleepOrAbort(isFirst ? Math.random() * SPREAD_MS : delayMs, { signal });
+    }
+  }
+
+  #failed(error: Failure, withoutMemberMs: number): void {
+    const { unreachableMs } = this.#options;
+    if (error.code === 'unauthenticated') return this.close(error);
+    if (withoutMemberMs >= unreachableMs) {
+      const time = `${Math.round(withoutMemberMs / 1000)}s`;
+      return this.close(
+        new Fault('peerUnreachable', `no member has accepted this worker for ${time}: ${error.message}`),
+      );
+    }
+    if (error.message !== this.#lastFailure)
+      this.#dependencies.logger.warn({ reason: error.message }, 'could not connect to a member; trying again');
+    this.#lastFailure = error.message;
+  }
+
+  async #connect(address: MemberAddress): Promise<Connection> {
+    const { logger, index } = this.#dependencies;
+    const failed = (name: string, err: unknown): void => {
+      const isExpected = err instanceof Rejection || err instanceof Fault;
+      logger[isExpected ? 'debug' : 'error']({ name, err }, 'a message of a member could not be handled');
+    };
+    const connection = await openSocket(
+      address,
+      { token: this.#options.token, signal: this.#over.signal },
+      (socket) =>
+        (this.#open = new Connection({ socket, handlers: this.handlers, peer: null, failed }, { side: 'worker' })),
+    );
+    try {
+      const greeting = { protocol: PROTOCOL_VERSIONS.current, version: VERSION, index: index(), now: Date.now() };
+      const welcome = await connection.call(hello, greeting, { timeoutMs: HELLO_MS });
+      logger.info({ url: address.base, member: welcome.member }, 'connected to a member');
+      this.#welcome.resolve(welcome);
+      return connection;
+    } catch (error) {
+      connection.close(new Fault('peerUnreachable', 'the worker tries another member'));
+      throw error;
+    }
+  }
+
+  async #serve(connection: Connection): Promise<Failure> {
+    this.#current = connection;
+    this.#next.resolve(connection);
+    this.#next = Promise.withResolvers();
+    for (const listener of this.#listeners) listener(connection);
+    const pings = setInterval(() => connection.silentMs > PING_MS && connection.ping(), PING_MS);
+    return connection.closed.finally(() => clearInterval(pings));
+  }
+}

@@ -1,0 +1,42 @@
+import { WebSocket } from 'ws';
+import { VERSION } from '../../../platform/version.ts';
+import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../../protocol/connection.ts';
+import { answerError } from './answer-error.ts';
+import type { MemberAddress } from './member-addresses.ts';
+
+const HANDSHAKE_MS = 10_000;
+
+/**
+ * Opens the WebSocket of a session.
+ * @param use is called before the first message is read
+ * @throws Rejection from the member; Fault `peerUnreachable`, also when the signal aborts
+ */
+export async function openSocket<Result>(
+  address: MemberAddress,
+  { token, signal }: { readonly token: string; readonly signal: AbortSignal },
+  use: (socket: WebSocket) => Result,
+): Promise<Result> {
+  const { promise, resolve, reject } = Promise.withResolvers<Result>();
+  const socket = new WebSocket(`${address.base.replace(/^http/, 'ws')}${SESSION_PATH}`, SESSION_PROTOCOL, {
+    agent: address.agent,
+    headers: { authorization: `Bearer ${token}`, 'user-agent': `quorate/${VERSION}` },
+    maxPayload: MESSAGE_BYTES_MAX.worker,
+    perMessageDeflate: false,
+  });
+  const fail = (cause: unknown): void => reject(address.unreachable(cause));
+  const abort = (): void => fail(signal.reason);
+  const timer = setTimeout(() => fail(new Error('no session in time')), HANDSHAKE_MS);
+  signal.addEventListener('abort', abort);
+  socket.on('error', fail);
+  socket.once('unexpected-response', (_, message) => void answerError(address.answerOf(message)).then(reject));
+  socket.once('open', () => resolve(use(socket)));
+  try {
+    return await promise;
+  } catch (error) {
+    socket.terminate();
+    throw error;
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', abort);
+  }
+}

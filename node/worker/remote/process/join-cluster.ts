@@ -1,0 +1,89 @@
+import { createHash, randomBytes } from 'node:crypto';
+import type { Logger } from 'pino';
+import {
+  makeWorkerCredential,
+  parseWorkerCredential,
+  type WorkerCredential,
+} from '../../../../src/access/worker-credential.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { admit } from '../link/admit.ts';
+import { type ConnectedWorker, connectWorker } from '../link/connect-worker.ts';
+import type { MemberAddresses } from '../link/member-addresses.ts';
+import type { WorkerLimits } from '../remote-reports.ts';
+import type { WorkerFolder } from './worker-folder.ts';
+
+export interface JoinDependencies {
+  readonly addresses: MemberAddresses;
+  readonly folder: Pick<WorkerFolder, 'found' | 'store' | 'forget'>;
+  readonly logger: Logger;
+}
+
+export interface JoinOptions extends WorkerLimits {
+  /** Null: only the stored credential can be used. */
+  readonly poolToken: string | null;
+  readonly name: string;
+  readonly unreachableMs: number;
+  readonly apiPort: number;
+  readonly signal: AbortSignal;
+}
+
+export interface JoinedWorker extends ConnectedWorker {
+  readonly credential: WorkerCredential;
+}
+
+/**
+ * Connects as the worker that the folder names, or else as a new one.
+ * @throws as `admit` and `connectWorker`; Rejection `unauthenticated` without any credential
+ */
+export async function joinCluster(dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
+  const { folder, logger } = dependencies;
+  const { found } = folder;
+  const stored = parseWorkerCredential(found?.token ?? '');
+  if (found === null || stored === null) return joinAsNew(dependencies, options);
+  const { poolToken, apiPort } = options;
+  // Another token is shown to the cluster, which refuses it unless it has replaced the first.
+  if (poolToken !== null && hashOf(poolToken) !== found.admittedWith) return joinAs(stored, dependencies, options);
+  if (apiPort !== found.apiPort) await folder.store({ ...found, apiPort });
+  try {
+    return await connectAs(stored, dependencies, options);
+  } catch (error) {
+    if (!(error instanceof Rejection) || poolToken === null) throw error;
+    logger.info({ reason: error.message }, 'the stored credential has ended; joining as a new worker');
+    return joinAsNew(dependencies, options);
+  }
+}
+
+function joinAsNew(dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
+  return joinAs(makeWorkerCredential(randomBytes(32)), dependencies, options);
+}
+
+/** The credential is stored first, so that a crash does not use up a pool's token. */
+async function joinAs(
+  credential: WorkerCredential,
+  dependencies: JoinDependencies,
+  options: JoinOptions,
+): Promise<JoinedWorker> {
+  const { folder, logger } = dependencies;
+  const { poolToken, apiPort } = options;
+  const { id, token } = credential;
+  if (poolToken === null)
+    throw new Rejection('unauthenticated', 'a new worker needs the token of a pool: --token or QUORATE_TOKEN');
+  if (folder.found?.token !== token) await folder.store({ token, apiPort, admittedWith: null });
+  const pool = await admit(dependencies, { ...options, poolToken, credential });
+  logger.info({ id, pool }, 'the worker is admitted');
+  await folder.store({ token, apiPort, admittedWith: hashOf(poolToken) });
+  return connectAs(credential, dependencies, options);
+}
+
+async function connectAs(
+  credential: WorkerCredential,
+  dependencies: JoinDependencies,
+  { signal, unreachableMs, remainingMs, maxJobs }: JoinOptions,
+): Promise<JoinedWorker> {
+  const options = { token: credential.token, unreachableMs, remainingMs, maxJobs };
+  return { ...(await connectWorker(dependencies, options, signal)), credential };
+}
+
+function hashOf(token: string): string {
+  return createHash('sha256').update(token).digest('hex');
+}

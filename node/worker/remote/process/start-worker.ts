@@ -1,0 +1,211 @@
+import { cpus, totalmem } from 'node:os';
+import type { Logger } from 'pino';
+import { Registry } from 'prom-client';
+import { withTimeout } from '../../../../src/async/with-timeout.ts';
+import { type Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { NodeWarnings } from '../../../platform/node-warnings.ts';
+import type { RunnerHost } from '../../attempts/runner-host.ts';
+import type { Control } from '../../control/control.ts';
+import { InputWaits } from '../../files/input-waits.ts';
+import { imagesFolder } from '../../images/image-engine.ts';
+import { removeTemporaryImages } from '../../images/open-image-engine.ts';
+import { hasRootJobs, type RunnerConfig } from '../../machine/machine.ts';
+import { readProcessLimits } from '../../machine/process-limits.ts';
+import { whyJobsEnd } from '../../machine/why-jobs-end.ts';
+import { openWorker } from '../../open-worker.ts';
+import { openRemoteFiles } from '../files/open-remote-files.ts';
+import { MemberAddresses } from '../link/member-addresses.ts';
+import { openRemoteStreams } from '../open-remote-streams.ts';
+import type { RemoteContext } from '../remote-parts.ts';
+import { openJobApiRelay } from './job-api-relay.ts';
+import { joinCluster, type JoinedWorker } from './join-cluster.ts';
+import { Lifetime, type LifetimeEnd } from './lifetime.ts';
+import { slurmLimits, slurmTimeLeft } from './slurm.ts';
+import { awaitSpotNotice } from './spot-notice.ts';
+import { DEADLINE_MARGIN_MS, type WorkerConfig } from './worker-config.ts';
+import { openWorkerFolder, type WorkerFolder } from './worker-folder.ts';
+
+/** How long an ending worker waits until it has left. */
+const LEAVE_MS = 2_000;
+
+export type PlannedReason = LifetimeEnd | 'signal' | 'spotNotice';
+
+export interface WorkerProcessDependencies {
+  readonly logger: Logger;
+  /** Aborts when the process is asked to stop. */
+  readonly signal: AbortSignal;
+  /** Called once the worker is connected and its runner process runs. */
+  readonly ready: (worker: { readonly id: NodeId; readonly runnerPid: number }) => Promise<void>;
+}
+
+interface Parts {
+  readonly joined: JoinedWorker;
+  readonly folder: WorkerFolder;
+  readonly host: RunnerHost;
+  readonly logger: Logger;
+}
+
+/**
+ * Runs a worker until it ends, and returns why it did.
+ * @throws Rejection if the cluster refuses it; Fault `peerUnreachable` after the time without a member; other faults of
+ *   this machine
+ */
+export async function runWorker(
+  { logger, signal, ready }: WorkerProcessDependencies,
+  config: WorkerConfig,
+): Promise<PlannedReason> {
+  await using shutdown = new AsyncDisposableStack();
+  const startedAt = performance.now();
+  const deadlineMs = Math.min(config.deadlineMs, (await slurmTimeLeft(config.env, logger)) ?? Infinity);
+  const left = (ms: number): number => startedAt + ms - performance.now();
+  const remainingMs = (): number => left(deadlineMs - DEADLINE_MARGIN_MS);
+  if (remainingMs() <= 0) return 'deadline';
+  const folder = shutdown.use(await openWorkerFolder(config.dataDir));
+  const addresses = shutdown.use(new MemberAddresses(Math.random, config));
+  const relay = shutdown.use(await openJobApiRelay({ addresses, logger }, folder.found?.apiPort ?? 0));
+  const joined = await joinCluster(
+    { addresses, folder, logger },
+    { ...config, signal, apiPort: relay.port, remainingMs: deadlineMs < Infinity ? remainingMs : undefined },
+  ).catch((error: unknown) => {
+    if (signal.aborted) return null;
+    throw error;
+  });
+  if (joined === null) return 'signal';
+  const { session, assignments, reports } = joined;
+  shutdown.defer(() => session.close());
+
+  const fatal = Promise.withResolvers<Error>();
+  const host = await openJobs({ joined, logger, shutdown, onFatal: fatal.resolve }, config, relay.url);
+  assignments.listen({
+    dropped: (attempt) => host.dropped(attempt),
+    changed(events) {
+      host.changed(events);
+      host.runnerChanged();
+    },
+  });
+  const { pid } = await host.start();
+  const limits = { remainingMs: remainingMs(), maxAgeMs: left(config.maxAgeMs), idleExitMs: config.idleExitMs };
+  const lifetime = shutdown.use(new Lifetime({ assignments, reports, logger }, limits));
+  assignments.listen({ dropped() {}, changed: () => lifetime.review() });
+  await ready({ id: joined.credential.id, runnerPid: pid });
+
+  const notices = [aborted(signal), ...spotNotices(config, logger, shutdown)];
+  const end = await Promise.race([session.ended, reports.refused, fatal.promise, lifetime.ended, ...notices]);
+  const parts = { joined, folder, host, logger };
+  if (end instanceof Error) return fail(parts, end);
+  logger.info({ reason: end }, 'the worker is ending');
+  if (end !== 'signal' || config.onSignal === 'endJobs' || !(await canKeepJobs(parts))) await endAsPlanned(parts);
+  return end;
+}
+
+async function openJobs(
+  parts: Pick<Parts, 'joined' | 'logger'> & { shutdown: AsyncDisposableStack; onFatal: (error: Error) => void },
+  config: WorkerConfig,
+  apiUrl: string,
+): Promise<RunnerHost> {
+  const { joined, logger, shutdown, onFatal } = parts;
+  const { session, assignments, reports, lease, leaseMs, credential } = joined;
+  const { dataDir, urls, ca, exec, blobSpaceBytes } = config;
+  const warnings = new NodeWarnings(logger);
+  await removeTemporaryImages(imagesFolder(dataDir)).catch((err: unknown) =>
+    logger.warn({ err }, 'temporary files of images could not be removed, and may contain credentials for registries'),
+  );
+  if (hasRootJobs({ mode: 'up', runner: config.runner }))
+    logger.warn("jobs run as root and can read this worker's credential; choose a user for them with --job-user");
+  const self = credential.id;
+  const waits = new InputWaits();
+  const context: RemoteContext = {
+    self,
+    link: session,
+    assignments,
+    waits,
+    logger,
+    shutdown,
+    dataDir,
+    blobSpaceBytes,
+    exec,
+  };
+  const files = openRemoteFiles(
+    { logger, onFatal },
+    { dataDir, urls, ca, token: credential.token, cacheBytes: blobSpaceBytes },
+    shutdown,
+  );
+  const streams = openRemoteStreams(context);
+  const secrets: Control['secrets'] = {
+    reveal: (secret) => assignments.secret(secret),
+    apiEnvironment: (attempt) => ({ QUORATE_URL: apiUrl, QUORATE_TOKEN: assignments.token(attempt) }),
+  };
+  const { blobs, findJob, caches, images, mirror } = files;
+  const control = {
+    self,
+    assignments,
+    reports: streams.withLogs(reports),
+    lease,
+    secrets,
+    caches,
+    images,
+    mirror,
+    logs: streams.logs,
+  };
+  const host = await openWorker(
+    { control, blobs, findJob, waits, logger, registry: new Registry(), warnings },
+    { ...withinAllocation(config), dataDir, leaseMs, keyFiles: [] },
+    shutdown,
+  );
+  streams.connectRunner(host);
+  return host;
+}
+
+function withinAllocation({ runner, env }: WorkerConfig): RunnerConfig {
+  const slurm = slurmLimits(env);
+  const own = readProcessLimits();
+  return {
+    ...runner,
+    cpu: runner.cpu ?? Math.min(slurm.cpus, own.cpus, cpus().length),
+    memoryBytes: runner.memoryBytes ?? Math.min(slurm.memoryBytes, own.memoryBytes, totalmem()),
+  };
+}
+
+function aborted(signal: AbortSignal): Promise<'signal'> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve('signal');
+    signal.addEventListener('abort', () => resolve('signal'));
+  });
+}
+
+function spotNotices({ spot }: WorkerConfig, logger: Logger, shutdown: AsyncDisposableStack): Promise<'spotNotice'>[] {
+  if (spot === null) return [];
+  const { signal } = shutdown.adopt(new AbortController(), (controller) => controller.abort());
+  return [awaitSpotNotice(spot, { logger, signal }).then(() => 'spotNotice')];
+}
+
+async function canKeepJobs({ host, logger }: Parts): Promise<boolean> {
+  const [why, isTerminated] = await Promise.all([whyJobsEnd(), host.isRunnerTerminated()]);
+  const reason = why ?? (isTerminated ? 'the runner process has received TERM too' : null);
+  if (reason !== null) logger.info({ reason }, 'the jobs cannot outlive the worker');
+  return reason === null;
+}
+
+async function endAsPlanned(parts: Parts): Promise<void> {
+  await parts.host.endJobs();
+  await leave(parts);
+}
+
+/** The credential is kept unless it has ended: the next start finds out whether it is still valid. */
+async function leave({ joined, folder, logger }: Parts): Promise<void> {
+  const leaving = joined.reports.leave().then(() => 'left');
+  const outcome = await withTimeout(leaving, LEAVE_MS).catch((error: unknown) => error);
+  if (outcome === 'left') await folder.forget();
+  else logger.warn('the worker could not leave the cluster, which will declare it lost');
+}
+
+/** Jobs that cannot be reported must not go on, because they may soon run elsewhere. */
+async function fail(parts: Parts, error: Rejection | Fault | Error): Promise<never> {
+  const { joined, host, folder } = parts;
+  const isRevoked = error instanceof Rejection && error.code === 'unauthenticated';
+  if (joined.session.current === null) await host.stop('killJobs');
+  else await endAsPlanned(parts);
+  if (isRevoked) await folder.forget();
+  throw error;
+}

@@ -1,0 +1,28 @@
+import type { RunnerConfig } from '../../machine/machine.ts';
+import type { AddressOptions } from '../link/member-addresses.ts';
+import type { SpotSource } from './spot-notice.ts';
+
+/** The settings of `quorate worker`. Durations are infinite where there is no limit. */
+export interface WorkerConfig extends AddressOptions {
+  readonly dataDir: string;
+  /** Null: only the credential in the data folder can be used. */
+  readonly poolToken: string | null;
+  readonly name: string;
+  readonly runner: RunnerConfig;
+  readonly exec: 'allowed' | 'disabled';
+  /** The space for the local cache of inputs and layers. */
+  readonly blobSpaceBytes: number;
+  /** What a signal does to the jobs, if they can outlive the process. */
+  readonly onSignal: 'endJobs' | 'keepJobs';
+  /** The time from the start until the machine ends. */
+  readonly deadlineMs: number;
+  readonly spot: SpotSource | null;
+  readonly idleExitMs: number;
+  readonly maxAgeMs: number;
+  readonly maxJobs: number | undefined;
+  /** The worker ends after this time without a member. */
+  readonly unreachableMs: number;
+}
+
+/** A worker ends its jobs this long before its deadline: for their grace period, their reports and their logs. */
+export const DEADLINE_MARGIN_MS = 20_000;

@@ -1,0 +1,66 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { parseWorkerCredential } from '../../../../src/access/worker-credential.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { readIfPresent, removeTemporaryFiles, writeDurably } from '../../../platform/fs/durable-file.ts';
+import { lockFolder } from '../../../platform/fs/lock-folder.ts';
+import { storageError } from '../../../platform/fs/storage-error.ts';
+
+/** Readable by its owner only. */
+const WORKER_FILE = 'worker.json';
+/** A node's folder has it. Jobs of a worker must not get near a cluster key. */
+const NODE_KEY_FILE = 'node.key';
+
+const storedWorker = z.object({
+  /** The worker's own. */
+  token: z.string().refine((token) => parseWorkerCredential(token) !== null),
+  /** The SHA-256 of the pool's token with which it was admitted; null until that is confirmed. */
+  admittedWith: z.string().nullable(),
+  /** The port at which its jobs reach the API. */
+  apiPort: z.int().min(0).max(65_535),
+});
+
+export type StoredWorker = z.output<typeof storedWorker>;
+
+/** The data folder of a worker, locked until it is disposed. Its methods throw Fault `diskFull` and `diskFailed`. */
+export interface WorkerFolder extends AsyncDisposable {
+  /** What an earlier process has stored. */
+  readonly found: StoredWorker | null;
+  store(worker: StoredWorker): Promise<void>;
+  /** The next start is a new worker. */
+  forget(): Promise<void>;
+}
+
+/** @throws Rejection `conflict`; Fault `corrupt`, `diskFull`, `diskFailed` */
+export async function openWorkerFolder(path: string): Promise<WorkerFolder> {
+  const file = join(path, WORKER_FILE);
+  const fail = (error: unknown): never => {
+    throw storageError(error, `the data folder ${path}`);
+  };
+  if (existsSync(join(path, NODE_KEY_FILE)))
+    throw new Rejection('conflict', `${path} is the data folder of a node: give the worker another one with --data`);
+  const lock = await lockFolder(path, 'worker').catch(fail);
+  try {
+    await removeTemporaryFiles(path).catch(fail);
+    return {
+      found: storedIn(file, await readIfPresent(file).catch(fail)),
+      store: (worker) => writeDurably(file, `${JSON.stringify(worker)}\n`, 0o600).catch(fail),
+      forget: () => rm(file, { force: true }).catch(fail),
+      [Symbol.asyncDispose]: () => lock.close(),
+    };
+  } catch (error) {
+    await lock.close();
+    throw error;
+  }
+}
+
+function storedIn(file: string, bytes: Buffer | null): StoredWorker | null {
+  try {
+    return bytes === null ? null : storedWorker.parse(JSON.parse(bytes.toString()));
+  } catch {
+    // The cause may quote the credential.
+    throw new Fault('corrupt', `${file} cannot be read; remove it to start as a new worker`);
+  }
+}
