@@ -26,6 +26,7 @@ import { formatToken, makeToken, parseToken } from '../../node/server/identity/t
 import { issuerOf } from '../../node/server/identity/verify-identity.ts';
 import { AUDIT_CHAINS } from '../../src/access/audit/entry.ts';
 import { parseAuditPosition } from '../../src/access/audit/position.ts';
+import { parseWorkerCredential } from '../../src/access/worker-credential.ts';
 import { parsePosition } from '../../src/api/views/to-event-view.ts';
 import { decodeText } from '../../src/base/decode-text.ts';
 import { parseJson } from '../../src/base/parse-json.ts';
@@ -111,6 +112,7 @@ describeParsers([
   },
 
   { name: 'tokens', samples: [formatToken({ ...makeToken(), secret: 'A'.repeat(43) })], parse: text(parseToken) },
+  { name: 'tokens of workers', samples: [`qw_${HASH}`], parse: text(parseWorkerCredential) },
   {
     name: 'job tokens',
     samples: [jobTokens.format({ id: jobId(1), attempt: 1 })],

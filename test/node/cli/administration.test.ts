@@ -160,9 +160,19 @@ describe('quorate runners, cluster, token, blob', () => {
     ['the rights of a client for runners', ['create', '--gitlab-runner', '--scope', 'admin']],
     ['tags for clients', ['create', '--scope', 'admin', '--tag', 'linux']],
     ['two pools for a runner', ['create', '--gitlab-runner', '--pool', 'a', '--pool', 'b']],
+    ['no pool for workers', ['create', '--worker']],
+    ['the rights of a client for workers', ['create', '--worker', '--pool', 'a', '--role', 'admin']],
   ])('creates no token with %s', async (_what, args) => {
     expect((await cli.quorate(['token', ...args])).code).toBe(2);
     expect(cli.api.requests).toHaveLength(0);
+  });
+
+  it('creates the token of a pool, and keeps it out of the standard error of scripts', async () => {
+    cli.api.handler = (_request, response) => answerJson(response, { token: 'qt_x' }, 201);
+    const flags = ['--worker', '--pool', 'ci', '--project', 'a', '--uses', '2'];
+    const { stdout, stderr } = await cli.quorate(['token', 'create', ...flags]);
+    expect([stdout, stderr]).toEqual(['qt_x\n', expect.stringMatching(/quorate worker --url http\S+ --token TOKEN\n/)]);
+    expect(JSON.parse(cli.api.requests[0]?.body ?? '').workers).toEqual({ pool: 'ci', projects: ['a'], uses: 2 });
   });
 
   it('creates tokens for gitlab-runner, whose tags become labels', async () => {

@@ -73,6 +73,7 @@ describe('the audit log', () => {
         "raiseLevel",
         "receiveGitlabJob",
         "registerRunner",
+        "registerWorker",
         "removeWaiter",
         "restartWaits",
         "setClock",

@@ -170,6 +170,7 @@ describe('the description of the API', () => {
       'POST /v1/tokens/join',
       'POST /v1/tokens/recover',
       'POST /v1/tokens/{id}/rotate',
+      'POST /v1/workers',
       'PUT /v1/blobs/sha256/{hash}',
       'PUT /v1/cluster/settings',
       'PUT /v1/gitlab-connections/{name}',
