@@ -8,6 +8,7 @@ import type { BulkHandlers } from './network/bulk-network.ts';
 import { type BlobNetwork, type StartNetwork, startNetwork } from './network/start-network.ts';
 import type { BlobCall, BlobResults, BlobThreadData, UploadCall } from './thread-messages.ts';
 import type { TreeCall } from './api/job-trees.ts';
+import type { WorkerBlobCall } from './api/worker-blobs.ts';
 import { FolderCache } from './trees/folder-cache.ts';
 import { readDirectory } from './trees/read-directory.ts';
 import { PeerAnswers } from './answer-peer.ts';
@@ -41,6 +42,7 @@ type OtherCall = Exclude<
   | { readonly method: 'put' | 'putAll' | 'open' | 'openArrival' | 'serveGrpc' | 'close' }
   | UploadCall
   | TreeCall
+  | WorkerBlobCall
   | LogCall
 >;
 

@@ -2,6 +2,7 @@ import { isMainThread, parentPort, type MessagePort, workerData } from 'node:wor
 import { type Logger, pino } from 'pino';
 import { assert } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
+import type { BlobName } from '../../src/content/cas/digest.ts';
 import { BlobHost } from './blob-host.ts';
 import { singleChunk } from '../platform/streams/single-chunk.ts';
 import { toPlain } from '../platform/threads/plain-error.ts';
@@ -19,7 +20,9 @@ import type {
 import { DiskJobTrees } from './trees/job-trees.ts';
 import type { TreeBlobs } from './api/job-trees.ts';
 import { TreeCalls } from './trees/tree-calls.ts';
-import { ThreadStreams } from '../platform/threads/thread-streams.ts';
+import { gathered, ThreadStreams } from '../platform/threads/thread-streams.ts';
+import { ProvenReads } from './workers/proven-reads.ts';
+import { checkTree, putForWorker } from './workers/receipts.ts';
 
 interface GrpcServer {
   readonly port: number;
@@ -60,6 +63,8 @@ async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGr
   const trees = new TreeCalls(
     await DiskJobTrees.open(blobsOfTrees(host), { ...data.trees, outputBytes: data.capacityBytes }),
   );
+  const folders = { readFolder: (name: BlobName) => host.folders.read(name) };
+  const proven = new ProvenReads({ ...folders, open: (name, range = WHOLE) => host.read(name, range) });
   let grpc: GrpcServer | null = null;
 
   async function answer(id: number, call: BlobCall): Promise<void> {
@@ -107,6 +112,15 @@ async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGr
         setImmediate(() => void streams.send(id, stream));
         return null;
       }
+      case 'readProven': {
+        const stream = await proven.read(call.read);
+        setImmediate(() => void streams.send(id, gathered(stream)));
+        return null;
+      }
+      case 'putForWorker':
+        return await received(id, (source) => putForWorker(source, (...put) => host.put(...put), call.put));
+      case 'checkTree':
+        return await checkTree(folders, call.tree);
       case 'beginUpload':
         return await host.uploads.begin(call.project);
       case 'appendUpload':

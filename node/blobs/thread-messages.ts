@@ -3,6 +3,7 @@ import type { BulkSettings } from './network/start-network.ts';
 import type { LogCall, LogPack } from './api/log-packs.ts';
 import type { BlobFigures, BulkAddresses, HandOver, PutResult } from './api/blob-store.ts';
 import type { JobTreesOptions, TreeCall, TreeResults } from './api/job-trees.ts';
+import type { CheckedTree, Receipt, WorkerBlobCall } from './api/worker-blobs.ts';
 import type { ByteRange } from './bytes/blob-bytes.ts';
 import type { BlobMember } from './peers/holders.ts';
 import type { Arrival, MirrorCall, MirroredRegistry } from './api/registry-mirror.ts';
@@ -60,6 +61,7 @@ export type BlobCall =
   | { readonly method: 'handOver' }
   | UploadCall
   | TreeCall
+  | WorkerBlobCall
   /** The gRPC server runs in the blob thread, next to the bytes; its calls to the node go through `core`. */
   | { readonly method: 'serveGrpc'; readonly options: GrpcEdgeOptions; readonly core: MessagePort }
   | LogCall
@@ -102,6 +104,9 @@ export interface BlobResults extends TreeResults {
   readonly bulkAddresses: BulkAddresses;
   readonly handOver: HandOver;
   readonly serveGrpc: { readonly port: number };
+  readonly readProven: null;
+  readonly putForWorker: Receipt;
+  readonly checkTree: CheckedTree | null;
   readonly packLogs: LogPack;
   readonly resolveTag: BlobName;
   readonly provide: null;

@@ -129,14 +129,15 @@ export function cacheNamesIn(state: StateAccess, logger: Logger): CacheNames {
 
 export function imageNamesIn(replica: { readonly state: Pick<ClusterState, 'names'> }): ImageNames {
   return {
-    find(repository, reference) {
+    async find(repository, reference) {
       const found = replica.state.names.get(nameKey(nameOfImage(repository, reference)));
-      return found === undefined ? null : parseName(found.digest);
-    },
-    hasRepository(repository) {
+      if (found !== undefined) return { manifest: parseName(found.digest), hasRepository: true };
       const { tags, manifests } = prefixesOf(repository);
       const names = replica.state.names.in(IMAGE_SPACE, repository.project).keys();
-      return names.some((name) => name.startsWith(tags) || name.startsWith(manifests));
+      return {
+        manifest: null,
+        hasRepository: names.some((name) => name.startsWith(tags) || name.startsWith(manifests)),
+      };
     },
   };
 }

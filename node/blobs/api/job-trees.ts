@@ -33,6 +33,8 @@ export interface OutputPlaces {
   readonly acknowledge: Acknowledge;
   /** A tree that the cluster keeps anyway. What the outputs have in common with it is not stored again. */
   readonly stored?: BlobName;
+  /** For a worker, which may store blobs only for its jobs. */
+  readonly owner?: { readonly job: string; readonly kind: 'outputs' | 'cache' } | undefined;
 }
 
 /** Copies the files of jobs between the blob store and the folders of the jobs, in the blob thread. */
@@ -59,10 +61,12 @@ export interface JobTrees {
   checkDisk(removable?: readonly string[]): Promise<number>;
 }
 
-export type KeepOptions = Pick<OutputPlaces, 'keepUntil' | 'project' | 'acknowledge'>;
+export type KeepOptions = Pick<OutputPlaces, 'keepUntil' | 'project' | 'acknowledge' | 'owner'>;
 
 /** The blobs of the cluster as `JobTrees` uses them, in the blob thread. */
 export interface TreeBlobs {
+  /** How many small blobs to read or put concurrently, if that should be more than suits a disk. */
+  readonly smallAtOnce?: number;
   /** @throws Rejection `notFound` when no member has the blob; Fault while reading */
   open(name: BlobName): Promise<{ readonly size: number; readonly stream: AsyncIterable<Uint8Array> }>;
   put(digest: Digest, bytes: Uint8Array, options: KeepOptions): Promise<unknown>;

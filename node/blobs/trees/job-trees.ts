@@ -69,6 +69,7 @@ export class DiskJobTrees implements JobTrees {
     sharing: InputSharing,
   ): Promise<void> {
     const source: TreeSource = {
+      smallAtOnce: this.#blobs.smallAtOnce,
       read: (name) => this.#blobs.readFolder(name),
       expectRoom: (most, files) => this.#files.expectRoom(most, files, sharing),
       placeKnown: (digest, kind, path) => this.#files.placeKnown(digest, kind, path, sharing),
@@ -89,7 +90,7 @@ export class DiskJobTrees implements JobTrees {
     const look = owner === null ? null : new UserOutputs(places);
     const tree =
       look === null
-        ? await treeOf(findOutputs(places), places)
+        ? await treeOf(findOutputs(places), { ...places, owner })
         : await treeOf(findOutputs(places, look), {
             ...places,
             owner,
@@ -103,6 +104,7 @@ export class DiskJobTrees implements JobTrees {
       project,
       acknowledge,
       stored,
+      owner: places.owner,
       user: owner === null ? 'own' : 'ofAnother',
     });
     return { rootDigest: formatName(tree.root), entries: tree.entries.length, bytes: tree.bytes };

@@ -3,6 +3,8 @@ import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Semaphore } from '../../../src/async/semaphore.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from '../../../src/content/cas/tree.ts';
@@ -13,6 +15,8 @@ type FileEntry = Extract<TreeEntry, { readonly kind: 'file' }>;
 
 /** The source of a tree's folders and files. The errors of all methods end the whole operation. */
 export interface TreeSource {
+  /** As in `TreeBlobs`. */
+  readonly smallAtOnce?: number | undefined;
   /** The verified bytes of a folder. */
   read(name: BlobName): Promise<Uint8Array>;
   /**
@@ -81,6 +85,7 @@ export async function materialise(
   const place = async (entry: FileEntry): Promise<void> => {
     const { path } = entry;
     signal.throwIfAborted();
+    if (hasFailed) return;
     try {
       await source.place(entry.digest, kindOf(entry), join(folder, path));
     } catch (error) {
@@ -88,7 +93,11 @@ export async function materialise(
       taken(path)(error);
     }
   };
-  await Readable.from(slowFiles()).forEach(place, { concurrency: PLACED_AT_ONCE, signal });
+  // The room on the disk is checked for one file at a time, so only few large ones may be in progress.
+  const large = new Semaphore(PLACED_AT_ONCE);
+  const placeInTurn = (entry: FileEntry): Promise<void> =>
+    entry.digest.size <= LIMITS.batchedBlobBytes ? place(entry) : large.run(() => place(entry));
+  await Readable.from(slowFiles()).forEach(placeInTurn, { concurrency: source.smallAtOnce ?? PLACED_AT_ONCE, signal });
   for (const { path, target } of links) await symlink(target, join(folder, path)).catch(taken(path));
 }
 

@@ -29,6 +29,7 @@ export async function putTree(
   { user, stored, ...options }: PutTreeOptions,
 ): Promise<void> {
   const known = stored === undefined ? new Set() : await hashesIn(blobs, stored);
+  const atOnce = { ...AT_ONCE, small: blobs.smallAtOnce ?? AT_ONCE.small };
   const isNew = ({ digest }: { readonly digest: Digest }): boolean => !known.has(digest.hash);
   const putFile = async ({ digest, source, bytes }: FolderFile): Promise<void> => {
     if (bytes !== null) await blobs.put(digest, bytes, options);
@@ -38,14 +39,14 @@ export async function putTree(
   for (const [size, some] of Map.groupBy(files.values().filter(isNew), ({ digest }) =>
     digest.size <= SMALL_BYTES ? 'small' : 'large',
   )) {
-    await Readable.from(some).forEach(putFile, { concurrency: AT_ONCE[size] });
+    await Readable.from(some).forEach(putFile, { concurrency: atOnce[size] });
   }
   const putFolder = async ({ digest, bytes }: EncodedFolder): Promise<void> =>
     void (await blobs.putFolder(digest, bytes, options));
   const folders = directories.values().filter(isNew);
   // Without durability the order on the disk is undefined anyway.
   for (const level of options.acknowledge === 'durable' ? byHeight(folders) : [folders]) {
-    await Readable.from(level).forEach(putFolder, { concurrency: AT_ONCE.small });
+    await Readable.from(level).forEach(putFolder, { concurrency: atOnce.small });
   }
 }
 

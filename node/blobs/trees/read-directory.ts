@@ -5,7 +5,7 @@ import { concat } from '../bytes/blob-bytes.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 
 /** Maximum bytes of one folder of a tree: half a million names of usual length. */
-const DIRECTORY_BYTES_MAX = 64 * 1024 * 1024;
+export const DIRECTORY_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The bytes of a folder. @throws Rejection `notFound` with the name of the blob, `invalidTree`; Fault */
 export async function readDirectory(blobs: Pick<TreeBlobs, 'open'>, name: BlobName): Promise<Uint8Array> {

@@ -16,6 +16,14 @@ import type { MirroredRepository } from '../../../src/content/images/image-name.
 import type { Outputs } from '../../../src/jobs/job.ts';
 import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
 import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../blobs/api/job-trees.ts';
+import type {
+  CheckedTree,
+  ClaimedTree,
+  ProvenRead,
+  Receipt,
+  WorkerBlobs,
+  WorkerPut,
+} from '../../blobs/api/worker-blobs.ts';
 import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
 import type { Arrival, MirroredContent, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { BlobMember } from '../../blobs/peers/holders.ts';
@@ -41,7 +49,7 @@ interface Waiting {
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 /** The main thread's client of the blob store: it starts the blob thread and forwards requests to it. */
-export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror {
+export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror, WorkerBlobs {
   readonly uploads: BlobUploads = {
     begin: (project) => this.#call({ method: 'beginUpload', project }),
     append: (upload, at, source) => this.#send({ method: 'appendUpload', upload, at }, source),
@@ -186,6 +194,18 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
 
   async checkDisk(removable: readonly string[] = []): Promise<number> {
     return await this.#call({ method: 'checkDisk', removable });
+  }
+
+  async readProven(read: ProvenRead): Promise<Blob['stream']> {
+    return (await this.#receiveStream({ method: 'readProven', read })).stream;
+  }
+
+  async putForWorker(source: AsyncIterable<Uint8Array>, put: WorkerPut): Promise<Receipt> {
+    return await this.#send({ method: 'putForWorker', put }, source);
+  }
+
+  async checkTree(tree: ClaimedTree): Promise<CheckedTree | null> {
+    return await this.#call({ method: 'checkTree', tree });
   }
 
   /** @param core the port on which this thread answers the calls of the gRPC edge. @throws as `listenError` */

@@ -124,14 +124,16 @@ export interface CacheNames {
 
 /** The registry of the cluster. */
 export interface ImageNames {
-  /** The manifest with this tag or digest. */
-  find(repository: Repository, reference: string): BlobName | null;
-  hasRepository(repository: Repository): boolean;
+  /** The manifest with this tag or digest. @throws Fault */
+  find(
+    repository: Repository,
+    reference: string,
+  ): Promise<{ readonly manifest: BlobName | null; readonly hasRepository: boolean }>;
 }
 
 /** Images of other registries, which the cluster fetches and keeps as blobs. */
 export interface ImageMirror {
-  has(registry: string): boolean;
+  has(registry: string): boolean | Promise<boolean>;
   /** @param reference a tag or a digest */
   manifest(
     repository: MirroredRepository,

@@ -2,14 +2,18 @@ import { EMPTY_BLOB, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
-import type { Job } from '../../../src/jobs/job.ts';
+import type { Outputs } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { TreePart } from '../../blobs/api/job-trees.ts';
+
+export interface JobWithOutputs {
+  readonly past: readonly { readonly outputs?: Pick<Outputs, 'rootDigest'> }[];
+}
 
 /** The trees that a job finds in its work folder. @throws Rejection `notFound` for a job that is no longer kept */
 export async function inputParts(
   { inputs }: Pick<JobSpec, 'inputs'>,
-  findJob: (id: JobId) => Promise<Job | null>,
+  findJob: (id: JobId) => Promise<JobWithOutputs | null>,
 ): Promise<readonly TreePart[]> {
   const parts: TreePart[] = [];
   if (inputs?.rootDigest !== undefined) parts.push({ root: parseName(inputs.rootDigest), at: '' });

@@ -25,7 +25,7 @@ export interface JobCachesDependencies {
 type JobWithCaches = Pick<Job, 'id' | 'spec' | 'plan'>;
 
 /** The minimum time for which the blobs of a cache are kept before it has a name. */
-const UNNAMED_MS = 10 * 60_000;
+export const UNNAMED_MS = 10 * 60_000;
 
 /** The caches of the jobs of this machine. A cache failure never fails a job: it runs without the cache. */
 export class JobCaches {
@@ -101,7 +101,8 @@ export class JobCaches {
     const current = () => names.find(project, { name, fallbacks: [] });
     const before = await current();
     const isWhole = before !== null && !this.#suspect.delete(before.digest) && cache.mode !== 'write';
-    const kept = await trees.keep({ ...places, project, ...(isWhole && { stored: parseName(before.digest) }) });
+    const owner = { job: id, kind: 'cache' } as const;
+    const kept = await trees.keep({ ...places, project, owner, ...(isWhole && { stored: parseName(before.digest) }) });
     const root = kept === null ? null : await this.#folderAt(parseName(kept.rootDigest), segments);
     // An empty folder would replace what earlier jobs have stored.
     if (kept === null || root === null || isEmptyBlob(root))

@@ -17,7 +17,7 @@ import {
   isUnavailable,
   messageOf,
 } from './file-failures.ts';
-import { inputParts } from './input-parts.ts';
+import { inputParts, type JobWithOutputs } from './input-parts.ts';
 import type { InputWaits } from './input-waits.ts';
 import type { JobCaches } from './job-caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
@@ -34,7 +34,7 @@ import type { InputSharing, JobTrees, OutputPlaces } from '../../blobs/api/job-t
 export interface JobFilesDependencies {
   readonly trees: JobTrees;
   /** Finds a job, unfinished or final. @returns null when there is none with this ID */
-  readonly findJob: (id: JobId) => Promise<Job | null>;
+  readonly findJob: (id: JobId) => Promise<JobWithOutputs | null>;
   readonly caches: Pick<JobCaches, 'restore' | 'store'>;
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
   /** The level of the cluster. */
@@ -152,6 +152,7 @@ export class JobFiles {
         keepUntil,
         project: plan.project,
         acknowledge,
+        owner: { job, kind: 'outputs' },
         ...namedAs(spec),
       };
       // A user who cancels a job waits for its end, not for its outputs.

@@ -68,26 +68,25 @@ export class ClusterImages {
    * @throws Rejection `notFound` if the registry has the repository without this tag: an image of the same name from
    *   elsewhere must not take its place
    */
-  find(image: string): ClusterImage | null {
+  async find(image: string): Promise<ClusterImage | null> {
     const wanted = clusterImage(image);
     if (wanted === null) return null;
     const { repository, reference } = wanted;
-    const { names } = this.#dependencies;
-    const manifest = names.find(repository, reference);
+    const { manifest, hasRepository } = await this.#dependencies.names.find(repository, reference);
     if (manifest !== null) {
       return { storedAs: `${STORED_UNDER}/${repository.project}/${repository.path}:${manifest.hash}`, manifest };
     }
     // An image with this digest is the same everywhere.
-    if (isDigest(reference) || !names.hasRepository(repository)) return null;
+    if (isDigest(reference) || !hasRepository) return null;
     throw new Rejection('notFound', `the registry of this cluster has no ${image}`, { field: 'image' });
   }
 
   /** An image of another registry, if this node mirrors that. */
-  findMirrored(image: string): MirroredImage | null {
+  async findMirrored(image: string): Promise<MirroredImage | null> {
     const full = fullName(image);
     const { repository, reference } = mirroredImage(full);
     const { registry, path } = repository;
-    if (!this.#dependencies.mirror.has(registry)) return null;
+    if (!(await this.#dependencies.mirror.has(registry))) return null;
     const [tag, hash] = reference.split(':', 2);
     // An engine names images only by tags.
     const storedAs =

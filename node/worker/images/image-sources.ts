@@ -17,15 +17,15 @@ export interface ImageSource {
 }
 
 /** Returns the sources in order of preference. @throws as `ClusterImages.find` */
-export function sourcesOf(
+export async function sourcesOf(
   { name, credentials }: WantedImage,
   registry: Pick<ClusterImages, 'find' | 'findMirrored'>,
-): readonly ImageSource[] {
-  const pushed = registry.find(name);
+): Promise<readonly ImageSource[]> {
+  const pushed = await registry.find(name);
   if (pushed !== null) return [{ storedAs: pushed.storedAs, credentials: null, cluster: pushed }];
   const direct: ImageSource = { storedAs: name, credentials, cluster: null };
   // Every client of the cluster can read what it has, so private images must not get there.
-  const mirrored = credentials === null ? registry.findMirrored(name) : null;
+  const mirrored = credentials === null ? await registry.findMirrored(name) : null;
   if (mirrored === null) return [direct];
   return [{ storedAs: mirrored.storedAs, credentials, cluster: mirrored }, direct];
 }

@@ -136,7 +136,7 @@ export class JobImages {
   async #prepareImage(wanted: WantedImage, key: AttemptKey, signal: AbortSignal): Promise<StoredImage> {
     const { name } = wanted;
     const engine = await this.#openEngine();
-    const sources = sourcesOf(wanted, this.#dependencies.registry);
+    const sources = await sourcesOf(wanted, this.#dependencies.registry);
     let image = await this.#findUsable(engine, sources);
     if (image === null) {
       this.#dependencies.waits.set(key, `its image ${name} is being pulled`);

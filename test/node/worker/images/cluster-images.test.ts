@@ -28,12 +28,12 @@ describe('images of the registry of the cluster', () => {
     expect(state).toBe(`read up to ${LIMITS.manifestBytes}`);
   });
 
-  it('are not replaced by others with the same name, which only a digest identifies', () => {
+  it('are not replaced by others with the same name, which only a digest identifies', async () => {
     const images = clusterWith('team/app:1', Buffer.from('{}'), new Map());
-    expect(images.find('team/app:1')).toMatchObject({ manifest: { hash: digestOf(Buffer.from('{}')).hash } });
-    expect(images.find('team/other:1')).toBeNull();
-    expect(() => images.find('team/app:2')).toThrow(expect.objectContaining({ code: 'notFound' }));
-    expect(images.find(`team/app@${formatName(digestOf(Buffer.from('other')))}`)).toBeNull();
+    expect(await images.find('team/app:1')).toMatchObject({ manifest: { hash: digestOf(Buffer.from('{}')).hash } });
+    expect(await images.find('team/other:1')).toBeNull();
+    await expect(images.find('team/app:2')).rejects.toMatchObject({ code: 'notFound' });
+    expect(await images.find(`team/app@${formatName(digestOf(Buffer.from('other')))}`)).toBeNull();
   });
 
   describe('in an index', () => {
@@ -49,7 +49,7 @@ describe('images of the registry of the cluster', () => {
     async function choose(...manifests: object[]): Promise<string> {
       const images = clusterWith('team/app:1', Buffer.from(JSON.stringify({ manifests })), blobs);
       const where = { temporary: await tempFolder(), signal: new AbortController().signal };
-      return await images.withLayout(images.find('team/app:1')!, where, async (folder) => {
+      return await images.withLayout((await images.find('team/app:1'))!, where, async (folder) => {
         return JSON.parse(readFileSync(join(folder, 'index.json'), 'utf8')).manifests[0].digest;
       });
     }
@@ -87,7 +87,7 @@ describe('images of the registry of the cluster', () => {
     const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, config, layers }));
     const images = clusterWith('team/app:1', manifest, blobs);
     const where = { temporary: await tempFolder(), signal: new AbortController().signal };
-    await images.withLayout(images.find('team/app:1')!, where, async (folder) => {
+    await images.withLayout((await images.find('team/app:1'))!, where, async (folder) => {
       const json = (path: string) => JSON.parse(readFileSync(join(folder, path), 'utf8'));
       const [docker] = json('manifest.json');
       const contents = docker.Layers.map((path: string) => readFileSync(join(folder, path), 'utf8'));

@@ -119,7 +119,7 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
     const blobs = new Map<string, Buffer>();
     const fields = { Healthcheck: { Test: ['CMD', 'true'] }, StopTimeout: 30, Memory: 0, User: 'app' };
     const cluster = clusterWith('team/app:1', imageOf([layer('a')], blobs, fields), blobs);
-    const image = cluster.find('team/app:1')!;
+    const image = (await cluster.find('team/app:1'))!;
     const where = { temporary: join(images, 'tmp'), signal: pull.signal };
     await cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
     expect(await engine.inspect(image.storedAs)).toMatchObject({
@@ -133,7 +133,7 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
     const blobs = new Map<string, Buffer>();
     const manifest = imageOf([layer('a'), layer('b'), layer('c')], blobs);
     const cluster = clusterWith('team/app:1', manifest, blobs);
-    const image = cluster.find('team/app:1');
+    const image = await cluster.find('team/app:1');
     if (image === null) throw new Error('the cluster has it');
     const where = { temporary: join(images, 'tmp'), signal: pull.signal };
     const load = () => cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
@@ -158,7 +158,7 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
     const { engine, images, layer, stored } = await setUp('forSystem', 'long-'.repeat(30));
     const blobs = new Map<string, Buffer>();
     const cluster = clusterWith('team/app:1', imageOf([layer('a')], blobs), blobs);
-    const image = cluster.find('team/app:1') ?? expect.fail('the cluster has it');
+    const image = (await cluster.find('team/app:1')) ?? expect.fail('the cluster has it');
     const where = { temporary: join(images, 'tmp'), signal: pull.signal };
     await cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
     expect((await engine.inspect(image.storedAs))?.layers.map((path) => readdirSync(path))).toEqual([['a']]);

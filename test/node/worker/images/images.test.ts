@@ -90,12 +90,12 @@ function setUp() {
         openEngine: async () => engine,
         engineCheck: { doubt() {} },
         registry: {
-          find(name) {
+          async find(name) {
             if (name === 'team/gone') throw new Rejection('notFound', 'the registry of this cluster has no team/gone');
             if (name !== 'team/app:1') return null;
             return { storedAs: 'quorate.invalid/team/app:abc', manifest: { function: 'sha256', hash: 'abc' } };
           },
-          findMirrored(name) {
+          async findMirrored(name) {
             if (!name.startsWith('mirrored/')) return null;
             const repository = { registry: 'docker.io', path: name };
             return { storedAs: `docker.io/${name}`, repository, reference: 'latest' };

@@ -1,0 +1,62 @@
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import type { KeepOptions } from './job-trees.ts';
+
+/** An entry of a folder: the position of that folder among the steps, from 1 and with 0 for the root, and the hash. */
+export type Step = readonly [folder: number, hash: string];
+
+/** Blobs of a root that the caller may read, with the way from the root to each of them. */
+export interface ProvenRead {
+  readonly root: BlobName;
+  /** Only a tree has entries: the bytes of a file must not grant access to what they name. */
+  readonly content: 'tree' | 'blob';
+  readonly steps: readonly Step[];
+  /** Positions, as in `Step`. */
+  readonly wanted: readonly number[];
+  /** Where a single blob begins. */
+  readonly offset: number;
+}
+
+export interface WorkerPut extends KeepOptions {
+  /** Makes the receipts of one attempt. */
+  readonly key: Uint8Array;
+  /** How much the attempt may still add to the store. */
+  readonly maxBytes: number;
+}
+
+export interface Receipt {
+  /** The XOR of the MACs of the blobs, in hexadecimal digits. */
+  readonly receipt: string;
+  readonly addedBytes: number;
+}
+
+export interface ClaimedTree {
+  readonly root: BlobName;
+  /** A tree that the caller may read. Its blobs have no receipts. */
+  readonly stored: BlobName | null;
+  /** The XOR of the receipts for all other blobs of the tree, each of which was sent once. */
+  readonly receipt: string;
+  readonly key: Uint8Array;
+  /** The names that lead to the folder that is measured. */
+  readonly path: readonly string[];
+}
+
+export interface CheckedTree {
+  readonly root: BlobName;
+  readonly bytes: number;
+}
+
+/** What a member does with blobs for workers, in the blob thread. The formats are those of ADR 82. */
+export interface WorkerBlobs {
+  /** Each blob follows its size. @throws Rejection `forbidden` for a wrong step, `tooLarge`; as `BlobStore.open` */
+  readProven(read: ProvenRead): Promise<AsyncIterable<Uint8Array>>;
+  /** Each blob follows its digest. @throws Rejection `invalidRequest`, `tooLarge`; as `BlobStore.put` */
+  putForWorker(source: AsyncIterable<Uint8Array>, put: WorkerPut): Promise<Receipt>;
+  /** Null: the tree has no folder at the path. @throws Rejection `forbidden` if a blob has no receipt; as `walkTree` */
+  checkTree(tree: ClaimedTree): Promise<CheckedTree | null>;
+}
+
+/** The bytes are in the stream with the id of the call. */
+export type WorkerBlobCall =
+  | { readonly method: 'readProven'; readonly read: ProvenRead }
+  | { readonly method: 'putForWorker'; readonly put: WorkerPut }
+  | { readonly method: 'checkTree'; readonly tree: ClaimedTree };

@@ -1,0 +1,93 @@
+import { Readable } from 'node:stream';
+import { LRUCache } from 'lru-cache';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { decodeDirectory, invalid } from '../../../src/content/cas/directory.ts';
+import type { BlobStore } from '../api/blob-store.ts';
+import type { TreeBlobs } from '../api/job-trees.ts';
+import type { ProvenRead } from '../api/worker-blobs.ts';
+import { concat } from '../bytes/blob-bytes.ts';
+import { rethrowMissing } from '../trees/read-directory.ts';
+import { BATCH, sizeHeader } from './transfer-format.ts';
+
+interface Entry {
+  readonly content: ProvenRead['content'];
+  /** As its folder declares; null for the root. */
+  readonly size: number | null;
+}
+
+type Found = BlobName & Entry;
+type Blobs = Pick<BlobStore, 'open'> & Pick<TreeBlobs, 'readFolder'>;
+
+const READS_AT_ONCE = 16;
+/** How long a decoded folder stays in memory, for the further requests for the same tree. */
+const DECODED_MS = 60_000;
+
+/** Reads blobs for a caller who shows that they belong to a tree. Only the folders on the way are decoded. */
+export class ProvenReads {
+  readonly #blobs: Blobs;
+  readonly #entries = new LRUCache<string, ReadonlyMap<string, Entry>>({
+    maxSize: LIMITS.treeEntries + 1,
+    sizeCalculation: ({ size }) => size + 1,
+    ttl: DECODED_MS,
+    ttlAutopurge: true,
+  });
+
+  constructor(blobs: Blobs) {
+    this.#blobs = blobs;
+  }
+
+  /** As `WorkerBlobs.readProven`. */
+  async read(read: ProvenRead): Promise<AsyncIterable<Uint8Array>> {
+    const found = await this.#follow(read);
+    const wanted = read.wanted.map((position) => found[position] ?? notInTree());
+    const [first] = wanted;
+    if (first !== undefined && wanted.length === 1) return await this.#open(first, read.offset);
+    if (wanted.reduce((sum, { size }) => sum + (size ?? Infinity), 0) > BATCH.bytes) {
+      throw new Rejection('tooLarge', `several blobs in one request may have at most ${BATCH.bytes} bytes`);
+    }
+    // All are read first, because a failure could not be explained once the answer has begun.
+    const whole = async (blob: Found): Promise<Uint8Array> => await concat(await this.#open(blob, 0));
+    return Readable.from(await Readable.from(wanted).map(whole, { concurrency: READS_AT_ONCE }).toArray());
+  }
+
+  async #follow({ root, content, steps }: ProvenRead): Promise<readonly Found[]> {
+    const found: Found[] = [{ ...root, content, size: null }];
+    for (const [position, hash] of steps) {
+      const folder = found[position];
+      if (folder?.content !== 'tree') notInTree();
+      const entries = this.#entries.get(folder.hash) ?? (await this.#decode(folder));
+      found.push({ function: root.function, hash, ...(entries.get(hash) ?? notInTree()) });
+    }
+    return found;
+  }
+
+  async #decode(folder: BlobName): Promise<ReadonlyMap<string, Entry>> {
+    const { files, directories } = decodeDirectory(await this.#blobs.readFolder(folder), folder.function);
+    const entries = new Map<string, Entry>();
+    for (const { digest } of files) entries.set(digest.hash, { content: 'blob', size: digest.size });
+    for (const { digest } of directories) entries.set(digest.hash, { content: 'tree', size: digest.size });
+    if (entries.size > LIMITS.treeEntries) throw invalid(`the folder ${formatName(folder)} has too many entries`);
+    this.#entries.set(folder.hash, entries);
+    return entries;
+  }
+
+  async #open({ function: by, hash, size: declared }: Found, start: number): Promise<AsyncIterable<Uint8Array>> {
+    const name = { function: by, hash };
+    const range = { start, end: Number.MAX_SAFE_INTEGER };
+    const { size, stream } = await this.#blobs.open(name, range).catch(rethrowMissing(name));
+    if (declared === null || size === declared) return withHeader(size, stream);
+    for await (const _ of stream) break;
+    throw invalid(`${formatName(name)} has ${size} bytes, not ${declared} as its folder declares`);
+  }
+}
+
+async function* withHeader(size: number, stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  yield sizeHeader(size);
+  yield* stream;
+}
+
+function notInTree(): never {
+  throw new Rejection('forbidden', 'the blob is not part of this tree');
+}

@@ -1,0 +1,109 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type BlobName, type Digest, formatDigest } from '../../../src/content/cas/digest.ts';
+import { measureTree, TreeFolders } from '../../../src/content/cas/tree.ts';
+import { ByteReader } from '../../platform/streams/byte-reader.ts';
+import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { PutResult } from '../api/blob-store.ts';
+import type { TreeBlobs } from '../api/job-trees.ts';
+import type { CheckedTree, ClaimedTree, Receipt, WorkerPut } from '../api/worker-blobs.ts';
+import type { PutOptions } from '../local/local-store.ts';
+import { BATCH, combineReceipts, NO_RECEIPT, readDigestHeader } from './transfer-format.ts';
+
+/**
+ * A worker gets a receipt for each blob that it has stored, and a tree is accepted only with the receipts of all its
+ * blobs. So the tree is complete, and names nothing of which the worker knows only the hash.
+ */
+
+type Put = (name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions) => Promise<PutResult>;
+
+/** Concurrent puts share their syncs. */
+const PUTS_AT_ONCE = 256;
+/** What each blob counts in addition to its size, so that the number of tiny ones is limited too. */
+const BLOB_COST_BYTES = 128;
+const MACS_PER_TURN = 1024;
+
+/** As `WorkerBlobs.putForWorker`. */
+export async function putForWorker(
+  source: AsyncIterable<Uint8Array>,
+  put: Put,
+  { key, maxBytes, ...options }: WorkerPut,
+): Promise<Receipt> {
+  let [receipt, addedBytes, announced, count] = [NO_RECEIPT, 0, 0, 0];
+  const store = async (digest: Digest, bytes: AsyncIterable<Uint8Array>): Promise<void> => {
+    const { existed } = await put(digest, bytes, { ...options, size: digest.size });
+    receipt = combineReceipts(receipt, macOf(key, formatDigest(digest)));
+    if (!existed) addedBytes += digest.size + BLOB_COST_BYTES;
+  };
+  const reader = new ByteReader(source);
+  const small: (() => Promise<void>)[] = [];
+  for (let next = await readDigestHeader(reader); next !== null; next = await readDigestHeader(reader)) {
+    const digest = next;
+    announced += digest.size;
+    if (announced > maxBytes)
+      throw new Rejection('tooLarge', 'they are larger than the blobs of a node (--blob-space)');
+    if ((count += 1) > BATCH.blobs || (count > 1 && announced > BATCH.bytes)) {
+      throw new Rejection('tooLarge', `a batch may have at most ${BATCH.blobs} blobs and ${BATCH.bytes} bytes`);
+    }
+    if (digest.size > LIMITS.batchedBlobBytes) await store(digest, nextBytes(reader, digest.size));
+    else {
+      const bytes = (await reader.readExactly(digest.size)) ?? cutShort();
+      small.push(() => store(digest, singleChunk(new Uint8Array(bytes))));
+    }
+  }
+  await Readable.from(small).forEach((one: () => Promise<void>) => one(), { concurrency: PUTS_AT_ONCE });
+  return { receipt, addedBytes };
+}
+
+/** As `WorkerBlobs.checkTree`. */
+export async function checkTree(
+  blobs: Pick<TreeBlobs, 'readFolder'>,
+  { root, stored, receipt, key, path }: ClaimedTree,
+): Promise<CheckedTree | null> {
+  const folders = new TreeFolders((name) => blobs.readFolder(name));
+  const digestsIn = async (tree: BlobName): Promise<ReadonlySet<string>> => {
+    await measureTree(tree, folders);
+    const top = { ...tree, size: (await blobs.readFolder(tree)).length };
+    const [all, left] = [new Set<string>(), new Map([[top.hash, top]])];
+    for (const folder of left.values()) {
+      const { files, directories } = await folders.get(folder);
+      for (const { digest } of [{ digest: folder }, ...files]) all.add(formatDigest(digest));
+      for (const { digest } of directories) left.set(digest.hash, digest);
+    }
+    return all;
+  };
+  const known = stored === null ? new Set<string>() : await digestsIn(stored);
+  let [expected, count] = [NO_RECEIPT, 0];
+  for (const digest of (await digestsIn(root)).difference(known)) {
+    expected = combineReceipts(expected, macOf(key, digest));
+    if ((count += 1) % MACS_PER_TURN === 0) await nextTurn();
+  }
+  if (!timingSafeEqual(Buffer.from(expected), Buffer.from(receipt))) {
+    throw new Rejection('forbidden', 'the tree has blobs that this attempt has not stored');
+  }
+  let folder: BlobName | undefined = root;
+  for (const name of path) {
+    folder = (await folders.get(folder)).directories.find((one) => one.name === name)?.digest;
+    if (folder === undefined) return null;
+  }
+  return { root: folder, bytes: (await measureTree(folder, folders)).bytes };
+}
+
+function macOf(key: Uint8Array, digest: string): string {
+  return createHmac('sha256', key).update(digest).digest('hex');
+}
+
+async function* nextBytes(reader: ByteReader, size: number): AsyncGenerator<Uint8Array, void> {
+  for (let left = size; left > 0;) {
+    const bytes = (await reader.read(left)) ?? cutShort();
+    left -= bytes.length;
+    yield bytes;
+  }
+}
+
+function cutShort(): never {
+  throw new Rejection('invalidRequest', 'the last blob is shorter than its declared length');
+}

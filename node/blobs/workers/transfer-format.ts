@@ -1,0 +1,37 @@
+import { Rejection } from '../../../src/base/errors.ts';
+import { DIGEST_FUNCTIONS, type Digest, FILE_FUNCTIONS } from '../../../src/content/cas/digest.ts';
+import type { ByteReader } from '../../platform/streams/byte-reader.ts';
+
+/** How blobs travel between a worker and a member (ADR 82). */
+
+/** The most blobs in one request, and the most bytes if it has several. */
+export const BATCH = { blobs: 1024, bytes: 1024 * 1024 } as const;
+export const SIZE_BYTES = 8;
+const HASH_BYTES = 32;
+const RECEIPT_DIGITS = 64;
+export const NO_RECEIPT = '0'.repeat(RECEIPT_DIGITS);
+
+export function sizeHeader(size: number): Uint8Array {
+  const header = Buffer.alloc(SIZE_BYTES);
+  header.writeBigUInt64BE(BigInt(size));
+  return header;
+}
+
+export function digestHeader({ function: by, hash, size }: Digest): Uint8Array {
+  return Buffer.concat([Buffer.of(DIGEST_FUNCTIONS[by].code), Buffer.from(hash, 'hex'), sizeHeader(size)]);
+}
+
+/** Null at the end of the stream. @throws Rejection `invalidRequest` */
+export async function readDigestHeader(reader: ByteReader): Promise<Digest | null> {
+  const code = await reader.readExactly(1);
+  if (code === null) return null;
+  const by = FILE_FUNCTIONS.find((name) => DIGEST_FUNCTIONS[name].code === code[0]);
+  const rest = await reader.readExactly(HASH_BYTES + SIZE_BYTES);
+  if (by === undefined || rest === null) throw new Rejection('invalidRequest', 'the digest of a blob is malformed');
+  return { function: by, hash: rest.toString('hex', 0, HASH_BYTES), size: Number(rest.readBigUInt64BE(HASH_BYTES)) };
+}
+
+/** The order in which receipts are combined does not matter, and one that occurs twice cancels out. */
+export function combineReceipts(one: string, other: string): string {
+  return (BigInt(`0x${one}`) ^ BigInt(`0x${other}`)).toString(16).padStart(RECEIPT_DIGITS, '0');
+}

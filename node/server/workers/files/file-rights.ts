@@ -1,0 +1,85 @@
+import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { clusterImage, type MirroredRepository, mirroredImage } from '../../../../src/content/images/image-name.ts';
+import type { LiveJob } from '../../../../src/jobs/job.ts';
+import { fullName } from '../../../worker/images/image-engine.ts';
+import { wantedBy } from '../../../worker/images/image-sources.ts';
+import type { Held, Sealed, TicketKind, UploadOwner } from '../../../worker/protocol/files.ts';
+
+const KEY_BYTES = 32;
+
+/** The reasons for which a job may read blobs. */
+export const REASONS = {
+  inputs: (root: string): string => `inputs ${root}`,
+  outputs: (job: string): string => `outputs ${job}`,
+  cache: (project: string, key: string): string => `cache ${project} ${key}`,
+  pushed: (repository: string, reference: string): string => `pushed ${repository} ${reference}`,
+  mirrored: ({ registry, path }: MirroredRepository, reference: string): string =>
+    `mirrored ${registry}/${path} ${reference}`,
+} as const;
+
+export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): readonly string[] {
+  const { inputs: { rootDigest, outputsOf = [] } = {}, caches = [] } = spec;
+  const images = wantedBy(spec).flatMap(({ name, credentials }) => {
+    const [pushed, mirrored] = [clusterImage(name), mirroredImage(fullName(name))];
+    return [
+      ...(pushed === null ? [] : [REASONS.pushed(pushed.repository.name, pushed.reference)]),
+      ...(credentials === undefined ? [REASONS.mirrored(mirrored.repository, mirrored.reference)] : []),
+    ];
+  });
+  return [
+    ...(rootDigest === undefined ? [] : [REASONS.inputs(rootDigest)]),
+    ...outputsOf.map(({ job }) => REASONS.outputs(job)),
+    ...caches.filter(({ mode }) => mode !== 'write').map(({ key }) => REASONS.cache(plan.project, key)),
+    ...images,
+  ];
+}
+
+export interface Right {
+  readonly kind: TicketKind;
+  readonly reason: string;
+}
+
+/** MACs that any member can check without state. They are never given to another worker than the one they name. */
+export class FileMacs {
+  readonly #key: Uint8Array;
+
+  constructor({ clusterKey, clusterId }: { readonly clusterKey: Uint8Array; readonly clusterId: string }) {
+    this.#key = new Uint8Array(hkdfSync('sha256', clusterKey, clusterId, 'quorate worker files 1', KEY_BYTES));
+  }
+
+  /** Says that a member has found this blob for this reason. A tag or a cache may name another one by now. */
+  ticket(worker: NodeId, name: string, { kind, reason }: Right): string {
+    return `${kind} ${this.#mac('ticket', worker, name, kind, reason).toString('base64url')} ${reason}`;
+  }
+
+  /** What the genuine tickets say. */
+  rightsIn(worker: NodeId, { name, tickets }: Held): readonly Right[] {
+    return tickets.flatMap((ticket) => {
+      const [kind, , ...words] = ticket.split(' ');
+      const right = { kind: kind as TicketKind, reason: words.join(' ') };
+      return isSame(ticket, this.ticket(worker, name, right)) ? [right] : [];
+    });
+  }
+
+  receiptKey({ id, current }: LiveJob, kind: UploadOwner['kind']): Uint8Array {
+    return new Uint8Array(this.#mac('receipts', id, current.attempt, kind));
+  }
+
+  seal({ id, current }: LiveJob, kind: UploadOwner['kind'], { root, bytes }: Omit<Sealed, 'seal'>): string {
+    return this.#mac('seal', id, current.attempt, kind, root, bytes).toString('base64url');
+  }
+
+  isSealed(job: LiveJob, kind: UploadOwner['kind'], sealed: Sealed): boolean {
+    return isSame(sealed.seal, this.seal(job, kind, sealed));
+  }
+
+  #mac(...fields: readonly (string | number | undefined)[]): Buffer {
+    return createHmac('sha256', this.#key).update(JSON.stringify(fields)).digest();
+  }
+}
+
+function isSame(given: string, expected: string): boolean {
+  const [one, other] = [Buffer.from(given), Buffer.from(expected)];
+  return one.length === other.length && timingSafeEqual(one, other);
+}

@@ -1,0 +1,255 @@
+import type { z } from 'zod';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { JobId, NodeId } from '../../../../src/base/ids.ts';
+import { parseDuration } from '../../../../src/base/units.ts';
+import { formatName, parseFileName, parseName } from '../../../../src/content/cas/digest.ts';
+import { type Manifest, parseManifest } from '../../../../src/content/images/manifest.ts';
+import { repositoryOf } from '../../../../src/content/images/repository.ts';
+import { CACHE_TTL } from '../../../../src/content/names/content-name.ts';
+import type { JobCache } from '../../../../src/jobs/caches.ts';
+import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
+import type { BlobStore } from '../../../blobs/api/blob-store.ts';
+import type { WorkerBlobs } from '../../../blobs/api/worker-blobs.ts';
+import { createLru } from '../../../platform/lru.ts';
+import type { Control } from '../../../worker/control/control.ts';
+import { UNNAMED_MS } from '../../../worker/files/job-caches.ts';
+import { readImageMetadata } from '../../../worker/images/read-image-metadata.ts';
+import type {
+  FileAnswer,
+  FileCall,
+  FileRequest,
+  Held,
+  readRequest,
+  UploadOwner,
+} from '../../../worker/protocol/files.ts';
+import { type FileMacs, REASONS, reasonsOf, type Right } from './file-rights.ts';
+
+export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'images' | 'mirror'> {
+  /** The jobs that are assigned to a worker or run on it, according to this replica. */
+  readonly jobsOf: (worker: NodeId) => readonly LiveJob[];
+  /** Resolves once this replica has every decision from before the call. */
+  readonly catchUp: () => Promise<void>;
+  readonly findJob: (id: JobId) => Promise<Job | null>;
+  readonly blobs: WorkerBlobs & Pick<BlobStore, 'open' | 'missing'>;
+  readonly macs: FileMacs;
+}
+
+export type FileCalls = {
+  readonly [Name in FileCall]: (worker: NodeId, request: FileRequest<Name>) => Promise<FileAnswer<Name>>;
+};
+
+/** The attempts whose uploads are counted. */
+const COUNTED_MAX = 100_000;
+
+/**
+ * The files and images of workers. Every request needs a current attempt of the worker as its reason, and the project
+ * and retention of what is stored come from that job. The methods throw Rejection `forbidden` otherwise.
+ */
+export class WorkerFiles {
+  readonly #dependencies: WorkerFilesDependencies;
+  readonly #treeBytes: number;
+  /** What attempts have added to the store through this member. */
+  readonly #added = createLru<string, { bytes: number }>(COUNTED_MAX);
+
+  /** @param treeBytes the most bytes of the outputs of a job, and of each of its caches */
+  constructor(dependencies: WorkerFilesDependencies, { treeBytes }: { readonly treeBytes: number }) {
+    this.#dependencies = dependencies;
+    this.#treeBytes = treeBytes;
+  }
+
+  /** @throws as `WorkerBlobs.readProven` */
+  async read(worker: NodeId, { root, ...rest }: z.output<typeof readRequest>): Promise<AsyncIterable<Uint8Array>> {
+    const { kind } = await this.#rightTo(
+      worker,
+      root,
+      ({ kind: given }) => given === 'tree' || rest.steps.length === 0,
+    );
+    const content = kind === 'tree' ? 'tree' : 'blob';
+    return await this.#dependencies.blobs.readProven({ ...rest, root: parseName(root.name), content });
+  }
+
+  /** @returns the receipt @throws as `WorkerBlobs.putForWorker` */
+  async write(worker: NodeId, owner: UploadOwner, source: AsyncIterable<Uint8Array>): Promise<string> {
+    const { blobs, macs } = this.#dependencies;
+    const job = await this.#writer(worker, owner);
+    const { id, current, plan, spec, shared } = job;
+    const isCache = owner.kind === 'cache';
+    const counted = `${id} ${current.attempt} ${owner.kind}`;
+    const added = this.#added.get(counted) ?? { bytes: 0 };
+    this.#added.set(counted, added);
+    const { receipt, addedBytes } = await blobs.putForWorker(source, {
+      key: macs.receiptKey(job, owner.kind),
+      maxBytes: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1) - added.bytes,
+      project: plan.project,
+      keepUntil: Date.now() + (isCache ? UNNAMED_MS : plan.retentionMs),
+      acknowledge: isCache || shared === undefined ? 'durable' : 'written',
+    });
+    added.bytes += addedBytes;
+    return receipt;
+  }
+
+  readonly calls: FileCalls = {
+    ping: async () => ({ value: null }),
+
+    findOutputs: async (worker, { job: id }) => {
+      const reason = await this.#reason(worker, REASONS.outputs(id));
+      const job = await this.#dependencies.findJob(id as JobId);
+      const rootDigest = job?.past.at(-1)?.outputs?.rootDigest ?? null;
+      const tickets = rootDigest === null ? [] : [this.#ticket(worker, rootDigest, { kind: 'tree', reason })];
+      return { value: job === null ? null : { rootDigest }, tickets };
+    },
+
+    findCache: async (worker, { project, name, fallbacks }) => {
+      const fits = ({ key, fallback = [] }: JobCache): boolean =>
+        key === name && fallbacks.length <= fallback.length && fallbacks.every((one) => fallback.includes(one));
+      await this.#cache(worker, project, fits);
+      const value = await this.#dependencies.caches.find(project, { name, fallbacks });
+      if (value?.content !== 'tree') return { value };
+      const right = { kind: 'tree', reason: REASONS.cache(project, name) } as const;
+      return { value, tickets: [this.#ticket(worker, value.digest, right)] };
+    },
+
+    useCache: async (worker, { project, name }) => {
+      const { caches } = this.#dependencies;
+      await this.#cache(worker, project, (one) =>
+        [one.key, ...(one.fallback ?? [])].some((key) => name.startsWith(key)),
+      );
+      const found = await caches.find(project, { name, fallbacks: [] });
+      if (found !== null) caches.recordUse(found);
+      return { value: null };
+    },
+
+    setCache: async (worker, { job: id, name, digest, bytes, seal }) => {
+      const { caches, macs } = this.#dependencies;
+      const job = await this.#writer(worker, { job: id, kind: 'cache' });
+      const cache = job.spec.caches?.find(({ key, mode }) => key === name && mode !== 'read');
+      if (cache === undefined || !macs.isSealed(job, 'cache', { root: digest, bytes, seal })) throw notOfItsJobs();
+      const ttlMs = parseDuration(cache.ttl ?? CACHE_TTL);
+      await caches.set({ project: job.plan.project, name, digest, bytes, ttlMs }, job.id);
+      return { value: null };
+    },
+
+    seal: async (worker, { root, stored, receipt, path, ...owner }) => {
+      const { blobs, macs } = this.#dependencies;
+      const job = await this.#writer(worker, owner);
+      // The blobs of another tree are not kept for as long as outputs must be.
+      const mayBeKnown = ({ kind }: Right): boolean => kind === 'tree' && owner.kind === 'cache';
+      if (stored !== null) await this.#rightTo(worker, stored, mayBeKnown);
+      const checked = await blobs.checkTree({
+        root: parseFileName(root),
+        stored: stored === null ? null : parseFileName(stored.name),
+        key: macs.receiptKey(job, owner.kind),
+        receipt,
+        path,
+      });
+      if (checked === null) return { value: null };
+      const tree = { root: formatName(checked.root), bytes: checked.bytes };
+      return { value: { ...tree, seal: macs.seal(job, owner.kind, tree) } };
+    },
+
+    findImage: async (worker, { repository, reference }) => {
+      const reason = await this.#reason(worker, REASONS.pushed(repository, reference));
+      const found = await this.#dependencies.images.find(repositoryOf(repository), reference);
+      const manifest = found.manifest === null ? null : formatName(found.manifest);
+      const tickets = manifest === null ? [] : [this.#ticket(worker, manifest, { kind: 'manifest', reason })];
+      return { value: { ...found, manifest }, tickets };
+    },
+
+    readManifest: async (worker, { blob }) => {
+      const rights = await this.#rightsTo(worker, blob, ({ kind }) => kind === 'manifest');
+      const bytes = await readImageMetadata(this.#dependencies.blobs, parseName(blob.name));
+      return this.#manifest(worker, rights, { name: blob.name, bytes, manifest: parseManifest(bytes) });
+    },
+
+    hasBlob: async (worker, { blob }) => {
+      await this.#rightTo(worker, blob, () => true);
+      return { value: (await this.#dependencies.blobs.missing([parseName(blob.name)])).length === 0 };
+    },
+
+    hasMirror: async (_worker, { registry }) => ({ value: await this.#dependencies.mirror.has(registry) }),
+
+    mirrorManifest: async (worker, { repository, reference, blob }) => {
+      const isHere = ({ kind, reason }: Right): boolean =>
+        kind === 'manifest' && reason.startsWith(REASONS.mirrored(repository, ''));
+      const named = { kind: 'manifest', reason: REASONS.mirrored(repository, reference) } as const;
+      const listed = blob?.name === reference ? this.#dependencies.macs.rightsIn(worker, blob) : [];
+      const rights = await this.#current(worker, [named, ...listed.filter(isHere)]);
+      const { name, ...found } = await this.#dependencies.mirror.manifest(repository, reference);
+      return this.#manifest(worker, rights, { ...found, name: formatName(name) });
+    },
+
+    mirrorBlob: async (worker, { repository, blob }) => {
+      await this.#rightTo(worker, blob, ({ reason }) => reason.startsWith(REASONS.mirrored(repository, '')));
+      await this.#dependencies.mirror.provide(repository, 'blob', parseName(blob.name));
+      return { value: null };
+    },
+  };
+
+  #manifest(
+    worker: NodeId,
+    rights: readonly Right[],
+    { name, bytes, manifest }: { readonly name: string; readonly bytes: Uint8Array; readonly manifest: Manifest },
+  ): FileAnswer<'readManifest'> {
+    const [kind, parts] =
+      manifest.kind === 'index'
+        ? (['manifest', manifest.manifests] as const)
+        : (['blob', [manifest.config ?? [], manifest.layers].flat()] as const);
+    const tickets = rights.flatMap(({ reason }) => [
+      this.#ticket(worker, name, { kind: 'manifest', reason }),
+      ...parts.map(({ digest }) => this.#ticket(worker, digest, { kind, reason })),
+    ]);
+    return { value: { name, base64: Buffer.from(bytes).toString('base64') }, tickets };
+  }
+
+  #ticket(worker: NodeId, name: string, right: Right): readonly [string, string] {
+    return [name, this.#dependencies.macs.ticket(worker, name, right)];
+  }
+
+  async #rightTo(worker: NodeId, blob: Held, fits: (right: Right) => boolean): Promise<Right> {
+    return (await this.#rightsTo(worker, blob, fits))[0];
+  }
+
+  /** The inputs that a spec names need no ticket. */
+  #rightsTo(worker: NodeId, blob: Held, fits: (right: Right) => boolean): Promise<readonly [Right, ...Right[]]> {
+    const inputs = { kind: 'tree', reason: REASONS.inputs(blob.name) } as const;
+    return this.#current(worker, [inputs, ...this.#dependencies.macs.rightsIn(worker, blob)].filter(fits));
+  }
+
+  async #reason(worker: NodeId, reason: string): Promise<string> {
+    await this.#current(worker, [{ kind: 'blob', reason }]);
+    return reason;
+  }
+
+  /** Those of the rights whose reason a job of the worker has. */
+  #current(worker: NodeId, rights: readonly Right[]): Promise<readonly [Right, ...Right[]]> {
+    return this.#find(worker, (jobs) => {
+      const reasons = new Set(jobs.flatMap(reasonsOf));
+      const [first, ...others] = rights.filter(({ reason }) => reasons.has(reason));
+      return first === undefined ? undefined : [first, ...others];
+    });
+  }
+
+  #cache(worker: NodeId, project: string, fits: (cache: JobCache) => boolean): Promise<LiveJob> {
+    return this.#find(worker, (jobs) =>
+      jobs.find(({ plan, spec }) => plan.project === project && spec.caches?.some(fits)),
+    );
+  }
+
+  #writer(worker: NodeId, { job, kind }: UploadOwner): Promise<LiveJob> {
+    const mayWrite = ({ id, spec }: LiveJob): boolean =>
+      id === job && (kind === 'outputs' || (spec.caches ?? []).some(({ mode }) => mode !== 'read'));
+    return this.#find(worker, (jobs) => jobs.find(mayWrite));
+  }
+
+  /** The worker may have its job from a member that is ahead of this one. */
+  async #find<Found>(worker: NodeId, look: (jobs: readonly LiveJob[]) => Found | undefined): Promise<Found> {
+    const { jobsOf, catchUp } = this.#dependencies;
+    const found = look(jobsOf(worker)) ?? (await catchUp().then(() => look(jobsOf(worker))));
+    if (found === undefined) throw notOfItsJobs();
+    return found;
+  }
+}
+
+function notOfItsJobs(): Rejection {
+  return new Rejection('forbidden', 'no current attempt of this worker needs this');
+}

@@ -1,0 +1,150 @@
+import { Semaphore } from '../../../../src/async/semaphore.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { type BlobName, type Digest, formatName } from '../../../../src/content/cas/digest.ts';
+import { invalid } from '../../../../src/content/cas/directory.ts';
+import type { Step } from '../../../blobs/api/worker-blobs.ts';
+import { verified } from '../../../blobs/bytes/blob-bytes.ts';
+import { digester } from '../../../blobs/bytes/blob-hash.ts';
+import { SIZE_BYTES } from '../../../blobs/workers/transfer-format.ts';
+import { ByteReader } from '../../../platform/streams/byte-reader.ts';
+import { REQUESTS_MAX } from '../../protocol/files.ts';
+import { Batches } from './batches.ts';
+import type { FileCalls } from './file-calls.ts';
+import type { MemberRequests } from './member-requests.ts';
+
+/** A blob, with the folders through which it is reached from a root that this worker may read. */
+export interface Route<Name extends BlobName = BlobName> {
+  readonly name: Name;
+  readonly parent: Route | null;
+}
+
+/** What a step counts in a batch, so that a request has at most half of `STEPS_MAX`. */
+const STEP_BYTES = 256;
+
+/** Reads blobs from members, and checks their hashes. */
+export class Downloads {
+  readonly #requests: MemberRequests;
+  readonly #calls: Pick<FileCalls, 'held'>;
+  readonly #places = { small: new Semaphore(REQUESTS_MAX / 8), large: new Semaphore(REQUESTS_MAX / 8) };
+  /** By root. */
+  readonly #batches = new WeakMap<Route, Batches<Route, Uint8Array>>();
+
+  constructor(requests: MemberRequests, calls: Pick<FileCalls, 'held'>) {
+    this.#requests = requests;
+    this.#calls = calls;
+  }
+
+  /** A blob that fits into memory. @throws Rejection `invalidTree` if it has more than `maxBytes`; as `stream` */
+  async whole(route: Route<BlobName | Digest>, maxBytes: number): Promise<Uint8Array> {
+    const way = wayTo(route);
+    const [root = route] = way;
+    const size = 'size' in route.name ? route.name.size : Infinity;
+    if (route === root || size > LIMITS.batchedBlobBytes) return Buffer.concat(await this.#readAll([route], maxBytes));
+    const open = () => new Batches((routes: readonly Route[]) => this.#readAll(routes, LIMITS.batchedBlobBytes));
+    return await this.#batches.getOrInsertComputed(root, open).add(route, size + way.length * STEP_BYTES);
+  }
+
+  /**
+   * A transfer that is cut continues at the same byte, at any member.
+   * @throws Rejection `notFound`, `invalidTree`; Fault
+   */
+  stream(route: Route<Digest>): AsyncIterable<Uint8Array> {
+    return verified(this.#resumed(route), route.name, async () => {});
+  }
+
+  async *#resumed(route: Route<Digest>): AsyncGenerator<Uint8Array, void> {
+    using _ = await enter(this.#places.large);
+    const { name } = route;
+    let after = this.#requests.retries();
+    for (let offset = 0; offset < name.size;) {
+      const begun = offset;
+      let reader: ByteReader | null = null;
+      try {
+        reader = await this.#request([route], offset);
+        const size = await readSize(reader);
+        if (size !== name.size) throw invalid(`${formatName(name)} has ${size} bytes, not ${name.size} as declared`);
+        for await (const bytes of reader.rest()) {
+          if ((offset += bytes.length) > size) throw wrongBytes(name);
+          yield bytes;
+        }
+        if (offset < size) cutShort();
+      } catch (error) {
+        if (offset > begun) after = this.#requests.retries();
+        await after(error);
+      } finally {
+        await reader?.close();
+      }
+    }
+  }
+
+  #readAll(routes: readonly Route[], maxBytes: number): Promise<readonly Uint8Array[]> {
+    const read = async (): Promise<readonly Uint8Array[]> => {
+      const reader = await this.#request(routes, 0);
+      try {
+        const all: Uint8Array[] = [];
+        for (const { name } of routes) {
+          const size = await readSize(reader);
+          if (size > maxBytes) throw invalid(`${formatName(name)} has ${size} bytes, and may have ${maxBytes}`);
+          // A copy, because a folder that is cached would keep the whole chunk in memory.
+          const bytes = new Uint8Array((await reader.readExactly(size)) ?? cutShort());
+          if ((await digester(name.function))(bytes).hash !== name.hash) throw wrongBytes(name);
+          all.push(bytes);
+        }
+        // The connection is used again only after the end of the answer.
+        await reader.read();
+        return all;
+      } finally {
+        await reader.close();
+      }
+    };
+    return this.#requests.repeat(() => this.#places.small.run(read));
+  }
+
+  /** @param routes with the same root */
+  async #request(routes: readonly Route[], offset: number): Promise<ByteReader> {
+    const positions = new Map<Route, number>();
+    const steps: Step[] = [];
+    let root = '';
+    const positionOf = (route: Route): number => {
+      if (route.parent === null) root = formatName(route.name);
+      const { parent, name } = route;
+      return parent === null
+        ? 0
+        : positions.getOrInsertComputed(route, () => steps.push([positionOf(parent), name.hash]));
+    };
+    const wanted = routes.map(positionOf);
+    const request = { root: this.#calls.held(root), steps, wanted, offset };
+    const answer = await this.#requests.post('read', request).catch(rethrowRefusal);
+    return new ByteReader(answer.body(Infinity));
+  }
+}
+
+/** Jobs share transfers, so the one for which this began may have ended. The others try again, and must not fail. */
+function rethrowRefusal(error: unknown): never {
+  const isRefused = error instanceof Rejection && !['notFound', 'invalidTree', 'tooLarge'].includes(error.code);
+  throw isRefused ? new Fault('blobUnavailable', `the member refuses a blob: ${error.message}`) : error;
+}
+
+/** From the root. */
+function wayTo(route: Route): readonly Route[] {
+  return route.parent === null ? [route] : [...wayTo(route.parent), route];
+}
+
+async function enter(semaphore: Semaphore): Promise<Disposable> {
+  const entered = Promise.withResolvers<Disposable>();
+  void semaphore.run(() => new Promise<void>((leave) => entered.resolve({ [Symbol.dispose]: leave })));
+  return await entered.promise;
+}
+
+async function readSize(reader: ByteReader): Promise<number> {
+  return Number(((await reader.readExactly(SIZE_BYTES)) ?? cutShort()).readBigUInt64BE());
+}
+
+function cutShort(): never {
+  throw new Fault('peerUnreachable', 'the answer of a member ended early');
+}
+
+function wrongBytes(name: BlobName): Fault {
+  return new Fault('corrupt', `the bytes of the blob ${formatName(name)} do not match its hash`);
+}

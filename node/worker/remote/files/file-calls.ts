@@ -1,0 +1,46 @@
+import { Semaphore } from '../../../../src/async/semaphore.ts';
+import { createLru } from '../../../platform/lru.ts';
+import {
+  type FileAnswer,
+  type FileCall,
+  type FileRequest,
+  type FileValues,
+  type Held,
+  REQUESTS_MAX,
+  TICKETS_MAX,
+} from '../../protocol/files.ts';
+import { jsonOf, type MemberRequests } from './member-requests.ts';
+
+/** The blobs whose tickets are kept. A job uses its tickets directly after it has received them. */
+const TICKETED_MAX = 20_000;
+const ANSWER_BYTES = 64 * 1024 * 1024;
+
+/** The calls whose answers are JSON, and the tickets that come with them. */
+export class FileCalls {
+  readonly #requests: MemberRequests;
+  readonly #tickets = createLru<string, readonly string[]>(TICKETED_MAX);
+  readonly #places = new Semaphore(REQUESTS_MAX / 4);
+
+  constructor(requests: MemberRequests) {
+    this.#requests = requests;
+  }
+
+  /** @throws as `MemberRequests.post` */
+  async call<Name extends FileCall>(
+    name: Name,
+    request: FileRequest<Name>,
+    patienceMs?: number,
+  ): Promise<FileValues[Name]> {
+    const send = async () => await jsonOf<FileAnswer<Name>>(await this.#requests.post(name, request), ANSWER_BYTES);
+    const { value, tickets = [] } = await this.#requests.repeat(() => this.#places.run(send), patienceMs);
+    for (const [blob, ticket] of tickets) {
+      const others = this.held(blob).tickets.filter((other) => other !== ticket);
+      this.#tickets.set(blob, [ticket, ...others].slice(0, TICKETS_MAX));
+    }
+    return value;
+  }
+
+  held(name: string): Held {
+    return { name, tickets: this.#tickets.get(name) ?? [] };
+  }
+}

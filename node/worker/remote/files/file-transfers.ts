@@ -1,0 +1,114 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
+import { assert, Fault } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { type BlobName, formatName } from '../../../../src/content/cas/digest.ts';
+import { namesOfPath } from '../../../../src/jobs/caches.ts';
+import type { Outputs } from '../../../../src/jobs/job.ts';
+import type { InputSharing, OutputPlaces, TreePart } from '../../../blobs/api/job-trees.ts';
+import { DiskJobTrees } from '../../../blobs/trees/job-trees.ts';
+import { withStorageErrors } from '../../../platform/fs/storage-error.ts';
+import {
+  type FileCall,
+  type FileRequest,
+  type FileValues,
+  type Held,
+  isTicketFor,
+  REQUESTS_MAX,
+  type Sealed,
+} from '../../protocol/files.ts';
+import { Downloads } from './downloads.ts';
+import { FileCalls } from './file-calls.ts';
+import { isUnreachable, MemberRequests, type MemberRequestsOptions } from './member-requests.ts';
+import { RemoteTreeBlobs } from './remote-tree-blobs.ts';
+import { Upload } from './upload.ts';
+
+export interface FileTransfersOptions extends MemberRequestsOptions {
+  readonly dataDir: string;
+  /** The maximum size of the local cache of input files and layers. Default: as on a member. */
+  readonly cacheBytes?: number | undefined;
+}
+
+/** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
+export interface FileTransfers {
+  materialise(parts: readonly TreePart[], folder: string, sharing: InputSharing, signal: AbortSignal): Promise<void>;
+  /** The seal of a cache is that of its folder. */
+  keep(places: OutputPlaces): Promise<{ readonly outputs: Outputs; readonly sealed: Sealed | null } | null>;
+  checkDisk(removable: readonly string[]): Promise<number>;
+  call(name: FileCall, request: FileRequest<FileCall>, patienceMs: number | undefined): Promise<FileValues[FileCall]>;
+  held(name: string): Promise<Held>;
+  /** A manifest, a config, or a folder that was just stored. */
+  read(name: BlobName): Promise<Uint8Array>;
+  /** Keeps a blob in memory for `materialise`. */
+  putOwn(name: BlobName, bytes: Uint8Array): Promise<void>;
+}
+
+/** @throws Fault `diskFull`, `diskFailed` */
+export async function openFileTransfers(options: FileTransfersOptions): Promise<FileTransfers> {
+  const { dataDir, cacheBytes: filesBytes = LIMITS.inputFilesBytes } = options;
+  const requests = new MemberRequests(options);
+  const calls = new FileCalls(requests);
+  const downloads = new Downloads(requests, calls);
+  const places = new Semaphore(REQUESTS_MAX / 4);
+  const blobs = new RemoteTreeBlobs({ downloads, check: () => checkMachine(dataDir, calls) });
+  const trees = await withStorageErrors('opening the cache of input files', () =>
+    // The members limit the size of outputs.
+    DiskJobTrees.open(blobs, { filesFolder: join(dataDir, 'inputs'), filesBytes, outputBytes: Infinity }),
+  );
+
+  async function keep({ stored, ...rest }: OutputPlaces): ReturnType<FileTransfers['keep']> {
+    const { owner, patterns } = rest;
+    assert(owner !== undefined, 'a worker stores blobs only for a job');
+    const upload = new Upload({ requests, places }, owner);
+    blobs.uploads.set(owner, upload);
+    // Everything is sent if the earlier tree cannot be read.
+    using entered = stored === undefined ? null : await blobs.enter(stored).catch(() => null);
+    const known = entered === null ? undefined : stored;
+    const outputs = await trees.keep({ ...rest, ...(known && { stored: known }) });
+    if (outputs === null) return null;
+    const sealed = await calls.call('seal', {
+      ...owner,
+      root: outputs.rootDigest,
+      stored: known === undefined ? null : calls.held(formatName(known)),
+      receipt: upload.receipt,
+      path: owner.kind === 'cache' ? namesOfPath(patterns[0] ?? '') : [],
+    });
+    return { outputs, sealed };
+  }
+
+  return {
+    async materialise(parts, folder, sharing, signal) {
+      using entered = new DisposableStack();
+      for (const { root } of parts) entered.use(await blobs.enter(root, signal));
+      await trees.materialise(parts, folder, signal, sharing);
+    },
+    keep: (outputs) => keep(outputs).catch(blameMachine),
+    checkDisk: (removable) => trees.checkDisk(removable),
+    call: (name, request, patienceMs) => calls.call(name, request, patienceMs),
+    held: async (name) => calls.held(name),
+    async read(name) {
+      const blob = calls.held(formatName(name));
+      if (blob.tickets.some((ticket) => isTicketFor('manifest', ticket))) {
+        return new Uint8Array(Buffer.from((await calls.call('readManifest', { blob })).base64, 'base64'));
+      }
+      return blobs.inMemory(name) ?? (await downloads.whole({ name, parent: null }, LIMITS.manifestBytes));
+    },
+    putOwn: async ({ hash }, bytes) => void blobs.own.set(hash, bytes),
+  };
+}
+
+/** A worker can run jobs with files if it can write to its disk and reach a member. */
+async function checkMachine(dataDir: string, calls: FileCalls): Promise<void> {
+  const probe = join(dataDir, 'disk-check');
+  await withStorageErrors('writing a file', async () => {
+    await writeFile(probe, 'written', { flush: true });
+    await rm(probe, { force: true });
+  });
+  await calls.call('ping', {}, 0).catch(blameMachine);
+}
+
+/** A job whose outputs cannot leave this machine has not failed: it is run again elsewhere. */
+function blameMachine(error: unknown): never {
+  throw isUnreachable(error) ? new Fault(error.code, error.message, { causedBy: 'machine' }) : error;
+}

@@ -1,0 +1,138 @@
+import { Readable } from 'node:stream';
+import { LRUCache } from 'lru-cache';
+import { assert, Fault } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { type BlobName, type Digest, formatName, isEmptyBlob } from '../../../../src/content/cas/digest.ts';
+import { decodeDirectory } from '../../../../src/content/cas/directory.ts';
+import { expectWithin } from '../../../../src/content/cas/tree.ts';
+import type { KeepOptions, TreeBlobs } from '../../../blobs/api/job-trees.ts';
+import { DIRECTORY_BYTES_MAX } from '../../../blobs/trees/read-directory.ts';
+import { singleChunk } from '../../../platform/streams/single-chunk.ts';
+import type { Downloads, Route } from './downloads.ts';
+import type { Upload } from './upload.ts';
+
+export interface RemoteTreeBlobsDependencies {
+  readonly downloads: Downloads;
+  /** As `TreeBlobs.checkDisk`. */
+  readonly check: () => Promise<void>;
+}
+
+/** The routes to the blobs of a tree, by hash. */
+interface Routes {
+  readonly folders: Map<string, Route>;
+  readonly files: Map<string, Route<Digest>>;
+}
+
+/** Small blobs that are transferred concurrently, and so can share requests. */
+const AT_ONCE = 256;
+const FOLDER_BYTES = 16 * 1024 * 1024;
+const OWN_BYTES = 16 * 1024 * 1024;
+
+/** The blobs of the cluster for the trees that a worker is writing or storing. */
+export class RemoteTreeBlobs implements TreeBlobs {
+  readonly smallAtOnce = AT_ONCE;
+  /** By the `owner` in the options of their puts. */
+  readonly uploads = new WeakMap<object, Upload>();
+  /** Blobs that this worker has made for itself, by hash: the folders and manifests of image layouts. */
+  readonly own = bytesCache(OWN_BYTES);
+  readonly #dependencies: RemoteTreeBlobsDependencies;
+  readonly #folders = bytesCache(FOLDER_BYTES);
+  readonly #trees = new Set<Routes>();
+
+  constructor(dependencies: RemoteTreeBlobsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * Reads the folders of a tree, level by level. Its blobs can be opened until the result is disposed of.
+   * @throws as `JobTrees.materialise`
+   */
+  async enter(root: BlobName, signal?: AbortSignal): Promise<Disposable> {
+    const top: Route = { name: root, parent: null };
+    const routes: Routes = { folders: new Map([[root.hash, top]]), files: new Map() };
+    let level = [top];
+    let entries = 0;
+    const visit = async (folder: Route): Promise<void> => {
+      signal?.throwIfAborted();
+      const { files, directories } = decodeDirectory(await this.#read(folder), root.function);
+      expectWithin('treeEntries', (entries += files.length + directories.length));
+      // Members do not know a folder of this worker, so each of its files has a ticket.
+      const parent = this.own.has(folder.name.hash) ? null : folder;
+      for (const { digest: name } of files) routes.files.set(name.hash, { name, parent });
+      for (const { digest: name } of directories) {
+        if (routes.folders.has(name.hash)) continue;
+        level.push(routes.folders.getOrInsert(name.hash, { name, parent: folder }));
+      }
+    };
+    for (let depth = 0; level.length > 0; depth += 1) {
+      expectWithin('treeDepth', depth);
+      const folders = level;
+      level = [];
+      await Readable.from(folders).forEach(visit, { concurrency: AT_ONCE });
+    }
+    this.#trees.add(routes);
+    return { [Symbol.dispose]: () => void this.#trees.delete(routes) };
+  }
+
+  async open(name: BlobName): ReturnType<TreeBlobs['open']> {
+    const { downloads } = this.#dependencies;
+    const known = this.inMemory(name);
+    if (known !== undefined) return { size: known.length, stream: singleChunk(known) };
+    const route = this.#find(name, ({ files }) => files.get(name.hash));
+    const { size } = route.name;
+    if (size > LIMITS.batchedBlobBytes) return { size, stream: downloads.stream(route) };
+    const bytes = await downloads.whole(route, size);
+    return { size: bytes.length, stream: singleChunk(bytes) };
+  }
+
+  async readFolder(name: BlobName): Promise<Uint8Array> {
+    return this.inMemory(name) ?? (await this.#read(this.#find(name, ({ folders }) => folders.get(name.hash))));
+  }
+
+  inMemory(name: BlobName): Uint8Array | undefined {
+    return isEmptyBlob(name) ? new Uint8Array() : (this.own.get(name.hash) ?? this.#folders.get(name.hash));
+  }
+
+  put(digest: Digest, bytes: Uint8Array, options: KeepOptions): Promise<void> {
+    return this.#uploadOf(options).put(digest, bytes);
+  }
+
+  async putFolder(digest: Digest, bytes: Uint8Array, options: KeepOptions): Promise<void> {
+    await this.put(digest, bytes, options);
+    this.#folders.set(digest.hash, bytes);
+  }
+
+  putFile(digest: Digest, path: string, options: KeepOptions): Promise<void> {
+    return this.#uploadOf(options).putFile(digest, path);
+  }
+
+  checkDisk(): Promise<void> {
+    return this.#dependencies.check();
+  }
+
+  async #read(folder: Route): Promise<Uint8Array> {
+    const known = this.inMemory(folder.name);
+    if (known !== undefined) return known;
+    const bytes = await this.#dependencies.downloads.whole(folder, DIRECTORY_BYTES_MAX);
+    this.#folders.set(folder.name.hash, bytes);
+    return bytes;
+  }
+
+  #find<Found>(name: BlobName, look: (routes: Routes) => Found | undefined): Found {
+    for (const routes of this.#trees) {
+      const found = look(routes);
+      if (found !== undefined) return found;
+    }
+    throw new Fault('blobUnavailable', `the job that needed ${formatName(name)} has been stopped`);
+  }
+
+  #uploadOf({ owner }: KeepOptions): Upload {
+    const upload = owner && this.uploads.get(owner);
+    assert(upload !== undefined, 'a worker stores blobs only for a job');
+    return upload;
+  }
+}
+
+function bytesCache(maxSize: number): LRUCache<string, Uint8Array> {
+  return new LRUCache({ maxSize, sizeCalculation: ({ length }) => Math.max(1, length) });
+}
