@@ -8,6 +8,7 @@ import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import { wantedBy } from '../../worker/images/image-sources.ts';
 import type { AssignedJob, AssignmentChange, AssignmentUpdate } from '../../worker/protocol/core.ts';
 import type { JobTokens } from '../identity/job-tokens.ts';
+import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import { type RevealDependencies, revealSecret } from '../secrets/reveal-secret.ts';
 
 export interface FeedDependencies {
@@ -34,6 +35,7 @@ const UPDATES_PER_TURN = 100;
 /** Sends each connected worker the changes of its own jobs. A change costs the same with any number of workers. */
 export class AssignmentFeed {
   readonly #dependencies: FeedDependencies;
+  readonly #runtime: Pick<Runtime, 'soon'>;
   readonly #followers = new Map<NodeId, Follower>();
   /** The event of an attempt that is over need not name its runner. */
   readonly #holders = new Map<JobId, Follower>();
@@ -42,7 +44,8 @@ export class AssignmentFeed {
   #level = 0;
   #isScheduled = false;
 
-  constructor(dependencies: FeedDependencies) {
+  constructor(dependencies: FeedDependencies, runtime: Pick<Runtime, 'soon'> = SYSTEM_RUNTIME) {
+    this.#runtime = runtime;
     this.#dependencies = dependencies;
   }
 
@@ -125,7 +128,7 @@ export class AssignmentFeed {
     this.#due.add(follower);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => this.#sendDue());
+    this.#runtime.soon(() => this.#sendDue());
   }
 
   #sendDue(): void {

@@ -3,6 +3,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import type { Replica } from '../replica/replica.ts';
+import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 
 /** A proposal takes no further report once it has this many commands. */
 const PROPOSAL_COMMANDS = 512;
@@ -21,11 +22,13 @@ interface Report extends PromiseWithResolvers<readonly CommandResult[]> {
  */
 export class ReportBatcher {
   readonly #replica: Pick<Replica, 'propose'>;
+  readonly #runtime: Pick<Runtime, 'soon'>;
   readonly #waiting = new Map<NodeId, Report[]>();
   readonly #counts = new Map<NodeId, number>();
   #isBusy = false;
 
-  constructor(replica: Pick<Replica, 'propose'>) {
+  constructor(replica: Pick<Replica, 'propose'>, runtime: Pick<Runtime, 'soon'> = SYSTEM_RUNTIME) {
+    this.#runtime = runtime;
     this.#replica = replica;
   }
 
@@ -62,7 +65,7 @@ export class ReportBatcher {
   #proposeSoon(): void {
     if (this.#isBusy || this.#waiting.size === 0) return;
     this.#isBusy = true;
-    setImmediate(() => void this.#proposeNext());
+    this.#runtime.soon(() => void this.#proposeNext());
   }
 
   async #proposeNext(): Promise<void> {

@@ -12,6 +12,7 @@ import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { ReportResult } from '../../worker/control/control.ts';
 import type * as core from '../../worker/protocol/core.ts';
+import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import { Allowance } from './allowance.ts';
 import type { ReportBatcher } from './report-batcher.ts';
 import type { CompleteEnd } from './worker-session.ts';
@@ -55,9 +56,15 @@ export function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
 export class WorkerReports {
   readonly #dependencies: WorkerReportsDependencies;
   readonly #lostAfterMs: number;
-  readonly #registrations = new Allowance(() => performance.now(), REGISTRATIONS);
+  readonly #runtime: Pick<Runtime, 'now' | 'random'>;
+  readonly #registrations = new Allowance(() => this.#runtime.now(), REGISTRATIONS);
 
-  constructor(dependencies: WorkerReportsDependencies, { lostAfterMs }: { readonly lostAfterMs: number }) {
+  constructor(
+    dependencies: WorkerReportsDependencies,
+    { lostAfterMs }: { readonly lostAfterMs: number },
+    runtime: Pick<Runtime, 'now' | 'random'> = SYSTEM_RUNTIME,
+  ) {
+    this.#runtime = runtime;
     this.#dependencies = dependencies;
     this.#lostAfterMs = lostAfterMs;
   }
@@ -103,7 +110,7 @@ export class WorkerReports {
       jobs.push(job.id);
       return completeEnd?.(job, command) ?? [command];
     });
-    const place = () => followOn(replica.state, worker.id, jobs, { random: Math.random, ahead });
+    const place = () => followOn(replica.state, worker.id, jobs, { random: () => this.#runtime.random(), ahead });
     return this.#propose(worker.id, 'ended', steps, place);
   }
 
