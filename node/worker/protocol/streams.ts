@@ -17,6 +17,7 @@ const REASON_LENGTH_MAX = 1024;
 
 const attemptKey = { job: jobId, attempt: z.int().positive() };
 const stream = z.enum(['stdout', 'stderr']);
+const bytes: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 const offsets = z.object({ stdout: count, stderr: count });
 
 const sentLog = z.object({
@@ -24,7 +25,7 @@ const sentLog = z.object({
   /** Where the first piece of each output begins. */
   from: offsets,
   /** `ageMs`: how long ago it was written, so that the worker's clock does not matter. */
-  pieces: z.array(z.object({ stream, ageMs: count, data: z.instanceof(Uint8Array) })).max(LOG_CALL_LIMITS.pieces),
+  pieces: z.array(z.object({ stream, ageMs: count, data: bytes })).max(LOG_CALL_LIMITS.pieces),
   /**
    * Readers are sent to this member as soon as it has these sizes, which no other member exceeds. Absent: the attempt
    * has ended, and the report of its end does that.
