@@ -108,7 +108,13 @@ export class LogSender {
         throw error;
       }
     };
-    return { ...reports, ended };
+    return {
+      register: (registration) => reports.register(registration),
+      stop: (incarnation, what) => reports.stop(incarnation, what),
+      started: (starts) => reports.started(starts),
+      ended,
+      handBack: (jobs) => reports.handBack(jobs),
+    };
   }
 
   #whenDelivered(key: AttemptKey): Promise<Progress> {
