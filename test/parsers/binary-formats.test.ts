@@ -79,6 +79,7 @@ import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/fram
 import { decodeGrowth } from '../../node/server/logs/log-growth.ts';
 import { decodeSegment, encodeSegment } from '../../node/test-runs/history/segment-codec.ts';
 import { decodeDirectory, encodeDirectory } from '../../src/content/cas/directory.ts';
+import { decodeFrame, encodeFrame as encodeSessionFrame } from '../../node/worker/protocol/frames.ts';
 import { describeParsers, inPieces } from './describe-parsers.ts';
 
 const NODE = 'node-a' as NodeId;
@@ -131,6 +132,11 @@ const crcOverRest = (bytes: Buffer): Uint8Array => {
 
 const dump = await bytesOf(encodeDump(9, rows()));
 describeParsers([
+  {
+    name: "a frame of a worker's session",
+    samples: [encodeSessionFrame({ kind: 'call', id: 3, name: 'ended', body: { ends: [{ at: 1.5, data: dump }] } })],
+    parse: (bytes) => decodeFrame(bytes, 1000),
+  },
   { name: 'entries', samples: [encodeEntries(entries)], parse: decodeEntries },
   {
     name: 'a block of the log',

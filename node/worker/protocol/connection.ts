@@ -22,6 +22,10 @@ const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
 /** What a member reads from one worker per second. Each message counts as at least `MESSAGE_COST_BYTES`. */
 const READ_BYTES_PER_SECOND = 8 * 1024 * 1024;
 const MESSAGE_COST_BYTES = 8 * 1024;
+/** The time for handling a message counts this many times, up to a maximum because the process may have been paused. */
+const HANDLING_COST = { factor: 10, maxMs: 500 } as const;
+/** The keys, values and list items in one message of a worker. */
+const MESSAGE_VALUES_MAX = 20_000;
 const CALL_MS = 30_000;
 /** How long the other side has to read why the connection ends. */
 const CLOSE_MS = 2_000;
@@ -195,14 +199,17 @@ export class Connection<Peer = unknown> {
   }
 
   /** A worker that sends too much is read more slowly, so that nothing is lost and only that worker waits. */
-  #heard(bytes: number): void {
+  #heard(bytes: number, handlingMs = 0): void {
     const now = performance.now();
     this.#heardAt = now;
-    if (this.#side === 'worker') return;
+    if (this.#side === 'worker' || this.signal.aborted) return;
     const { socket, throttled } = this.#dependencies;
     // The library answers pings by itself.
     if (socket.bufferedAmount > 2 * UNSENT_BYTES_MAX) return this.#stalled();
-    const costMs = (1000 * Math.max(bytes, MESSAGE_COST_BYTES)) / READ_BYTES_PER_SECOND;
+    const costMs = Math.max(
+      (1000 * Math.max(bytes, MESSAGE_COST_BYTES)) / READ_BYTES_PER_SECOND,
+      Math.min(handlingMs * HANDLING_COST.factor, HANDLING_COST.maxMs),
+    );
     this.#paidAt = Math.max(this.#paidAt, now - 1000) + costMs;
     if (this.#paidAt <= now || socket.isPaused) return;
     socket.pause();
@@ -217,15 +224,16 @@ export class Connection<Peer = unknown> {
   }
 
   #receive(message: Buffer): void {
-    this.#heard(message.length);
     if (this.signal.aborted) return;
+    const began = performance.now();
     try {
-      const frame = decodeFrame(message);
+      const frame = decodeFrame(message, this.#side === 'member' ? MESSAGE_VALUES_MAX : Infinity);
       if (frame !== null) this.#dispatch(frame);
     } catch (error) {
       this.#dependencies.failed?.('frame', error);
       this.close(decodeError(encodeError(error)));
     }
+    this.#heard(message.length, performance.now() - began);
   }
 
   #dispatch(frame: Frame): void {

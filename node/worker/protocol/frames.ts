@@ -1,6 +1,7 @@
 import { Packr } from 'msgpackr';
 import { z } from 'zod';
 import { Rejection } from '../../../src/base/errors.ts';
+import { isPlainPack } from './plain-pack.ts';
 
 const id = z.int().nonnegative();
 const name = z.string().max(64);
@@ -32,9 +33,12 @@ export function encodeFrame(value: Frame): Uint8Array {
 
 /**
  * Returns null for a kind of frame that a later version has added.
+ * @param valuesMax limits the work of decoding and checking, which a size in bytes does not
  * @throws Rejection `invalidRequest`
  */
-export function decodeFrame(message: Uint8Array): Frame | null {
+export function decodeFrame(message: Uint8Array, valuesMax: number): Frame | null {
+  if (!isPlainPack(message, valuesMax))
+    throw new Rejection('invalidRequest', 'a message of the session is not plain MessagePack, or has too many values');
   try {
     const value = packr.unpack(message) as { readonly kind?: unknown };
     return typeof value.kind === 'string' && !KINDS.has(value.kind) ? null : frame.parse(value);

@@ -1,0 +1,236 @@
+import { pino } from 'pino';
+import { Registry } from 'prom-client';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
+import { WorkerCredentials } from '../../../../node/server/identity/worker-credentials.ts';
+import { Gateway } from '../../../../node/server/workers/gateway.ts';
+import { Connection } from '../../../../node/worker/protocol/connection.ts';
+import * as core from '../../../../node/worker/protocol/core.ts';
+import { Handlers } from '../../../../node/worker/protocol/handlers.ts';
+import { type Principal, SYSTEM } from '../../../../src/access/auth.ts';
+import { makeWorkerCredential } from '../../../../src/access/worker-credential.ts';
+import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import {
+  amounts,
+  assign,
+  assignSuccessor,
+  cancel,
+  createToken,
+  ending,
+  I1,
+  jobId,
+  LOCAL,
+  START,
+  submit,
+  TestReplica,
+} from '../../../src/builders.ts';
+import { socketPair } from '../../worker/protocol/socket-pair.ts';
+
+const POOL = 'pool' as TokenId;
+const HOUR_MS = 3_600_000;
+const HELLO = { protocol: 1, version: 'test', index: 0, now: START };
+const OFFER = { incarnation: I1, total: amounts(), labels: {}, ended: [] };
+
+function setUp() {
+  const cluster = TestReplica.founded();
+  cluster.system({ kind: 'raiseLevel', level: 2 }, { kind: 'raiseLevel', level: 3 });
+  cluster.local({ ...createToken(POOL, []), workers: { pool: 'linux' } } as Command);
+  const propose = (principal: Principal, commands: readonly Command[]) => {
+    const results = cluster.propose(principal, commands);
+    gateway.changed(cluster.last.events);
+    return results;
+  };
+  const replica = {
+    state: cluster.state,
+    get applier() {
+      return { applied: cluster.index };
+    },
+    barrier: async () => {},
+    propose: async (principal: Principal, commands: readonly Command[]) => propose(principal, commands),
+  };
+  const registry = new Registry();
+  const jobTokens = new JobTokens({ clusterKey: new Uint8Array(32), clusterId: 'cluster' });
+  const gateway: Gateway = new Gateway(
+    {
+      self: 'member' as NodeId,
+      replica,
+      registry,
+      jobTokens,
+      credentials: new WorkerCredentials(replica),
+      renewals: { renew: async () => 'renewed' },
+      sealer: { open: (_, sealed) => `opened ${sealed}` },
+      logger: pino({ level: 'silent' }),
+      now: () => cluster.at,
+    },
+    { leaseMs: 10_000, lostAfterMs: 15_000 },
+  );
+  onTestFinished(() => gateway.stop());
+
+  async function connect(n: number) {
+    const { id, hash, token } = makeWorkerCredential(new Uint8Array(32).fill(n));
+    propose(SYSTEM, [{ kind: 'admitWorker', token: POOL, hash, name: `worker ${n}` }]);
+    const sockets = await socketPair();
+    const updates: core.AssignmentUpdate[] = [];
+    const handlers = new Handlers<null>();
+    handlers.onNotification(core.assignments, (update) => void updates.push(update));
+    const connection = new Connection({ socket: sockets.worker, handlers, peer: null }, { side: 'worker' });
+    await gateway.accept(token, async () => sockets.member);
+    /** The changes since the last call. */
+    const changes = async () => {
+      await connection.call(core.catchUp, {});
+      return updates.splice(0).flatMap((update) => update.changes);
+    };
+    return { id, token, connection, updates, changes };
+  }
+
+  async function join(n: number, now = START) {
+    const worker = await connect(n);
+    await worker.connection.call(core.hello, { ...HELLO, now });
+    expect(await worker.connection.call(core.register, OFFER)).toEqual({ ok: true });
+    return worker;
+  }
+
+  const place = (n: number, worker: NodeId, spec = {}): void => {
+    expect([...propose(LOCAL, [submit(n, { spec })]), ...propose(SYSTEM, [assign(n, 1, worker)])]).toMatchObject([
+      { ok: true },
+      { ok: true },
+    ]);
+  };
+  return { cluster, gateway, registry, jobTokens, propose, connect, join, place };
+}
+
+function endOf(n: number, { incarnation = I1, at = START, end = ending() } = {}) {
+  return {
+    ends: [{ job: jobId(n), attempt: 1, incarnation, startedAt: at, endedAt: at, end }],
+    ahead: 'none',
+  } as const;
+}
+
+describe('the gateway', () => {
+  it('sends a job, its token and its own secrets only to its worker, and then its changes in order', async () => {
+    const { join, place, propose, jobTokens } = setUp();
+    const [first, second] = [await join(1), await join(2)];
+    for (const name of ['KEY', 'OTHER'])
+      propose(LOCAL, [{ kind: 'setSecret', project: 'default', name, sealed: name }]);
+    place(1, first.id, { secrets: ['KEY'] });
+    const [assigned] = await first.changes();
+    expect(assigned).toMatchObject({ token: jobTokens.format({ id: jobId(1), attempt: 1 }) });
+    expect(assigned).toHaveProperty('secrets', { KEY: { kind: 'ready', value: 'opened KEY' } });
+    propose(LOCAL, [cancel(1)]);
+    await first.connection.call(core.ended, endOf(1, { end: ending({ outcome: 'cancelled' }) }));
+    expect(first.updates.flatMap(({ changes }) => changes)).toMatchObject([
+      { kind: 'assigned', job: { cancel: { by: 'local' } } },
+      { kind: 'gone', job: { state: 'cancelled' } },
+    ]);
+    expect(await second.changes()).toEqual([]);
+  });
+
+  it('assigns the next job in the entry that ends one', async () => {
+    const { join, place, propose, cluster } = setUp();
+    const { id, connection } = await join(1);
+    place(1, id);
+    propose(LOCAL, [submit(2)]);
+    expect(await connection.call(core.ended, endOf(1))).toEqual([{ ok: true }]);
+    expect(cluster.job(2)).toMatchObject({ current: { runner: id }, index: cluster.job(1).index });
+  });
+
+  it('replaces an older session, and sends the whole assignments after a connect and after a snapshot', async () => {
+    const { join, connect, place, gateway, cluster } = setUp();
+    const older = await join(1);
+    place(1, older.id);
+    const newer = await connect(1);
+    expect(await older.connection.closed).toMatchObject({ code: 'conflict' });
+    await newer.connection.call(core.hello, HELLO);
+    gateway.restored();
+    await newer.connection.call(core.catchUp, {});
+    const whole = { scope: 'whole', index: cluster.index, changes: [{ job: { id: jobId(1) } }] };
+    expect(newer.updates).toMatchObject([whole, whole]);
+  });
+
+  it('writes nothing for reports on the jobs of another worker, also with its incarnation', async () => {
+    const { join, place, propose, cluster, registry, gateway } = setUp();
+    const [owner, liar] = [await join(1), await join(2)];
+    place(1, owner.id);
+    propose(LOCAL, [submit(2)]);
+    propose(SYSTEM, [assignSuccessor(2, 1, 1, owner.id)]);
+    const { index } = cluster;
+    const start = { job: jobId(1), attempt: 1, incarnation: I1, at: START };
+    const stale = [{ ok: false, code: 'staleAttempt' }];
+    expect(await liar.connection.call(core.started, [start])).toMatchObject(stale);
+    expect(await liar.connection.call(core.ended, endOf(1))).toMatchObject(stale);
+    expect(await owner.connection.call(core.ended, endOf(1, { incarnation: 'x' as Incarnation }))).toMatchObject(stale);
+    await liar.connection.call(core.handBack, [{ job: jobId(2), index }]);
+    expect(() => gateway.sessionOf(liar.id)?.jobOf(start)).toThrow('not a current attempt');
+    expect(cluster.index).toBe(index);
+    expect(await registry.metrics()).toContain('quorate_worker_refusals_total{call="ended",code="staleAttempt"} 2');
+    await owner.connection.call(core.handBack, [{ job: jobId(2), index }]);
+    expect(cluster.job(2).state).toBe('queued');
+  });
+
+  it('writes a repeated start or stop once, and limits registrations', async () => {
+    const { join, place, cluster } = setUp();
+    const { id, connection } = await join(1);
+    place(1, id);
+    const { index } = cluster;
+    for (const _ of [1, 2]) {
+      await connection.call(core.started, [{ job: jobId(1), attempt: 1, incarnation: I1, at: START }]);
+      await connection.call(core.stop, { incarnation: I1 });
+    }
+    expect(cluster.index).toBe(index + 2);
+    const flood = Promise.all(Array.from({ length: 200 }, () => connection.call(core.register, OFFER)));
+    await expect(flood).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it.each([
+    { outcome: 'splendid' },
+    { outputs: { rootDigest: 'sha256:x', entries: 1, bytes: 1 } },
+    { logBytes: Number.MAX_SAFE_INTEGER },
+  ])('refuses an end with %j', async (fields) => {
+    const { join, place } = setUp();
+    const { id, connection } = await join(1);
+    place(1, id);
+    const report = endOf(1, { end: Object.assign(ending(), fields) });
+    await expect(connection.call(core.ended, report)).rejects.toMatchObject({ code: 'invalidRequest' });
+  });
+
+  it.each([
+    ['is wrong', START + HOUR_MS, START + HOUR_MS + 20, START + 20],
+    ['jumps forward', START, START + HOUR_MS, START + 50],
+    ['jumps back', START, 0, START],
+  ])('corrects the times of a worker whose clock %s', async (_, atHello, at, expected) => {
+    const { join, place, cluster } = setUp();
+    const { id, connection } = await join(1, atHello);
+    place(1, id);
+    cluster.pass(50);
+    await connection.call(core.ended, endOf(1, { at }));
+    expect(cluster.job(1).past).toMatchObject([{ startedAt: expected, endedAt: expected }]);
+  });
+
+  it('needs one hello of a supported version first', async () => {
+    const { connection } = await setUp().connect(1);
+    await expect(connection.call(core.register, OFFER)).rejects.toMatchObject({ code: 'wrongState' });
+    await expect(connection.call(core.hello, { ...HELLO, protocol: 0 })).rejects.toMatchObject({
+      code: 'wrongVersion',
+    });
+    expect(await connection.call(core.hello, { ...HELLO, protocol: 99 })).toMatchObject({ protocol: 1 });
+    await expect(connection.call(core.hello, HELLO)).rejects.toMatchObject({ code: 'wrongState' });
+  });
+
+  it('queues the jobs of a worker that leaves, and refuses it when it returns', async () => {
+    const { join, place, cluster, gateway } = setUp();
+    const { id, token, connection } = await join(1);
+    place(1, id);
+    await connection.call(core.leave, {});
+    expect([cluster.job(1).state, await connection.closed]).toMatchObject(['queued', { code: 'unauthenticated' }]);
+    const upgrade = () => Promise.reject(new Error('it was admitted'));
+    await expect(gateway.accept(token, upgrade)).rejects.toMatchObject({ code: 'unauthenticated' });
+  });
+
+  it('ends the sessions of a pool whose token is revoked', async () => {
+    const { join, propose } = setUp();
+    const { connection } = await join(1);
+    propose(LOCAL, [{ kind: 'revokeToken', id: POOL }]);
+    expect(await connection.closed).toMatchObject({ code: 'unauthenticated' });
+  });
+});
