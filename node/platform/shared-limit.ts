@@ -5,6 +5,7 @@ import { Shares } from '../../src/base/shares.ts';
 const COUNTED = {
   httpInflight: 'requests in progress',
   hostedRequests: 'requests of hosted runners in progress',
+  workerTransfers: 'transfers of files with workers in progress',
   batchesInFlight: 'batches in progress',
   batchRefs: 'refs of batches in use',
   logFollowers: 'requests that follow logs',

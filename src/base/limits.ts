@@ -402,6 +402,8 @@ export const LIMITS = {
   hostedWaitMaxMs: 5000,
   /** Requests of hosted runners that one node processes at the same time. */
   hostedRequests: 4096,
+  /** Transfers of files between one node and all workers at the same time. Further ones wait. */
+  workerTransfers: 512,
   /** One chunk of a log that a hosted runner sends. */
   hostedLogPieceBytes: 2 * 1024 * 1024,
   /** The outputs of a job on a hosted runner, compressed or uncompressed. */

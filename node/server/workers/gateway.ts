@@ -22,7 +22,7 @@ import { GatewayMetrics } from './gateway-metrics.ts';
 import { ReportBatcher } from './report-batcher.ts';
 import { SessionAdmission } from './session-admission.ts';
 import { currentJob, notItsAttempt, WorkerReports } from './worker-reports.ts';
-import type { CompleteEnd, WorkerPort, WorkerSession } from './worker-session.ts';
+import type { CheckOutputs, CompleteEnd, WorkerPort, WorkerSession } from './worker-session.ts';
 
 /** One timer reviews all sessions at this interval. */
 const REVIEW_MS = 1_000;
@@ -81,6 +81,7 @@ export class Gateway implements WorkerPort {
   readonly #metrics: GatewayMetrics;
   readonly #timer = setInterval(() => this.#review(), REVIEW_MS).unref();
   #completeEnd: CompleteEnd = (_job, end) => [end];
+  #checkOutputs: CheckOutputs = () => false;
   #stopping: Fault | null = null;
 
   constructor(dependencies: GatewayDependencies, timing: Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>) {
@@ -94,6 +95,7 @@ export class Gateway implements WorkerPort {
         replica,
         now,
         completeEnd: (job, end) => this.#completeEnd(job, end),
+        checkOutputs: (...reported) => this.#checkOutputs(...reported),
         batcher: new ReportBatcher(replica),
         refused: (worker, call, refusal) => this.#metrics.refused(worker, call, toRejection(refusal)),
       },
@@ -122,6 +124,10 @@ export class Gateway implements WorkerPort {
 
   completeEnds(complete: CompleteEnd): void {
     this.#completeEnd = complete;
+  }
+
+  checkOutputs(check: CheckOutputs): void {
+    this.#checkOutputs = check;
   }
 
   onSession(listener: (session: WorkerSession) => void): void {

@@ -3,7 +3,7 @@ import { assert, Fault } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse, toRejection } from '../../../src/base/refusal.ts';
-import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { endOf } from '../../../src/state/commands/ended.ts';
 import type { Command } from '../../../src/state/proposal.ts';
@@ -11,11 +11,12 @@ import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { ReportResult } from '../../worker/control/control.ts';
+import { endWithoutOutputs } from '../../worker/files/file-failures.ts';
 import type * as core from '../../worker/protocol/core.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import { Allowance } from './allowance.ts';
 import type { ReportBatcher } from './report-batcher.ts';
-import type { CompleteEnd } from './worker-session.ts';
+import type { CheckOutputs, CompleteEnd } from './worker-session.ts';
 
 type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
 
@@ -34,6 +35,7 @@ export interface WorkerReportsDependencies {
   readonly batcher: Pick<ReportBatcher, 'propose'>;
   readonly now: () => number;
   readonly completeEnd?: CompleteEnd;
+  readonly checkOutputs?: CheckOutputs;
   readonly refused: (worker: NodeId, call: string, refusal: Refusal) => void;
 }
 
@@ -105,7 +107,7 @@ export class WorkerReports {
       const { attempt, incarnation } = report;
       const startedAt = report.startedAt === null ? null : this.#timeOf(worker, job, report.startedAt);
       const endedAt = Math.max(startedAt ?? 0, this.#timeOf(worker, job, report.endedAt));
-      const end = endOf(report.end, levelOf(replica.state));
+      const end = endOf(this.#withStoredOutputs(job, report), levelOf(replica.state));
       const command = { kind: 'ended', job: job.id, attempt, incarnation, startedAt, endedAt, end } as const;
       jobs.push(job.id);
       return completeEnd?.(job, command) ?? [command];
@@ -140,6 +142,13 @@ export class WorkerReports {
     const { incarnation } = known;
     const result = await this.#proposeOne(id, 'leave', { kind: 'leaveRunner', runner: id, incarnation });
     if (!result.ok) throw toRejection(result);
+  }
+
+  /** An attempt whose outputs no member has stored has not succeeded. */
+  #withStoredOutputs(job: LiveJob, { end, seal = '' }: RequestOf<typeof core.ended>['ends'][number]): AttemptEnd {
+    const { outputs, ...rest } = end;
+    if (outputs === undefined || this.#dependencies.checkOutputs?.(job, outputs, seal) === true) return end;
+    return endWithoutOutputs('its worker has not stored them', { ...rest, reason: null }, 'staysActive');
   }
 
   #holds(worker: NodeId, job: JobId): boolean {

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/base/ids.ts';
-import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { LiveJob, Outputs } from '../../../src/jobs/job.ts';
 import type { EndedCommand } from '../../../src/state/commands/ended.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
@@ -20,6 +20,9 @@ export interface WorkerSession {
 /** Returns the commands for the end of a current attempt, of which that end is the last. An error fails the call. */
 export type CompleteEnd = (job: LiveJob, end: EndedCommand) => readonly Command[];
 
+/** Whether a member has stored these outputs for the current attempt. */
+export type CheckOutputs = (job: LiveJob, outputs: Outputs, seal: string) => boolean;
+
 /** What a subject, such as files or logs, uses to add its part of the protocol. */
 export interface WorkerPort {
   /** For calls, notifications and streams from workers. */
@@ -30,6 +33,8 @@ export interface WorkerPort {
   addToAssignments(name: string, describe: (job: LiveJob) => unknown): void;
   /** For the one subject that knows the log of an attempt. */
   completeEnds(complete: CompleteEnd): void;
+  /** For the one subject that stores outputs. Until then, none are accepted. */
+  checkOutputs(check: CheckOutputs): void;
   /** Called after each `hello`. The signal of the connection reports the end. */
   onSession(listener: (session: WorkerSession) => void): void;
 }

@@ -121,10 +121,15 @@ const attemptEnd = z
   .refine(({ outputs }) => outputs === undefined || DIGEST.test(outputs.rootDigest), 'has outputs without a digest')
   .refine(({ outputs, logBytes = 0 }) => logBytes + (outputs?.bytes ?? 0) <= AMOUNT_MAX, 'has an impossible size');
 
+/** A member's proof that it has stored the outputs. */
+const seal = shortText.optional();
+
 export const ended = defineCall(
   'ended',
   z.object({
-    ends: listOf(z.object({ ...attemptKey, incarnation, startedAt: time.nullable(), endedAt: time, end: attemptEnd })),
+    ends: listOf(
+      z.object({ ...attemptKey, incarnation, startedAt: time.nullable(), endedAt: time, end: attemptEnd, seal }),
+    ),
     ahead: z.enum(['some', 'none']),
   }),
   results,

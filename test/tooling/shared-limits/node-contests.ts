@@ -16,6 +16,7 @@ import { ExecProcesses } from '../../../node/runner/exec/exec-processes.ts';
 import { createNodeLauncher } from '../../../node/runner/launch/launcher-node.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../../node/runner/system/make-pipe.ts';
 import { MirroredImages } from '../../../node/server/blobs/mirrored-images.ts';
+import { workerFileRoutes } from '../../../node/server/worker-file-routes.ts';
 import { PROJECT_SCOPES } from '../../../src/access/grants.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import { openStore, uploadsTo } from '../../node/blobs/support.ts';
@@ -108,6 +109,21 @@ async function hostedRequests(): Promise<Contest> {
       return trap.race(async () => (await served.ask('GET', '/api/v4/jobs/1/artifacts', { headers })).text);
     },
   };
+}
+
+/** Each project has a pool of its own. */
+async function workerTransfers(): Promise<Contest> {
+  const trap = new Trap();
+  const callerOf = (token: string | null) => ({ id: 'worker' as NodeId, pool: token ?? '' });
+  const files = { write: () => trap.enter(), calls: {} } as never;
+  const layerRoutes = workerFileRoutes({
+    files,
+    findWorker: callerOf,
+    authenticate: async (token) => ({ ...callerOf(token), id: crypto.randomUUID() as NodeId }),
+  });
+  const served = await serve(new FakeCore(), { layerRoutes });
+  const path = '/v1/workers/files/write?job=1&kind=outputs';
+  return { take: (project) => trap.race(() => refusalIn(open(served, project, 'POST', path).end())) };
 }
 
 async function batchesInFlight(): Promise<Contest> {
@@ -249,6 +265,7 @@ export const NODE_CONTESTS = {
       core.logs.read = async () => endless(enter)();
     }),
   hostedRequests,
+  workerTransfers,
   batchesInFlight,
   batchRefs,
   blobUploads,

@@ -27,6 +27,7 @@ export const REFUSING = [
   'exchangedTokens',
   'httpInflight',
   'hostedRequests',
+  'workerTransfers',
   'batchesInFlight',
   'batchRefs',
   'logFollowers',

@@ -15,7 +15,7 @@ import { FilesThread, type FilesThreadDependencies, type FilesThreadOptions } fr
 export interface RemoteFiles
   extends Pick<WorkerDependencies, 'blobs' | 'findJob'>, Pick<Control, 'caches' | 'images' | 'mirror'> {
   /** The member's proof that it has stored these outputs, for the report of the end. */
-  sealOf(job: string, rootDigest: string): string | undefined;
+  readonly sealOf: (job: string, rootDigest: string) => string | undefined;
 }
 
 type Use = <Result>(action: (transfers: FileTransfers) => Promise<Result>) => Promise<Result>;

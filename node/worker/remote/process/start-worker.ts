@@ -15,6 +15,7 @@ import { readProcessLimits } from '../../machine/process-limits.ts';
 import { whyJobsEnd } from '../../machine/why-jobs-end.ts';
 import { openWorker } from '../../open-worker.ts';
 import { openRemoteFiles } from '../files/open-remote-files.ts';
+import { withSeals } from '../files/with-seals.ts';
 import { MemberAddresses } from '../link/member-addresses.ts';
 import { openRemoteStreams } from '../open-remote-streams.ts';
 import type { RemoteContext } from '../remote-parts.ts';
@@ -140,7 +141,7 @@ async function openJobs(
   const control = {
     self,
     assignments,
-    reports: streams.withLogs(reports),
+    reports: streams.withLogs(withSeals(reports, files)),
     lease,
     secrets,
     caches,

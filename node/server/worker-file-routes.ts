@@ -1,0 +1,116 @@
+import type { IncomingMessage } from 'node:http';
+import { z } from 'zod';
+import { endpoint } from '../../src/api/endpoints/endpoint.ts';
+import { checkInput } from '../../src/base/check-input.ts';
+import { Rejection } from '../../src/base/errors.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import { parseJson } from '../../src/base/parse-json.ts';
+import { SharedLimit } from '../platform/shared-limit.ts';
+import {
+  FILE_CALLS,
+  type FileCall,
+  FILES_PATH,
+  readRequest,
+  REQUESTS_MAX,
+  uploadOwner,
+} from '../worker/protocol/files.ts';
+import { bearerOf } from './http/requests/bearer.ts';
+import { readChunks, readText } from './http/requests/body.ts';
+import { type Answer, handle, json, type Route, type RouteProtocol } from './http/requests/route.ts';
+import type { WorkerIdentity } from './identity/worker-credentials.ts';
+import type { WorkerFiles } from './workers/files/worker-files.ts';
+
+type Caller = Pick<WorkerIdentity, 'id' | 'pool'>;
+
+export interface FileRoutesDependencies {
+  readonly files: Pick<WorkerFiles, 'read' | 'write' | 'calls'>;
+  /** As `WorkerCredentials.authenticate`. */
+  readonly authenticate: (bearer: string | null) => Promise<Caller>;
+  /** The same without waiting; null if this replica does not know the token. */
+  readonly findWorker: (bearer: string) => Caller | null;
+}
+
+/** A worker that does not read for this long loses its transfer. */
+const STALL_MS = 60_000;
+
+/** The credential of a worker is not a token of the API, and a body is read only after it was checked. */
+const ANY_REQUEST = {
+  method: 'POST',
+  scope: 'public',
+  summary: 'Transfer the files of the jobs of a worker',
+  body: { kind: 'stream', types: null, content: null },
+  responses: { 200: { description: 'The format is internal.', schema: z.unknown() } },
+} as const;
+
+/** The requests of workers for files and images. */
+export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutesDependencies): readonly Route[] {
+  const transfers = new SharedLimit('workerTransfers');
+  const inProgress = new Map<NodeId, number>();
+  const count = (worker: NodeId, change: number): void => {
+    const sum = (inProgress.get(worker) ?? 0) + change;
+    if (sum === 0) inProgress.delete(worker);
+    else inProgress.set(worker, sum);
+  };
+
+  /** The request counts until its answer has been sent. */
+  async function serve(
+    raw: IncomingMessage,
+    kind: 'transfer' | 'call',
+    answer: (worker: NodeId) => Promise<Answer>,
+  ): Promise<Answer> {
+    const caller = await authenticate(bearerOf(raw.headers.authorization));
+    const { id } = caller;
+    if ((inProgress.get(id) ?? 0) >= REQUESTS_MAX) {
+      throw new Rejection('tooManyRequests', `this worker has ${REQUESTS_MAX} requests for files in progress`);
+    }
+    using held = new DisposableStack();
+    if (kind === 'transfer') held.adopt(transfers.take(shareOf(caller)), () => transfers.release(shareOf(caller)));
+    held.adopt(count(id, 1), () => count(id, -1));
+    const result = await answer(id);
+    return result.kind === 'stream' ? { ...result, pieces: until(held.move(), result.pieces) } : result;
+  }
+
+  const read = handle(endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/read` }), ({ raw }) =>
+    serve(raw, 'transfer', async (worker) => {
+      const pieces = await files.read(worker, await bodyOf(raw, readRequest));
+      raw.socket.setTimeout(STALL_MS);
+      return { kind: 'stream', status: 200, headers: { 'content-type': 'application/octet-stream' }, pieces };
+    }),
+  );
+  const write = handle(
+    endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/write`, query: uploadOwner }),
+    ({ raw, query }) =>
+      serve(raw, 'transfer', async (worker) => json({ receipt: await files.write(worker, query, readChunks(raw)) })),
+  );
+  const calls = (Object.keys(FILE_CALLS) as FileCall[]).map((name) => {
+    const call = files.calls[name] as (worker: NodeId, request: unknown) => Promise<unknown>;
+    return handle(endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/${name}` }), ({ raw }) =>
+      serve(raw, 'call', async (worker) => json(await call(worker, await bodyOf(raw, FILE_CALLS[name])))),
+    );
+  });
+  const protocol: RouteProtocol = {
+    tokenOf: () => null,
+    hostedHolder({ authorization = '' }) {
+      const caller = findWorker(authorization.replace(/^Bearer +/i, ''));
+      return caller === null ? null : shareOf(caller);
+    },
+    checkTokens: async ({ authorization }) => void (await authenticate(bearerOf(authorization))),
+    errorAnswer: (_error, problem) => ({ status: problem.status, headers: {}, body: problem }),
+  };
+  return [read, write, ...calls].map((route) => ({ ...route, protocol }));
+}
+
+/** Pools share limits as projects do, and their workers as the projects within one. */
+function shareOf({ pool, id }: Caller): string {
+  return `${pool}/${id}`;
+}
+
+async function bodyOf<Schema extends z.ZodType>(raw: IncomingMessage, schema: Schema): Promise<z.output<Schema>> {
+  return checkInput(schema, parseJson(await readText(raw, { name: 'bodyBytes', value: LIMITS.bodyBytes })));
+}
+
+async function* until<Piece>(held: Disposable, pieces: AsyncIterable<Piece>): AsyncGenerator<Piece, void> {
+  using _ = held;
+  yield* pieces;
+}
