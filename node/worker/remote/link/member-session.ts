@@ -11,7 +11,7 @@ import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
 import { Handlers } from '../../protocol/handlers.ts';
 import type { MemberLink } from '../member-link.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
-import { openSocket } from './open-socket.ts';
+import { MemberBusy, openSocket } from './open-socket.ts';
 
 /** Several attempts must fit into a lease. */
 export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
@@ -110,6 +110,7 @@ export class MemberSession implements MemberLink {
     let connectedAt = performance.now();
     while (!signal.aborted) {
       const address = addresses.current;
+      let askedMs: number | undefined;
       try {
         const connection = await this.#connect(address);
         const since = performance.now();
@@ -120,12 +121,13 @@ export class MemberSession implements MemberLink {
         if (!signal.aborted) logger.info({ url: address.base, reason: message }, 'the connection has ended');
       } catch (error) {
         if (!(error instanceof Rejection || error instanceof Fault)) throw error;
+        if (error instanceof MemberBusy) askedMs = error.retryAfterMs;
         if (!signal.aborted) this.#failed(error, performance.now() - connectedAt);
       }
       addresses.failed(address);
       const isFirst = backoff.failures === 0;
       const delayMs = backoff.nextDelayMs();
-      await sleepOrAbort(isFirst ? Math.random() * SPREAD_MS : delayMs, { signal });
+      await sleepOrAbort(askedMs ?? (isFirst ? Math.random() * SPREAD_MS : delayMs), { signal });
     }
   }
 

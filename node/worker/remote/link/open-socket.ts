@@ -1,10 +1,24 @@
 import { WebSocket } from 'ws';
+import { Fault } from '../../../../src/base/errors.ts';
 import { VERSION } from '../../../platform/version.ts';
 import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../../protocol/connection.ts';
 import { answerError } from './answer-error.ts';
 import type { MemberAddress } from './member-addresses.ts';
 
 const HANDSHAKE_MS = 10_000;
+/** A proxy may ask for a pause that is longer than a lease. */
+const RETURN_MS_MAX = 4_000;
+
+/** The member admits no further session now, and has said when to return. */
+export class MemberBusy extends Fault {
+  readonly retryAfterMs: number;
+
+  constructor(message: string, seconds: number) {
+    super('overloaded', message);
+    // The header is rounded up to whole seconds, and the workers that got the same value must not return together.
+    this.retryAfterMs = Math.min((seconds - Math.random()) * 1000, RETURN_MS_MAX);
+  }
+}
 
 /**
  * Opens the WebSocket of a session.
@@ -28,7 +42,12 @@ export async function openSocket<Result>(
   const timer = setTimeout(() => fail(new Error('no session in time')), HANDSHAKE_MS);
   signal.addEventListener('abort', abort);
   socket.on('error', fail);
-  socket.once('unexpected-response', (_, message) => void answerError(address.answerOf(message)).then(reject));
+  socket.once('unexpected-response', (_, message) => {
+    const seconds = message.statusCode === 429 ? Number(message.headers['retry-after']) : 0;
+    void answerError(address.answerOf(message)).then((error) =>
+      reject(seconds >= 1 ? new MemberBusy(error.message, seconds) : error),
+    );
+  });
   socket.once('open', () => resolve(use(socket)));
   try {
     return await promise;
