@@ -5,6 +5,7 @@ import { consensus } from './consensus.ts';
 import { costs } from './costs.ts';
 import { distribute } from './distribute.ts';
 import { failover } from './failover.ts';
+import { fleet } from './fleet.ts';
 import { followers } from './followers.ts';
 import { graphs } from './graphs.ts';
 import { idle } from './idle.ts';
@@ -22,6 +23,7 @@ import { snapshot } from './snapshot.ts';
 import { type BenchRun, formatTable, type Table } from './support/table.ts';
 import { flakyTests, testStrategies } from './test-strategies.ts';
 import { trees } from './trees.ts';
+import { workers } from './workers.ts';
 
 /** Measures the named tables, or all, on this machine and prints them. */
 const TABLES: readonly Table[] = [
@@ -36,6 +38,8 @@ const TABLES: readonly Table[] = [
   snapshot,
   lists,
   failover,
+  fleet,
+  workers,
   memory,
   million,
   blobs,

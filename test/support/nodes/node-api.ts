@@ -67,12 +67,9 @@ export class NodeApi {
     return expectStatus(answer, 201).json<CreatedToken>().token;
   }
 
-  /** Reads all pages. */
-  async runners(query = ''): Promise<readonly RunnerView[]> {
-    const { items, nextCursor } = expectStatus(await this.http.get(`/v1/runners${query}`), 200).json<
-      Page<RunnerView>
-    >();
-    return nextCursor === null ? items : [...items, ...(await this.runners(`?cursor=${nextCursor}`))];
+  async runners(): Promise<readonly RunnerView[]> {
+    const answer = expectStatus(await this.http.get('/v1/runners'), 200).json<Page<RunnerView>>();
+    return answer.items;
   }
 
   async cluster(): Promise<ClusterView> {
