@@ -83,6 +83,7 @@ export function relayExec(client: Duplex, open: () => Duplex): void {
     return;
   }
   process.on('error', () => client.destroy());
+  process.once('close', () => process.readableEnded || client.destroy());
   client.once('close', () => process.destroy());
   client.pipe(process).pipe(client);
 }
