@@ -275,6 +275,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'tests import': 'test/node/cli/commands/tests/tests.test.ts',
   dev: 'test/node/cli/nodes.test.ts',
   up: 'test/node/cli/nodes.test.ts',
+  worker: 'test/e2e/cluster/worker-process.test.ts',
   login: 'test/node/cli/commands/identities/login.test.ts',
   logout: 'test/node/cli/commands/identities/login.test.ts',
   'token recover': 'test/e2e/cluster/auth.test.ts',

@@ -47,6 +47,7 @@ describe('the commands', () => {
         [
           'dev',
           'up',
+          'worker',
           'run',
           'submit',
           'batch',

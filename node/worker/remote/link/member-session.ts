@@ -19,6 +19,8 @@ export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
 const SPREAD_MS = 500;
 /** A connection that ends sooner counts as a failed attempt. */
 const STABLE_MS = 2_000;
+/** A late request of the worker itself can replace its session once. */
+const REPLACEMENTS_MAX = 3;
 const HELLO_MS = 10_000;
 const WAIT_MS = 10_000;
 /** Renewals find a dead connection sooner. This is for a worker that sends none. */
@@ -58,7 +60,7 @@ export class MemberSession implements MemberLink {
     this.#options = options;
   }
 
-  /** Resolves with Rejection `unauthenticated`, Fault `peerUnreachable`, or the reason that `close` was given. */
+  /** Resolves with Rejection `unauthenticated` or `conflict`, Fault `peerUnreachable`, or the reason that `close` was given. */
   get ended(): Promise<Failure> {
     return this.#ended.promise;
   }
@@ -108,13 +110,17 @@ export class MemberSession implements MemberLink {
     const { signal } = this.#over;
     const backoff = new Backoff(Math.random, RECONNECT);
     let connectedAt = performance.now();
+    let replacements = 0;
     while (!signal.aborted) {
       const address = addresses.current;
       let askedMs: number | undefined;
       try {
         const connection = await this.#connect(address);
         const since = performance.now();
-        const { message } = await this.#serve(connection);
+        const { code, message } = await this.#serve(connection);
+        replacements = code === 'conflict' ? replacements + 1 : 0;
+        if (replacements === REPLACEMENTS_MAX)
+          this.close(new Rejection('conflict', 'another worker uses a copy of this data folder'));
         connectedAt = performance.now();
         if (connectedAt - since >= STABLE_MS) backoff.reset();
         this.#lastFailure = message;

@@ -41,16 +41,19 @@ export async function joinCluster(dependencies: JoinDependencies, options: JoinO
   const stored = parseWorkerCredential(found?.token ?? '');
   if (found === null || stored === null) return joinAsNew(dependencies, options);
   const { poolToken, apiPort } = options;
-  // Another token is shown to the cluster, which refuses it unless it has replaced the first.
-  if (poolToken !== null && hashOf(poolToken) !== found.admittedWith) return joinAs(stored, dependencies, options);
+  if (poolToken !== null && found.admittedWith === null) return joinAs(stored, dependencies, options);
   if (apiPort !== found.apiPort) await folder.store({ ...found, apiPort });
-  try {
-    return await connectAs(stored, dependencies, options);
-  } catch (error) {
+  const joined = await connectAs(stored, dependencies, options).catch((error: unknown) => {
     if (!(error instanceof Rejection) || poolToken === null) throw error;
     logger.info({ reason: error.message }, 'the stored credential has ended; joining as a new worker');
-    return joinAsNew(dependencies, options);
-  }
+    return null;
+  });
+  // A credential that has ended is never admitted again, because it may have been stolen.
+  if (joined === null) return joinAsNew(dependencies, options);
+  if (poolToken === null || hashOf(poolToken) === found.admittedWith) return joined;
+  // The cluster refuses another token unless that has replaced the first.
+  joined.session.close();
+  return joinAs(stored, dependencies, options);
 }
 
 function joinAsNew(dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {

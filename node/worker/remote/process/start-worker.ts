@@ -204,9 +204,9 @@ async function leave({ joined, folder, logger }: Parts): Promise<void> {
 /** Jobs that cannot be reported must not go on, because they may soon run elsewhere. */
 async function fail(parts: Parts, error: Rejection | Fault | Error): Promise<never> {
   const { joined, host, folder } = parts;
-  const isRevoked = error instanceof Rejection && error.code === 'unauthenticated';
+  const isUnusable = error instanceof Rejection && (error.code === 'unauthenticated' || error.code === 'conflict');
   if (joined.session.current === null) await host.stop('killJobs');
   else await endAsPlanned(parts);
-  if (isRevoked) await folder.forget();
+  if (isUnusable) await folder.forget();
   throw error;
 }
