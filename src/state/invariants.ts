@@ -21,6 +21,7 @@ export function checkInvariants(state: ClusterState): void {
   checkRelations(state);
   checkNested(state);
   checkSchedules(state);
+  checkWorkers(state);
   const successors = [...state.jobs.values()].filter((job) => isLive(job) && job.current.takesOverFrom !== undefined);
   assert(state.successors.size === successors.length, 'the index of successors has one entry for each successor');
   const shared = [...state.jobs.values()].filter((job) => job.shared !== undefined);
@@ -33,6 +34,23 @@ function checkCounts(state: ClusterState): void {
   for (const job of state.jobs.values()) counts[job.state] = (counts[job.state] ?? 0) + 1;
   for (const [name, count] of Object.entries(state.counts))
     assert(counts[name] === count, `the count of ${name} jobs holds`);
+}
+
+function checkWorkers({ workerCredentials, tokens, runners, allocations }: ClusterState): void {
+  const byToken = Map.groupBy(workerCredentials.values(), ({ token }) => token);
+  for (const { id, workers } of tokens.values())
+    assert((workers?.present ?? 0) === (byToken.get(id)?.length ?? 0), 'the token of a pool counts its workers');
+  for (const [id, { token, expiresAt }] of workerCredentials) {
+    assert(tokens.has(token), 'the credential of a worker ends with the token of its pool');
+    assert((expiresAt === null) === runners.has(id), 'the credential of a worker expires unless it has a runner');
+  }
+  for (const { record, jobs } of allocations.values()) {
+    const { id, worker, state } = record;
+    assert(workerCredentials.get(id)?.token === worker?.token, 'workers, and no other runners, have a credential');
+    if (worker === undefined) continue;
+    assert((state === 'lost') === (worker.lostAt !== undefined), 'the record of a lost worker expires');
+    assert(jobs.size <= (worker.jobsLeft ?? Infinity), 'a worker holds no more jobs than it may still run');
+  }
 }
 
 function checkDue(state: ClusterState): void {

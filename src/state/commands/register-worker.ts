@@ -29,7 +29,7 @@ export interface RegisterWorkerCommand {
   readonly lostAfterMs?: number;
   /** The time until its machine ends. It is relative because the worker's clock may be wrong. Absent: not known. */
   readonly remainingMs?: number;
-  /** The attempts after which it ends. Registering again never raises what is left. Absent: no limit. */
+  /** The further attempts after which it ends. Registering again never raises what is left. Absent: no limit. */
   readonly maxJobs?: number;
 }
 
@@ -67,7 +67,8 @@ function register(changes: ChangeSet, command: RegisterWorkerCommand): CommandRe
   const refusal = refuseClaimedLabels(command.labels, given) ?? refuseOffer(command);
   if (refusal !== null) return refusal;
   const known = state.runners.get(id);
-  const jobsLeft = Math.min(known?.worker?.jobsLeft ?? Infinity, maxJobs ?? Infinity);
+  const held = state.allocations.get(id)?.jobs.size ?? 0;
+  const jobsLeft = Math.min(known?.worker?.jobsLeft ?? Infinity, held + (maxJobs ?? Infinity));
   const worker: WorkerRunner = {
     name: credential.name,
     pool,

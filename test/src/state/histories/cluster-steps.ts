@@ -1,4 +1,5 @@
 import { SCOPES } from '../../../../src/access/auth.ts';
+import { workerIdOf } from '../../../../src/access/worker-credential.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import type { ProjectChange } from '../../../../src/projects/project-settings.ts';
 import type { QueueChange } from '../../../../src/jobs/queue-settings.ts';
@@ -24,6 +25,8 @@ export const CLUSTER_STEPS = {
     commands: (world, draw) => [{ kind: 'stopRunner', ...world.runner(draw) }],
   },
   hosted: { by: 'cluster', weight: 2, commands: changeHosted },
+  worker: { by: 'cluster', weight: 2, commands: changeWorker },
+  pool: { by: 'client', weight: 1, commands: (world, draw) => [changePool(world, draw)] },
   drain: {
     by: 'client',
     weight: 1,
@@ -72,6 +75,34 @@ function changeHosted(world: World, draw: Draw): Command[] {
     default:
       return [{ ...registerHosted(runner), incarnation: `i${m % 3}` } as Command];
   }
+}
+
+/** A worker comes, comes back, is lost or leaves. */
+function changeWorker({ replica }: World, { n, m }: Draw): Command[] {
+  const hash = String(n % 3).repeat(64);
+  const runner = workerIdOf(hash);
+  const { incarnation = 'none' as Incarnation } = replica.state.runners.get(runner) ?? {};
+  if (m % 6 < 2) return [{ kind: m % 6 === 0 ? 'loseRunner' : 'leaveRunner', runner, incarnation }];
+  const limits = { ...(m % 5 < 2 && { maxJobs: 1 + (n % 4) }), ...(m % 7 === 0 && { remainingMs: n }) };
+  return [
+    { kind: 'admitWorker', token: `pool${n % 2}` as TokenId, hash, name: 'host' },
+    {
+      kind: 'registerWorker',
+      runner,
+      incarnation: `i${n % 2}` as Incarnation,
+      total: amounts(),
+      labels: {},
+      ...limits,
+    },
+  ];
+}
+
+function changePool({ replica }: World, { n, m }: Draw): Command {
+  const [id, newId] = [`pool${n % 2}`, `pool${1 - (n % 2)}`] as [TokenId, TokenId];
+  if (m % 8 === 0) return { kind: 'revokeToken', id };
+  if (m % 8 === 1) return { kind: 'rotateToken', id, newId, hash: 'h', ...(n % 3 === 0 && { graceMs: m }) };
+  const workers = { pool: 'ci', ...(m % 3 === 0 && { projects: ['team/*'] }) };
+  return { ...createToken(id, [], m % 2 === 0 ? null : replica.at + m), workers } as Command;
 }
 
 function forget(world: World, draw: Draw): Command[] {
