@@ -76,8 +76,8 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
     remedy: 'log in again: quorate login; or create another token: quorate token create',
   },
   tokenUsedUp: {
-    meaning: 'The join token has been used the maximum number of times.',
-    remedy: 'create another join token at a member: quorate token create --join --uses N',
+    meaning: 'The join token, or the token of a pool, has been used the maximum number of times.',
+    remedy: 'create another one: quorate token create --uses N, with --join or --worker',
   },
   wrongCluster: { meaning: 'The data folder or the request belongs to another cluster.', remedy: null },
   wrongVersion: {
