@@ -2,7 +2,6 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Rejection } from '../../../src/base/errors.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, type Digest, formatDigest } from '../../../src/content/cas/digest.ts';
 import { measureTree, TreeFolders } from '../../../src/content/cas/tree.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
@@ -11,7 +10,7 @@ import type { PutResult } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import type { CheckedTree, ClaimedTree, Receipt, WorkerPut } from '../api/worker-blobs.ts';
 import type { PutOptions } from '../local/local-store.ts';
-import { BATCH, combineReceipts, NO_RECEIPT, readDigestHeader } from './transfer-format.ts';
+import { BATCH, combineReceipts, NO_RECEIPT, readDigestHeader, tooLargeForNode } from './transfer-format.ts';
 
 /**
  * A worker gets a receipt for each blob that it has stored, and a tree is accepted only with the receipts of all its
@@ -43,16 +42,17 @@ export async function putForWorker(
   for (let next = await readDigestHeader(reader); next !== null; next = await readDigestHeader(reader)) {
     const digest = next;
     announced += digest.size;
-    if (announced > maxBytes)
-      throw new Rejection('tooLarge', 'they are larger than the blobs of a node (--blob-space)');
+    if (announced > maxBytes) throw tooLargeForNode();
     if ((count += 1) > BATCH.blobs || (count > 1 && announced > BATCH.bytes)) {
       throw new Rejection('tooLarge', `a batch may have at most ${BATCH.blobs} blobs and ${BATCH.bytes} bytes`);
     }
-    if (digest.size > LIMITS.batchedBlobBytes) await store(digest, nextBytes(reader, digest.size));
-    else {
-      const bytes = (await reader.readExactly(digest.size)) ?? cutShort();
-      small.push(() => store(digest, singleChunk(new Uint8Array(bytes))));
+    if (digest.size > BATCH.bytes) {
+      // It is the only blob of its request.
+      await store(digest, nextBytes(reader, digest.size));
+      break;
     }
+    const bytes = (await reader.readExactly(digest.size)) ?? cutShort();
+    small.push(() => store(digest, singleChunk(new Uint8Array(bytes))));
   }
   await Readable.from(small).forEach((one: () => Promise<void>) => one(), { concurrency: PUTS_AT_ONCE });
   return { receipt, addedBytes };

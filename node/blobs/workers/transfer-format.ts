@@ -31,6 +31,10 @@ export async function readDigestHeader(reader: ByteReader): Promise<Digest | nul
   return { function: by, hash: rest.toString('hex', 0, HASH_BYTES), size: Number(rest.readBigUInt64BE(HASH_BYTES)) };
 }
 
+export function tooLargeForNode(): Rejection {
+  return new Rejection('tooLarge', 'they are larger than the space for the blobs of a member (--blob-space)');
+}
+
 /** The order in which receipts are combined does not matter, and one that occurs twice cancels out. */
 export function combineReceipts(one: string, other: string): string {
   return (BigInt(`0x${one}`) ^ BigInt(`0x${other}`)).toString(16).padStart(RECEIPT_DIGITS, '0');

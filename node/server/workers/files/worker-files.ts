@@ -10,6 +10,7 @@ import type { JobCache } from '../../../../src/jobs/caches.ts';
 import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import type { WorkerBlobs } from '../../../blobs/api/worker-blobs.ts';
+import { BATCH, tooLargeForNode } from '../../../blobs/workers/transfer-format.ts';
 import { createLru } from '../../../platform/lru.ts';
 import type { Control } from '../../../worker/control/control.ts';
 import { UNNAMED_MS } from '../../../worker/files/job-caches.ts';
@@ -77,15 +78,33 @@ export class WorkerFiles {
     const counted = `${id} ${current.attempt} ${owner.kind}`;
     const added = this.#added.get(counted) ?? { bytes: 0 };
     this.#added.set(counted, added);
-    const { receipt, addedBytes } = await blobs.putForWorker(source, {
-      key: macs.receiptKey(job, owner.kind),
-      maxBytes: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1) - added.bytes,
-      project: plan.project,
-      keepUntil: Date.now() + (isCache ? UNNAMED_MS : plan.retentionMs),
-      acknowledge: isCache || shared === undefined ? 'durable' : 'written',
-    });
-    added.bytes += addedBytes;
-    return receipt;
+    const limit = this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1);
+    let [arrived, charged] = [0, 0];
+    // Concurrent requests count while they are in progress.
+    const counting = async function* (): AsyncGenerator<Uint8Array, void> {
+      for await (const bytes of source) {
+        arrived += bytes.length;
+        if ((added.bytes += bytes.length) > limit + BATCH.bytes) throw tooLargeForNode();
+        yield bytes;
+      }
+    };
+    try {
+      const { receipt, addedBytes } = await blobs.putForWorker(counting(), {
+        key: macs.receiptKey(job, owner.kind),
+        maxBytes: limit - added.bytes,
+        project: plan.project,
+        keepUntil: Date.now() + (isCache ? UNNAMED_MS : plan.retentionMs),
+        acknowledge: isCache || shared === undefined ? 'durable' : 'written',
+      });
+      charged = addedBytes;
+      return receipt;
+    } catch (error) {
+      // Some blobs of a batch may have been stored.
+      charged = Math.min(arrived, BATCH.bytes);
+      throw error;
+    } finally {
+      added.bytes += charged - arrived;
+    }
   }
 
   readonly calls: FileCalls = {
@@ -189,7 +208,7 @@ export class WorkerFiles {
     worker: NodeId,
     rights: readonly Right[],
     { name, bytes, manifest }: { readonly name: string; readonly bytes: Uint8Array; readonly manifest: Manifest },
-  ): FileAnswer<'readManifest'> {
+  ): FileAnswer<'readManifest'> & FileAnswer<'mirrorManifest'> {
     const [kind, parts] =
       manifest.kind === 'index'
         ? (['manifest', manifest.manifests] as const)

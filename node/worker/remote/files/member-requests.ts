@@ -35,6 +35,7 @@ export class MemberRequests {
   async post(path: string, body: object | AsyncIterable<Uint8Array>): Promise<HttpAnswer> {
     const { token } = this.#options;
     const isStream = Symbol.asyncIterator in body;
+    const refused = new AbortController();
     const answer = await this.#addresses.current.send(`${FILES_PATH}/${path}`, {
       method: 'POST',
       headers: {
@@ -42,10 +43,11 @@ export class MemberRequests {
         'content-type': isStream ? 'application/octet-stream' : 'application/json',
       },
       body: isStream ? body : Buffer.from(JSON.stringify(body)),
-      signal: new AbortController().signal,
+      signal: refused.signal,
     });
     if (answer.status === 200) return answer;
-    throw await errorOf(answer);
+    // The rest of a large body is not sent.
+    throw await errorOf(answer).finally(() => isStream && refused.abort());
   }
 
   /** Repeats a step as `retries` decides. */

@@ -1,0 +1,308 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { pino } from 'pino';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { digestHeader, NO_RECEIPT } from '../../../../node/blobs/workers/transfer-format.ts';
+import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
+import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
+import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
+import { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
+import type { StoredCache } from '../../../../node/worker/control/control.ts';
+import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
+import { ClusterImages } from '../../../../node/worker/images/cluster-images.ts';
+import type { FileAnswer } from '../../../../node/worker/protocol/files.ts';
+import type { FileTransfers } from '../../../../node/worker/remote/files/file-transfers.ts';
+import { type BlobName, type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
+import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
+import { parseManifest } from '../../../../src/content/images/manifest.ts';
+import { architectureOf } from '../../../../src/content/images/platform.ts';
+import type { ContentName } from '../../../../src/content/names/content-name.ts';
+import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
+import { jobId } from '../../../src/builders.ts';
+import { digestOf } from '../../../support/digest-of.ts';
+import { bytesOf, sample } from '../../blobs/support.ts';
+import { memoryFolder, newFolder } from '../../server/storage/temp-folder.ts';
+import { RETENTION_MS, serveFiles, TREE_BYTES } from './serve-files.ts';
+
+const MIB = 1024 * 1024;
+const { signal } = new AbortController();
+const logger = pino({ level: 'silent' });
+
+let store: BlobClient;
+let storeFolder: string;
+beforeAll(async () => {
+  const [key, folder] = [await createNodeKey(), (storeFolder = await newFolder())];
+  const identity = { self: nodeIdOf(key), privateKey: encodeNodeKey(key), clusterKey: createClusterKey() };
+  const network = { ...identity, clusterId: 'test', listen: { host: '127.0.0.1', port: 0 }, advertise: [] };
+  const entry = new URL('../../../../node/layers/blob-thread.ts', import.meta.url);
+  const trees = { filesFolder: join(folder, 'inputs'), filesBytes: 0 };
+  store = await BlobClient.start(
+    { entry, logger, onFatal: (error) => expect.fail(error.message) },
+    { folder, capacityBytes: 1024 * MIB, copies: 1, trees, network },
+  );
+});
+afterAll(async () => {
+  await store.close();
+  await rm(storeFolder, { recursive: true });
+});
+
+async function put(content: string | Uint8Array): Promise<Digest> {
+  const digest = digestOf(Buffer.from(content));
+  await store.put(digest, singleChunk(Buffer.from(content)));
+  return digest;
+}
+
+function folderWith(digest: Digest): Uint8Array {
+  return encodeDirectory({
+    files: [{ name: 'file', digest, executable: false, mode: null }],
+    directories: [],
+    symlinks: [],
+  });
+}
+
+async function workWith(files: Record<string, string | Uint8Array>): Promise<string> {
+  const work = await memoryFolder();
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(work, path)), { recursive: true });
+    writeFileSync(join(work, path), content);
+  }
+  return work;
+}
+
+/** With a project and a retention that the member must ignore. */
+function keep(transfers: FileTransfers, { id }: LiveJob, work: string) {
+  const claims = { keepUntil: 1e15, project: 'rich', acknowledge: 'written' } as const;
+  return transfers.keep({ work, outputs: work, patterns: [], owner: { job: id, kind: 'outputs' }, ...claims });
+}
+
+async function fetchTree(transfers: FileTransfers, root: BlobName): Promise<string> {
+  const folder = join(await memoryFolder(), 'work');
+  await transfers.materialise([{ root, at: '' }], folder, 'shared', signal);
+  return folder;
+}
+
+/** A member with a job whose input is one file. */
+async function withInput(content: string | Uint8Array) {
+  const member = await serveFiles(store);
+  const file = await put(content);
+  const root = await put(folderWith(file));
+  const job = member.assign(1, { inputs: { rootDigest: formatName(root) } });
+  return { member, file, root, job };
+}
+
+describe('a worker', () => {
+  it('stores and reads many files with few requests, and keeps them across a restart', async () => {
+    const member = await serveFiles(store);
+    const many = Array.from({ length: 600 }, (_, at) => [`many/${at % 40}/${at}`, `file ${at}`] as const);
+    const files = { ...Object.fromEntries(many), empty: '', medium: sample(1, MIB / 2), large: sample(2, 2 * MIB) };
+    const job = member.assign(1, {});
+    const transfers = await member.transfers();
+    const before = Date.now();
+    const { outputs, sealed } = (await keep(transfers, job, await workWith(files)))!;
+    expect(sealed).toMatchObject({ root: outputs.rootDigest, bytes: outputs.bytes });
+    expect(member.macs.isSealed(job, 'outputs', sealed!)).toBe(true);
+    expect(member.macs.isSealed(job, 'outputs', { ...sealed!, bytes: 1 })).toBe(false);
+    for (const { project, acknowledge, keepUntil } of member.puts) {
+      expect([project, acknowledge]).toEqual(['team', 'durable']);
+      expect(keepUntil - RETENTION_MS).toSatisfy((at: number) => at >= before && at <= Date.now());
+    }
+    expect(member.paths.splice(0).length).toBeLessThan(many.length / 8);
+
+    member.assign(2, { inputs: { rootDigest: outputs.rootDigest } });
+    const folder = await fetchTree(await member.transfers(), parseName(outputs.rootDigest));
+    const isDifferent = ([path, content]: [string, string | Buffer]) =>
+      !readFileSync(join(folder, path)).equals(Buffer.from(content));
+    expect(Object.entries(files).filter(isDifferent)).toEqual([]);
+    expect(member.paths.splice(0).length).toBeLessThan(many.length / 8);
+
+    await fetchTree(await member.transfers(), parseName(outputs.rootDigest));
+    expect(member.paths).toEqual(['read', 'read', 'read']);
+  });
+
+  it('continues a large file where its connection was cut, and reads a changed folder again', async () => {
+    const content = sample(3, 2 * MIB);
+    const { member, root } = await withInput(content);
+    const transfers = await member.transfers();
+    member.troubles.push('badGateway', 'changed', 'none', 'cut', 'cut');
+    expect(readFileSync(join(await fetchTree(transfers, root), 'file')).equals(content)).toBe(true);
+    expect(member.paths).toHaveLength(6);
+  });
+
+  it('does not keep a large file whose bytes were changed', async () => {
+    const { member, root } = await withInput(sample(4, MIB));
+    member.troubles.push('none', 'changed');
+    await expect(fetchTree(await member.transfers(), root)).rejects.toMatchObject({ code: 'corrupt' });
+    const cached = readdirSync(join(member.options.dataDir, 'inputs'), { recursive: true, withFileTypes: true });
+    expect(cached.filter((entry) => entry.isFile())).toEqual([]);
+  });
+
+  it('names an input that the cluster does not have', async () => {
+    const member = await serveFiles(store);
+    const missing = digestOf(Buffer.from('missing'));
+    const root = await put(folderWith(missing));
+    member.assign(1, { inputs: { rootDigest: formatName(root) } });
+    const refusal = { code: 'notFound', message: expect.stringContaining(missing.hash) };
+    await expect(fetchTree(await member.transfers(), root)).rejects.toMatchObject(refusal);
+  });
+
+  it('refuses inputs that do not fit on its disk, before it reads a file', async () => {
+    const member = await serveFiles(store);
+    const root = await put(folderWith({ ...digestOf(Buffer.from('huge')), size: 2 ** 50 }));
+    member.assign(1, { inputs: { rootDigest: formatName(root) } });
+    const refusal = { code: 'diskFull', causedBy: 'machine' };
+    await expect(fetchTree(await member.transfers(), root)).rejects.toMatchObject(refusal);
+    expect(member.paths).toEqual(['read']);
+  });
+
+  it('blames its machine, and not the job, while no member accepts outputs', async () => {
+    const member = await serveFiles(store);
+    const [job, transfers] = [member.assign(1, {}), await member.transfers(0)];
+    const work = await workWith({ file: 'text' });
+    member.troubles.push('badGateway', 'badGateway');
+    await expect(keep(transfers, job, work)).rejects.toMatchObject({ causedBy: 'machine' });
+    await expect(transfers.checkDisk([])).rejects.toMatchObject({ causedBy: 'machine' });
+    await transfers.checkDisk([]);
+    expect(await keep(transfers, job, work)).toMatchObject({ outputs: { bytes: 4 } });
+  });
+
+  it('gets caches, and images of the cluster and of its mirror', async () => {
+    const stored: StoredCache[] = [];
+    const provided: string[] = [];
+    const layer = sample(5, MIB);
+    const describe = async (content: string | Uint8Array, mediaType: string) => {
+      const digest = await put(content);
+      return { mediaType, digest: formatName(digest), size: digest.size };
+    };
+    const config = await describe('{}', 'application/vnd.docker.container.image.v1+json');
+    const layers = [await describe(layer, 'application/vnd.docker.image.rootfs.diff.tar')];
+    const mediaType = 'application/vnd.docker.distribution.manifest.v2+json';
+    const image = await describe(JSON.stringify({ mediaType, config, layers }), mediaType);
+    const platform = { os: 'linux', architecture: architectureOf(process.arch) };
+    const index = await put(JSON.stringify({ manifests: [{ ...image, platform }] }));
+    const member = await serveFiles(store, {
+      caches: {
+        find: async () => (stored.length === 0 ? null : ({ ...stored.at(-1), content: 'tree' } as ContentName)),
+        set: async (cache) => void stored.push(cache),
+        recordUse() {},
+      },
+      images: { find: async () => ({ manifest: index, hasRepository: true }) },
+      mirror: {
+        has: (registry) => registry === 'docker.io',
+        async manifest(_repository, reference) {
+          const name = reference === '12' ? index : parseName(reference);
+          const bytes = await bytesOf((await store.open(name)).stream);
+          return { name, bytes, manifest: parseManifest(bytes) };
+        },
+        provide: async (_repository, _kind, name) => void provided.push(formatName(name)),
+      },
+    });
+    const { blobs, caches: names, images: imageNames, mirror } = member.remote();
+
+    const job = member.assign(1, { caches: [{ key: 'deps', path: 'a/deps', ttl: '1h' }] });
+    const caches = new JobCaches({ trees: blobs, blobs, names, logger });
+    const kept = { 'a/deps/old': sample(6, MIB) };
+    expect(await caches.store(job, await workWith(kept), 'succeeded')).toBeNull();
+    member.paths.length = 0;
+    expect(await caches.store(job, await workWith({ ...kept, 'a/deps/new': 'new' }), 'succeeded')).toBeNull();
+    // The new file and three folders.
+    expect(member.paths.filter((path) => path === 'write')).toHaveLength(4);
+    expect(stored.at(-1)).toMatchObject({ project: 'team', name: 'deps', bytes: MIB + 3, ttlMs: 3_600_000 });
+    const work = join(await workWith({ 'work/input': '' }), 'work');
+    await caches.restore(job, work, signal);
+    expect(readdirSync(join(work, 'a/deps'))).toEqual(['new', 'old']);
+
+    const images = new ClusterImages({ names: imageNames, mirror, blobs });
+    for (const name of ['team/app:1', 'debian:12']) {
+      member.jobs.set('one', []);
+      member.assign(2, { image: name });
+      await rm(join(member.options.dataDir, 'inputs', digestOf(layer).hash.slice(0, 2)), {
+        recursive: true,
+        force: true,
+      });
+      const found = (await images.find(name)) ?? (await images.findMirrored(name));
+      const read = async (folder: string) => readFileSync(join(folder, 'blobs/sha256', digestOf(layer).hash));
+      expect((await images.withLayout(found!, { temporary: work, signal }, read)).equals(layer)).toBe(true);
+    }
+    expect(provided.toSorted()).toEqual([config.digest, layers[0]!.digest].toSorted());
+    await expect(images.find('team/app:2')).rejects.toMatchObject({ code: 'forbidden' });
+  });
+});
+
+describe('a member', () => {
+  const reading = (root: BlobName, hashes: readonly string[] = [], tickets: readonly string[] = []) => ({
+    root: { name: formatName(root), tickets },
+    steps: hashes.map((hash, at) => [at, hash]),
+    wanted: [hashes.length],
+    offset: 0,
+  });
+
+  it('lets a worker read only what is in the trees of its current attempts', async () => {
+    const secret = await put('secret');
+    const { member, root, file } = await withInput(folderWith(secret));
+    const status = async (worker: string, request: object) => (await member.ask(worker, 'read', request)).status;
+    expect(await status('one', reading(root, [file.hash]))).toBe(200);
+    expect(await status('other', reading(root, [file.hash]))).toBe(403);
+    expect(await status('nobody', reading(root, [file.hash]))).toBe(401);
+    expect(await status('one', reading(secret))).toBe(403);
+    expect(await status('one', reading(root, [secret.hash]))).toBe(403);
+    // The file has the bytes of a folder.
+    expect(await status('one', reading(root, [file.hash, secret.hash]))).toBe(403);
+    expect(await status('one', { ...reading(root), wanted: [0, 0] })).toBe(413);
+    member.jobs.set('one', []);
+    expect(await status('one', reading(root))).toBe(403);
+  });
+
+  it('accepts a ticket only from its worker, for its blob, and while its reason lasts', async () => {
+    const [root, otherRoot] = [await put(folderWith(await put('a'))), await put(folderWith(await put('b')))];
+    const findJob = async () => ({ past: [{ outputs: { rootDigest: formatName(root) } }] }) as unknown as Job;
+    const member = await serveFiles(store, { findJob });
+    for (const worker of ['one', 'other']) member.assign(2, { inputs: { outputsOf: [{ job: jobId(1) }] } }, worker);
+    expect((await member.ask('one', 'findOutputs', { job: jobId(3) })).status).toBe(403);
+    const { tickets } = (await member.ask('one', 'findOutputs', { job: jobId(1) })).json<FileAnswer<'findOutputs'>>();
+    const status = async (worker: string, name: BlobName) =>
+      (await member.ask(worker, 'read', reading(name, [], [tickets![0]![1]]))).status;
+    expect([await status('one', root), await status('other', root), await status('one', otherRoot)]).toEqual([
+      200, 403, 403,
+    ]);
+    member.jobs.set('one', []);
+    expect(await status('one', root)).toBe(403);
+  });
+
+  it('catches up before it refuses a job that it does not know', async () => {
+    const root = await put(folderWith(await put('c')));
+    const catchUp = async (): Promise<void> => void member.assign(1, { inputs: { rootDigest: formatName(root) } });
+    const member = await serveFiles(store, { catchUp });
+    expect((await member.ask('one', 'read', reading(root))).status).toBe(200);
+  });
+
+  it('seals no tree with a blob that the attempt has not stored, and names no cache without a seal', async () => {
+    const member = await serveFiles(store);
+    const { id: job } = member.assign(1, { caches: [{ key: 'deps', path: 'deps' }] });
+    const folder = folderWith(await put('of another project'));
+    const root = formatName(digestOf(folder));
+    const body = Buffer.concat([digestHeader(digestOf(folder)), folder]);
+    const { receipt } = (await member.ask('one', `write?job=${job}&kind=cache`, body)).json<{ receipt: string }>();
+    const seal = { job, kind: 'cache', root, stored: null, receipt, path: [] };
+    const refused = [
+      await member.ask('one', 'seal', seal),
+      await member.ask('one', 'seal', { ...seal, receipt: NO_RECEIPT, stored: { name: root, tickets: [] } }),
+      await member.ask('one', 'setCache', { job, name: 'deps', digest: root, bytes: 18, seal: '' }),
+      await member.ask('one', 'findCache', { project: 'other', name: 'deps', fallbacks: [] }),
+      await member.ask('one', 'findCache', { project: 'team', name: 'deps', fallbacks: ['d'] }),
+      await member.ask('other', `write?job=${job}&kind=cache`, body),
+    ];
+    expect(refused.map(({ status }) => status)).toEqual(refused.map(() => 403));
+  });
+
+  it('checks the hashes of what a worker stores, and limits its sum', async () => {
+    const member = await serveFiles(store);
+    const path = `write?job=${member.assign(1, {}).id}&kind=outputs`;
+    const write = async (bytes: Uint8Array, digest = digestOf(bytes)) =>
+      (await member.ask('one', path, Buffer.concat([digestHeader(digest), bytes]))).json<{ code?: string }>().code;
+    expect(await write(Buffer.from('lie'), digestOf(Buffer.from('abc')))).toBe('hashMismatch');
+    expect(await write(Buffer.from('ab'), digestOf(Buffer.from('abc')))).toBe('invalidRequest');
+    expect(await write(sample(7, TREE_BYTES / 2))).toBeUndefined();
+    expect(await write(Buffer.alloc(0), digestOf(sample(8, TREE_BYTES / 2)))).toBe('tooLarge');
+  });
+});
