@@ -2,9 +2,10 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { LoseRunnerCommand } from '../../../src/state/commands/lose-runner.ts';
+import { type LoseRunnerCommand, LOSS_OF_REGISTRATION } from '../../../src/state/commands/lose-runner.ts';
 import { LOST_PER_COMMAND } from '../../../src/state/jobs/lost-attempts.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { Renewal } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -147,7 +148,7 @@ export class Leases {
       while (this.#losses.size > 0) await this.#proposeLosses();
       await this.#endSilentAttempts(now);
     } catch (error) {
-      this.#logger.warn({ err: error }, 'the loss of runners or jobs could not be committed; trying again');
+      this.#logger.warn({ err: error }, 'the loss of runners or jobs could not be committed');
     } finally {
       this.#isProposing = false;
     }
@@ -196,13 +197,18 @@ export class Leases {
     const mayWait = expired.every(({ key, at }) => now - at < LEADER_TIMES.lossGatherMs && !nodes.has(key));
     if (mayWait && expiring.length > expired.length) return 'gathering';
     for (const { key: runner } of expired) {
-      const incarnation = this.#leases.get(runner)?.incarnation;
-      if (incarnation !== undefined) this.#losses.set(runner, { kind: 'loseRunner', runner, incarnation });
+      const lease = this.#leases.get(runner);
+      if (lease !== undefined) this.#losses.set(runner, this.#lossOf(runner, lease));
       this.#forget(runner);
     }
     const runners = expired.slice(0, NAMED_LOSSES).map(({ key }) => key);
     this.#logger.warn({ count: expired.length, runners }, 'runners are lost: they did not renew their leases');
     return 'decided';
+  }
+
+  #lossOf(runner: NodeId, { incarnation, registeredAt }: Lease): LoseRunnerCommand {
+    const namesRegistration = levelOf(this.#replica.state) >= LOSS_OF_REGISTRATION;
+    return { kind: 'loseRunner', runner, incarnation, ...(namesRegistration && { registeredAt }) };
   }
 
   /** Proposes as many losses as one entry can apply without delaying others. */
@@ -214,7 +220,8 @@ export class Leases {
       if (batch.length >= LEADER_LIMITS.lossesPerRound || (batch.length > 0 && attempts > LOST_PER_COMMAND)) break;
       batch.push(loss);
     }
-    await this.#replica.propose(SYSTEM, batch);
+    // The next leader may renew these leases.
+    await this.#replica.propose(SYSTEM, batch, 'thisTerm');
     for (const { runner } of batch) {
       this.#losses.delete(runner);
       this.#changed.add(runner);
@@ -225,6 +232,6 @@ export class Leases {
     const ends = this.#state === 'on' ? this.#attempts.review(this.#replica.state, now) : [];
     if (ends.length === 0) return;
     this.#logger.warn({ count: ends.length }, 'hosted runners stopped reporting on jobs; declaring them lost');
-    await this.#replica.propose(SYSTEM, ends);
+    await this.#replica.propose(SYSTEM, ends, 'thisTerm');
   }
 }

@@ -31,7 +31,14 @@ export interface ProposerOptions {
   readonly times: ReplicaTimes;
 }
 
+/**
+ * `thisTerm`: for a decision that follows from what only this leader knows. It is never sent to another leader, so it
+ * takes effect before the first entry of the next one, or not at all.
+ */
+export type Validity = 'anyTerm' | 'thisTerm';
+
 interface Pending {
+  readonly validity: Validity;
   readonly bytes: Uint8Array;
   readonly deadline: number;
   /** When the proposal fails if it could not be sent to any leader. */
@@ -89,10 +96,16 @@ export class Proposer {
   /**
    * @returns one result per command, once this node has applied them
    * @throws Rejection `tooLarge`; Fault `overloaded`; `noLeader` when it could not be sent to any leader; `timedOut`
-   *   when no result arrived in time, so that the outcome is unknown
+   *   when no result arrived in time, so that the outcome is unknown; `notLeader`, also with an unknown outcome, for
+   *   `thisTerm`
    */
-  propose(principal: Principal, commands: readonly Command[]): Promise<readonly CommandResult[]> {
+  propose(
+    principal: Principal,
+    commands: readonly Command[],
+    validity: Validity = 'anyTerm',
+  ): Promise<readonly CommandResult[]> {
     if (this.#stopped !== null) return Promise.reject(this.#stopped);
+    if (validity === 'thisTerm' && !this.#port.isLeader()) return Promise.reject(termIsOver());
     this.#sequence += 1;
     const sequence = this.#sequence;
     const bytes = encodeProposal({ principal, origin: this.#origin, sequence, commands });
@@ -111,7 +124,16 @@ export class Proposer {
       const deadline = now + this.#times.proposalDeadlineMs;
       const leaderlessUntil = now + this.#times.leaderlessMs;
       const sends = 0;
-      this.#pending.set(sequence, { bytes, deadline, leaderlessUntil, sends, repeatAt: Infinity, resolve, reject });
+      this.#pending.set(sequence, {
+        validity,
+        bytes,
+        deadline,
+        leaderlessUntil,
+        sends,
+        repeatAt: Infinity,
+        resolve,
+        reject,
+      });
       this.#pendingBytes += bytes.length;
       this.#waiting.push({ sequence, bytes });
       this.#queueFlush();
@@ -152,6 +174,16 @@ export class Proposer {
     this.#appended.delete(refusal.id);
     this.#putBack(batch);
     this.#pause();
+  }
+
+  /** This node has a new role or term. */
+  roleChanged(): void {
+    for (const [sequence, pending] of this.#pending) {
+      if (pending.validity === 'anyTerm') continue;
+      this.#drop(sequence, pending);
+      this.#waiting = this.#waiting.filter((item) => item.sequence !== sequence);
+      pending.reject(termIsOver());
+    }
   }
 
   /** A new leader may lack entries that the previous one accepted, so everything without a result is sent again. */
@@ -314,4 +346,8 @@ export class Proposer {
     }
     if (this.#waiting.length > 0) this.#queueFlush();
   }
+}
+
+function termIsOver(): Fault {
+  return new Fault('notLeader', 'this node is no longer the leader');
 }

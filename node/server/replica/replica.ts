@@ -34,7 +34,7 @@ import {
 } from './control-messages.ts';
 import { ForwardedPrincipals } from './forwarded-principals.ts';
 import type { ReplicaLimits, ReplicaTimes } from './limits.ts';
-import { Proposer } from './proposer.ts';
+import { Proposer, type Validity } from './proposer.ts';
 import { RaftDriver } from './raft-driver.ts';
 import { Reader } from './reader.ts';
 import type { Runtime } from './runtime.ts';
@@ -226,13 +226,13 @@ export class Replica {
    * See `Proposer.propose`. A command that older members may not know never reaches the log.
    * @throws Rejection `needsUpgrade`
    */
-  propose(principal: Principal, commands: readonly Command[]): Promise<readonly CommandResult[]> {
+  propose(principal: Principal, commands: readonly Command[], validity?: Validity): Promise<readonly CommandResult[]> {
     for (const command of commands) {
       const tooNew = refuseBelow(neededLevel(command), this.state);
       if (tooNew !== null) return Promise.reject(new Rejection(tooNew.code, tooNew.message));
     }
     const propose = (admitted: readonly Command[]): Promise<readonly CommandResult[]> =>
-      this.#proposer.propose(proposedPrincipal(this.state, principal), admitted);
+      this.#proposer.propose(proposedPrincipal(this.state, principal), admitted, validity);
     return this.#gate === null ? propose(commands) : this.#gate.pass(principal, commands, propose);
   }
 
@@ -295,6 +295,7 @@ export class Replica {
   }
 
   #roleChanged(change: RoleChange): void {
+    this.#proposer.roleChanged();
     this.#listener.roleChanged(change);
     if (change.leader !== null) queueMicrotask(() => this.#proposer.leaderChanged());
   }

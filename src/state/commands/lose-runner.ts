@@ -1,5 +1,6 @@
 import type { Incarnation, NodeId } from '../../base/ids.ts';
-import { isId } from '../checks/checks.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { isId, isTime, optional } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { loseAttempts, releaseStaleAttempts } from '../jobs/lost-attempts.ts';
 import { staleRunner, unknownRunner } from '../placement/placement.ts';
@@ -10,18 +11,24 @@ export interface LoseRunnerCommand {
   readonly kind: 'loseRunner';
   readonly runner: NodeId;
   readonly incarnation: Incarnation;
+  /** Of the registration whose lease is over. A later one has begun a new lease, and is not lost. */
+  readonly registeredAt?: Timestamp;
 }
+
+export const LOSS_OF_REGISTRATION = 3;
 
 export const loseRunner: CommandDefinition<LoseRunnerCommand> = {
   kind: 'loseRunner',
-  isValid: fieldsOf<LoseRunnerCommand>({ runner: isId, incarnation: isId }),
+  isValid: fieldsOf<LoseRunnerCommand>({ runner: isId, incarnation: isId, registeredAt: optional(isTime) }),
+  levelOfFields: ({ registeredAt }) => (registeredAt === undefined ? 1 : LOSS_OF_REGISTRATION),
   scope: null,
   system: 'may',
-  apply(changes, { runner: id, incarnation }) {
+  apply(changes, { runner: id, incarnation, registeredAt }) {
     const known = changes.state.runners.get(id);
     if (known === undefined) return unknownRunner(id);
     if (known.incarnation !== incarnation) return staleRunner(id);
     if (known.state === 'lost') return DONE;
+    if (registeredAt !== undefined && registeredAt !== known.registeredAt) return staleRunner(id);
     const hosted = known.hosted && { hosted: { ...known.hosted, lostAt: changes.now.at } };
     const worker = known.worker && { worker: { ...known.worker, lostAt: changes.now.at } };
     changes.putRunner({ ...known, state: 'lost', ...hosted, ...worker });

@@ -231,3 +231,19 @@ describe('Proposer', () => {
     await expect(result).rejects.toMatchObject({ code: 'timedOut' });
   });
 });
+
+describe('a proposal for this term', () => {
+  it('is not sent to the next leader, unlike others', async () => {
+    const { port, proposer } = setUp();
+    port.persisting = true;
+    const decision = proposer.propose(SYSTEM, [CANCEL], 'thisTerm');
+    proposer.propose(SYSTEM, [CANCEL]).catch(() => undefined);
+    port.role = 'follower';
+    proposer.roleChanged();
+    proposer.leaderChanged();
+    await expect(decision).rejects.toMatchObject({ code: 'notLeader' });
+    await expect(proposer.propose(SYSTEM, [CANCEL], 'thisTerm')).rejects.toMatchObject({ code: 'notLeader' });
+    await new Promise(setImmediate);
+    expect(port.forwarded.flat()).toHaveLength(1);
+  });
+});

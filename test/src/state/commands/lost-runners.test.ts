@@ -175,3 +175,16 @@ describe('a mass loss', () => {
 });
 
 const LOST_ALONE = { outcome: 'lost', exitCode: null, signal: null, reason: 'no disk space', usage: null } as const;
+
+describe('the loss of a registration', () => {
+  it('is refused when the runner has registered again, which began a new lease', () => {
+    const replica = TestReplica.founded();
+    const runner = 'runner' as NodeId;
+    replica.system({ kind: 'raiseLevel', level: 2 }, { kind: 'raiseLevel', level: 3 }, register(runner, I1));
+    const loss = { kind: 'loseRunner', runner, incarnation: I1, registeredAt: replica.at } as const;
+    replica.pass(1);
+    expect(replica.system(register(runner, I1), loss)).toMatchObject([{ ok: true }, { ok: false }]);
+    replica.system({ ...loss, registeredAt: replica.at });
+    expect(replica.state.runners.get(runner)?.state).toBe('lost');
+  });
+});
