@@ -6,6 +6,8 @@ import { Fault, Rejection } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
 import type { Chance } from './support/chance.ts';
 import type { EventLoop } from './support/event-loop.ts';
+import type { Fleet } from './fleet/fleet.ts';
+import type { SimMember } from './fleet/sim-member.ts';
 import type { Invariants } from './invariants.ts';
 import { LogImage } from './support/log-image.ts';
 import { type MachineClock, NodeProcess } from './node-process.ts';
@@ -25,6 +27,8 @@ export interface World {
   readonly trace: Trace;
   readonly chance: Chance;
   readonly profile: Profile;
+  /** Null in a run without workers. */
+  readonly fleet: Pick<Fleet, 'attach'> | null;
 }
 
 /** One start of the node on a machine. */
@@ -157,18 +161,27 @@ export class Machine {
       const store = new SimStateStore(parts, this.disk.openState());
       const inbox = new SimSnapshotInbox(parts);
       running.log = log;
+      const logger = this.#logger(session);
+      let member: SimMember | undefined = undefined;
       const replica = await Replica.open(
-        { self: this.id, session, log, store, inbox, network: end, logger: this.#logger(session), runtime: process },
+        { self: this.id, session, log, store, inbox, network: end, logger, runtime: process },
         { ...profile, initial: this.#initial },
         {
-          changed: () => undefined,
+          changed: (events) => member?.changed(events),
           configuration: () => undefined,
-          roleChanged: ({ role, term, leader }) => trace.note(`${session} ${role} term ${term} leader ${leader}`),
-          restored: () => trace.note(`${session} installed a snapshot`),
+          roleChanged: (change) => {
+            trace.note(`${session} ${change.role} term ${change.term} leader ${change.leader}`);
+            void member?.roleChanged(change);
+          },
+          restored: () => {
+            trace.note(`${session} installed a snapshot`);
+            member?.feed.restored();
+          },
           fatal: (error) => this.#fatal(running, error),
         },
       );
       running.replica = replica;
+      member = this.#world.fleet?.attach({ replica, process, end, logger });
       end.handleOpen((_from, body) => {
         decodeOpen(body);
         return replica.snapshotBytes();

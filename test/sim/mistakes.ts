@@ -204,4 +204,33 @@ export const MISTAKES: readonly Mistake[] = [
     'const at = Math.max(proposed, cluster.clock);',
     'const at = Math.max(proposed, cluster.clock, Date.now() * 1000);',
   ),
+  mistake(
+    'the loss of a worker passed on to the next leader',
+    'node/server/leader/leases.ts',
+    "propose(SYSTEM, batch, 'thisTerm')",
+    'propose(SYSTEM, batch)',
+  ),
+  mistake(
+    'a worker told that its lease is renewed without an answer of the leader',
+    'node/server/leader/lease-batcher.ts',
+    "? answer : 'unreachable'",
+    "? answer : 'renewed'",
+  ),
+  mistake(
+    'a renewal that does not extend the lease at the leader',
+    'node/server/leader/leases.ts',
+    'this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));',
+    '',
+  ),
+  {
+    name: 'the end of an earlier attempt of a worker counted for its current one',
+    mutations: [
+      {
+        file: 'node/server/workers/worker-reports.ts',
+        find: ' && job.current.attempt === attempt ? job : null',
+        replace: ' ? job : null',
+      },
+      { file: 'src/jobs/lifecycle.ts', find: 'job.current.attempt === report.attempt && ', replace: '' },
+    ],
+  },
 ];

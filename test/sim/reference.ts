@@ -1,6 +1,6 @@
 import type { Entry, Index, Term } from '../../raft/types.ts';
 import type { JobId } from '../../src/base/ids.ts';
-import { type AppliedEntry, apply } from '../../src/state/apply.ts';
+import { type AppliedEntry, apply, type ChangeEvent } from '../../src/state/apply.ts';
 import { decodeEntry } from '../../src/state/codec.ts';
 import { checkInvariants } from '../../src/state/invariants.ts';
 import { ClusterState } from '../../src/state/tables/state.ts';
@@ -29,6 +29,12 @@ export class Reference {
   readonly #jobs = new Map<string, JobId>();
   /** From index 1 on. */
   readonly #committed: Committed[] = [];
+  #observer: (events: readonly ChangeEvent[]) => void = () => undefined;
+
+  /** The observer sees the changes of each entry when it is first known to be committed. */
+  observe(observer: (events: readonly ChangeEvent[]) => void): void {
+    this.#observer = observer;
+  }
 
   get last(): Index {
     return this.#committed.length;
@@ -80,6 +86,7 @@ export class Reference {
         const applied = apply(this.state, decodeEntry(entry.data), entry.index);
         changes = applied.changes;
         this.#note(applied);
+        this.#observer(applied.events);
       }
       if (entry.index % CHECK_ENTRIES === 0) checkInvariants(this.state);
     } catch (error) {

@@ -46,3 +46,12 @@ describe('a simulated cluster', () => {
     expect(data.faults.length).toBeGreaterThan(15);
   });
 });
+
+describe('a simulated cluster with workers', () => {
+  it('runs their jobs through their faults, deterministically', async () => {
+    const { tally, faults, hash } = await reportOf(10);
+    expect(tally.of('jobs of workers succeeded')).toBeGreaterThan(0);
+    expect(faults.of('worker: cut')).toBeGreaterThan(0);
+    expect((await simulate({ seed: 10 })).hash).toBe(hash);
+  });
+});

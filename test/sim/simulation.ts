@@ -15,7 +15,8 @@ import { Storm } from './storm.ts';
 import { Tally } from './support/tally.ts';
 import { Trace } from './support/trace.ts';
 import { Violation } from './support/violation.ts';
-import { Worker } from './worker.ts';
+import { ErraticRunner } from './erratic-runner.ts';
+import { Fleet } from './fleet/fleet.ts';
 import { call } from './caller.ts';
 
 export interface RunOptions {
@@ -40,6 +41,10 @@ const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learners
 /** A cluster whose logs stand still for so long is stuck; one that was given small limits and slow disks may take more. */
 const PATIENCE_MS = 60_000;
 const PATIENCE_MAX_MS = 20 * PATIENCE_MS;
+/** Seeds that are multiples of this have workers. */
+const FLEET_EVERY = 10;
+/** Each of their jobs is run, so their clients submit fewer. */
+const FLEET_CLIENTS = { clients: 3, thinkMs: 150 } as const;
 const EVENTS_MAX = 5_000_000;
 
 /** One run of a whole cluster; its seed decides everything. */
@@ -58,6 +63,7 @@ export class Simulation implements World {
   readonly submissions: { readonly key: string; readonly job: JobId }[] = [];
   readonly acknowledged = new Map<string, JobId>();
   readonly operator: Operator;
+  readonly fleet: Fleet | null;
   readonly #seed: number;
   readonly #byOwner = new Map<object, Machine>();
   readonly #byId = new Map<NodeId, Machine>();
@@ -67,13 +73,15 @@ export class Simulation implements World {
   constructor({ seed, print }: RunOptions) {
     this.#seed = seed;
     this.chance = new Chance(seed);
-    this.profile = profileOf(this.chance.fork());
+    const hasFleet = seed % FLEET_EVERY === 0;
+    this.profile = { ...profileOf(this.chance.fork()), ...(hasFleet && FLEET_CLIENTS) };
     this.loop = new EventLoop((owner) => this.#settled(owner));
     this.trace = new Trace(() => this.loop.now, print ?? null);
     const { loop, trace, faults } = this;
     this.network = new SimNetwork({ loop, trace, tally: faults, chance: this.chance.fork() }, this.profile.network);
     this.invariants = new Invariants((id) => this.#byId.get(id)?.disk.log ?? null);
     this.operator = new Operator(this, this.chance.fork());
+    this.fleet = hasFleet ? new Fleet(this, this.chance.fork()) : null;
   }
 
   async run(): Promise<RunReport> {
@@ -152,13 +160,16 @@ export class Simulation implements World {
 
   async #script(): Promise<void> {
     await this.#found();
+    await this.fleet?.prepare();
     this.phase = 'storm';
     for (let i = 1; i <= this.profile.clients; i += 1) this.watch(new Client(i, this, this.chance.fork()).run());
-    for (let i = 0; i < 2; i += 1) this.watch(new Worker(this, this.chance.fork()).run());
+    if (this.fleet !== null) this.watch(this.fleet.run());
+    else for (let i = 0; i < 2; i += 1) this.watch(new ErraticRunner(this, this.chance.fork()).run());
     const storm = new Storm(this, this.chance.fork());
     await storm.rage();
     this.phase = 'healing';
     storm.calm();
+    await this.fleet?.drain();
     await checkHealed(this);
     this.phase = 'over';
     this.loop.stop();

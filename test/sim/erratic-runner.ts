@@ -10,7 +10,7 @@ import { LOCAL } from './client.ts';
 import { EPOCH } from './node-process.ts';
 
 /** Does what leaders and runners do with jobs, from what any replica believes: often too late, twice or wrongly. */
-export class Worker {
+export class ErraticRunner {
   readonly #simulation: Simulation;
   readonly #chance: Chance;
   #runners = 0;
