@@ -22,6 +22,8 @@ export class RemoteReports implements ReportSink {
   readonly #link: Pick<MemberLink, 'connection'>;
   readonly #limits: WorkerLimits;
   readonly #refused = Promise.withResolvers<Rejection>();
+  /** A stop or leave must not overtake a registration, which would undo it. */
+  #registering: Promise<unknown> = Promise.resolve();
   #registered: Incarnation | null = null;
   #jobs: 'wanted' | 'unwanted' = 'wanted';
 
@@ -42,7 +44,9 @@ export class RemoteReports implements ReportSink {
       ...(remainingMs !== undefined && { remainingMs: Math.max(0, Math.floor(remainingMs())) }),
       ...(maxJobs !== undefined && { maxJobs }),
     };
-    const result = await connection.call(core.register, { ...registration, ...limits }).catch((error: unknown) => {
+    const answer = connection.call(core.register, { ...registration, ...limits });
+    this.#registering = Promise.allSettled([this.#registering, answer]).then(() => undefined);
+    const result = await answer.catch((error: unknown) => {
       if (!(error instanceof Rejection)) throw error;
       return { ok: false, code: error.code, message: error.message } as const;
     });
@@ -62,6 +66,7 @@ export class RemoteReports implements ReportSink {
   }
 
   async stop(incarnation: Incarnation): Promise<void> {
+    await this.#registering;
     await this.#call(core.stop, { incarnation });
   }
 
@@ -80,6 +85,7 @@ export class RemoteReports implements ReportSink {
 
   /** Removes the worker's record and credential. @throws Fault if the outcome is unknown */
   async leave(): Promise<void> {
+    await this.#registering;
     await this.#call(core.leave, {});
   }
 

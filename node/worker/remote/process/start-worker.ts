@@ -2,7 +2,7 @@ import { cpus, totalmem } from 'node:os';
 import type { Logger } from 'pino';
 import { Registry } from 'prom-client';
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
-import { type Fault, Rejection } from '../../../../src/base/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { NodeWarnings } from '../../../platform/node-warnings.ts';
 import type { RunnerHost } from '../../attempts/runner-host.ts';
@@ -94,7 +94,7 @@ export async function runWorker(
   const notices = [aborted(signal), ...spotNotices(config, logger, shutdown)];
   const end = await Promise.race([session.ended, reports.refused, fatal.promise, lifetime.ended, ...notices]);
   const parts = { joined, folder, host, logger };
-  if (end instanceof Error) return fail(parts, end);
+  if (end instanceof Error) return await fail(parts, end);
   logger.info({ reason: end }, 'the worker is ending');
   if (end !== 'signal' || config.onSignal === 'endJobs' || !(await canKeepJobs(parts))) await endAsPlanned(parts);
   return end;
@@ -197,12 +197,14 @@ async function endAsPlanned(parts: Parts): Promise<void> {
 async function leave({ joined, folder, logger }: Parts): Promise<void> {
   const leaving = joined.reports.leave().then(() => 'left');
   const outcome = await withTimeout(leaving, LEAVE_MS).catch((error: unknown) => error);
-  if (outcome === 'left') await folder.forget();
-  else logger.warn('the worker could not leave the cluster, which will declare it lost');
+  joined.session.close();
+  if (outcome === 'left') return folder.forget();
+  const reason = outcome instanceof Error ? outcome.message : 'no answer in time';
+  logger.warn({ reason }, 'the worker could not leave the cluster, which will declare it lost');
 }
 
 /** Jobs that cannot be reported must not go on, because they may soon run elsewhere. */
-async function fail(parts: Parts, error: Rejection | Fault | Error): Promise<never> {
+async function fail(parts: Parts, error: Error): Promise<never> {
   const { joined, host, folder } = parts;
   const isUnusable = error instanceof Rejection && (error.code === 'unauthenticated' || error.code === 'conflict');
   if (joined.session.current === null) await host.stop('killJobs');
