@@ -33,7 +33,10 @@ export interface NodeSite {
 }
 
 async function onLoopback(): Promise<readonly string[]> {
-  return ['--http', await freeAddress(), '--p2p', await freeAddress(), '--grpc', await freeAddress()];
+  const addresses = new Set<string>();
+  while (addresses.size < 3) addresses.add(await freeAddress());
+  const [http = '', p2p = '', grpc = ''] = addresses;
+  return ['--http', http, '--p2p', p2p, '--grpc', grpc];
 }
 
 /** Real nodes on this machine, joined with the token that the first one printed. */
