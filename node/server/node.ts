@@ -22,11 +22,13 @@ import { stopWithWrongState } from './recovery/wrong-state.ts';
 import type { Replica } from './replica/replica.ts';
 import { VERSION } from '../platform/version.ts';
 import { type Foundation, openFoundation, storeSettings } from './foundation.ts';
+import { openGateway } from './open-gateway.ts';
 import { openReplica } from './open-replica.ts';
 import { createServices, type Services } from './services.ts';
 import { readinessOf } from './readiness.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
 import { startRunner } from './start-runner.ts';
+import { sessionRoute } from './worker-session-route.ts';
 
 export interface RunningNode {
   readonly nodeId: string;
@@ -170,6 +172,9 @@ async function serveHttp(
   const { config, registry, logger } = foundation;
   const { core, blobs, mirror } = services;
   const { http: address, httpTls: tls, httpUrl: url, allowedHosts, allowedOrigins } = config;
+  const parts = { foundation, replica, services, shutdown };
+  const gateway = openGateway(parts);
+  const workerRoutes = [sessionRoute(gateway)];
   const server = await createHttpServer(
     {
       core,
@@ -177,11 +182,15 @@ async function serveHttp(
       metrics: registry,
       logger,
       reportCertificate: certificateReport(foundation, 'HTTPS'),
-      layerRoutes: await layers.httpRoutes({ core, blobs, mirror, logger }),
+      layerRoutes: [...(await layers.httpRoutes({ core, blobs, mirror, logger })), ...workerRoutes],
     },
     { address, tls, url, allowedHosts, allowedOrigins, auth: authOf(foundation, replica), version: VERSION },
   );
-  return shutdown.adopt(server, (opened) => opened.close());
+  return shutdown.adopt(server, (opened) => {
+    // The server waits for every connection.
+    gateway.stop();
+    return opened.close();
+  });
 }
 
 function certificateReport({ warnings }: Foundation, listener: 'HTTPS' | 'gRPC'): ReportCertificate {
