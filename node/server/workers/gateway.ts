@@ -101,15 +101,15 @@ export class Gateway implements WorkerPort {
       },
       timing,
     );
-    const done = () => ({});
+    const noAnswer = () => ({});
     this.#serve(core.hello, (request, session) => this.#hello(request, session));
     this.#serve(core.register, (request, session) => reports.register(session, request));
     this.#serve(core.started, (request, session) => reports.started(session, request));
     this.#serve(core.ended, (request, session) => reports.ended(session, request));
-    this.#serve(core.handBack, (request, session) => reports.handBack(session, request).then(done));
-    this.#serve(core.stop, ({ incarnation }, session) => reports.stop(session, incarnation).then(done));
-    this.#serve(core.leave, (_, session) => reports.leave(session).then(done));
-    this.#serve(core.catchUp, () => credentials.catchUp().then(done));
+    this.#serve(core.handBack, (request, session) => reports.handBack(session, request).then(noAnswer));
+    this.#serve(core.stop, ({ incarnation }, session) => reports.stop(session, incarnation).then(noAnswer));
+    this.#serve(core.leave, (_, session) => reports.leave(session).then(noAnswer));
+    this.#serve(core.catchUp, () => credentials.catchUp().then(noAnswer));
     this.#serve(core.renew, ({ incarnation }, session) => this.#renew(session, incarnation));
   }
 

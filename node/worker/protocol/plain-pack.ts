@@ -1,12 +1,31 @@
 /** The bytes after the first one for `nil`, booleans and numbers, by that first byte. */
 const FIXED_BYTES: Readonly<Record<number, number>> = {
-  ...{ 0xc0: 0, 0xc2: 0, 0xc3: 0, 0xca: 4, 0xcb: 8 },
-  ...{ 0xcc: 1, 0xcd: 2, 0xce: 4, 0xcf: 8, 0xd0: 1, 0xd1: 2, 0xd2: 4, 0xd3: 8 },
+  0xc0: 0,
+  0xc2: 0,
+  0xc3: 0,
+  0xca: 4,
+  0xcb: 8,
+  0xcc: 1,
+  0xcd: 2,
+  0xce: 4,
+  0xcf: 8,
+  0xd0: 1,
+  0xd1: 2,
+  0xd2: 4,
+  0xd3: 8,
 };
 /** The size of the length, and what it counts: bytes (0), items (1) or pairs (2). */
 const COUNTED: Readonly<Record<number, readonly [lengthBytes: number, values: number]>> = {
-  ...{ 0xc4: [1, 0], 0xc5: [2, 0], 0xc6: [4, 0], 0xd9: [1, 0], 0xda: [2, 0], 0xdb: [4, 0] },
-  ...{ 0xdc: [2, 1], 0xdd: [4, 1], 0xde: [2, 2], 0xdf: [4, 2] },
+  0xc4: [1, 0],
+  0xc5: [2, 0],
+  0xc6: [4, 0],
+  0xd9: [1, 0],
+  0xda: [2, 0],
+  0xdb: [4, 0],
+  0xdc: [2, 1],
+  0xdd: [4, 1],
+  0xde: [2, 2],
+  0xdf: [4, 2],
 };
 /** With the type 0, msgpackr uses it for `undefined`. */
 const ONE_BYTE_EXTENSION = 0xd4;
