@@ -69,6 +69,8 @@ export function withWarm(
   return [...drawn, ...known.filter((one) => runnerIndex.has(one) && !drawn.includes(one) && canTake(one))];
 }
 
+/** After this many searches in a call whose probes all failed, the cluster is taken to be full. */
+const FAILED_PROBINGS = 4;
 const NOT_WARM: ReadonlyMap<NodeId, Warmth> = new Map();
 
 /** The resources that the ready runners offer during one call of the scheduler. It touches only those that it needs. */
@@ -83,6 +85,7 @@ export class Offers implements Effort {
   /** The demands that runners are reserved for. */
   readonly #kept = new Map<Allocation, readonly Resources[]>();
   readonly #keptDemands = new Set<Resources>();
+  #failedProbings = 0;
   /**
    * Set when a job with a reservation was placed: fewer runners have to be reserved now, so jobs that were refused may
    * fit.
@@ -202,8 +205,10 @@ export class Offers implements Effort {
     if (search.candidates === null) {
       if (all.length <= COMPARE_ALL_UP_TO) search.candidates = [...all];
       else {
-        const found = probe(all, (one) => this.#canTake(one, need), this.#options.random);
+        const isFull = this.#failedProbings >= FAILED_PROBINGS;
+        const found = isFull ? [] : probe(all, (one) => this.#canTake(one, need), this.#options.random);
         if (found.length > 0) return found;
+        this.#failedProbings += 1;
         search.candidates = [...mayHaveRoom(this.#state.runnerIndex, need, this)];
       }
     }

@@ -118,7 +118,8 @@ export function scheduleRound(
     reserved: offers.kept,
   });
   if (loans.length + permits.length > 0) return { commands: [...round.commands, ...loans, ...permits], rest: 'now' };
-  const commands = [...round.commands, ...preempt(state, { offers, order, unplaced, random: options.random })];
+  const outlook = { offers, order, unplaced, assigned: round.commands, random: options.random };
+  const commands = [...round.commands, ...preempt(state, outlook)];
   if (commands.length >= options.limit || offers.keepsTooMany) return { commands, rest: 'now' };
   return { commands, rest: order.isCutShort ? 'soon' : 'later' };
 }

@@ -1,3 +1,4 @@
+import type { JobId } from '../base/ids.ts';
 import type { LiveJob, QueuedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { mayOutrank, outranks } from '../jobs/plan.ts';
@@ -20,6 +21,8 @@ const MOST_PREEMPTIONS = 16;
  * is divided evenly among the classes.
  */
 export const MOST_LOOKED_AT = 20_000;
+/** Among many runners, the search ends when this many have victims of the lowest priority. */
+const ENOUGH_CHOICES = 8;
 
 type Preemptable = QueueState &
   Pick<ClusterState, 'jobs' | 'allocations' | 'allocationList' | 'successors' | 'stopping'>;
@@ -30,6 +33,8 @@ export interface Outlook {
   readonly order: FairShareOrder;
   /** In fair-share order. */
   readonly unplaced: readonly Turn[];
+  /** The jobs that the round has assigned. They are still queued in the state. */
+  readonly assigned: readonly { readonly job: JobId }[];
   readonly random: Random;
 }
 
@@ -48,16 +53,17 @@ interface Choice {
 }
 
 /** Chooses attempts to preempt for jobs that did not fit. Each decision is taken into account for the next. */
-export function preempt(state: Preemptable, { offers, order, unplaced, random }: Outlook): Preempt[] {
+export function preempt(state: Preemptable, { offers, order, unplaced, assigned, random }: Outlook): Preempt[] {
   const commands: Preempt[] = [];
   const stopping = new Set<LiveJob>();
   const lowest = lowestPriority(state);
   const classes = unplaced.filter(({ job }) => mayOutrank(job.plan, lowest)).map(({ jobClass }) => jobClass);
+  const placed = new Set(classes.length === 0 ? [] : assigned.map(({ job }) => job));
   for (const jobClass of classes) {
     const search: VictimSearch = { offers, stopping, lowest, random, left: MOST_LOOKED_AT / classes.length };
     for (const job of jobClass.jobs.values()) {
       if (!mayOutrank(job.plan, lowest) || commands.length >= MOST_PREEMPTIONS) break;
-      if (job.claim !== undefined) continue;
+      if (job.claim !== undefined || placed.has(job.id)) continue;
       if (order.strategyFor(job.plan, job.plan) === null) break;
       const choice = chooseRunner(state, job, search);
       if (choice === null) break;
@@ -95,16 +101,16 @@ function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch):
   const ancestors = ancestorsOf({ jobs }, job);
   const soonFree = whereStopping(state, stopping);
   let best: Choice | null = null;
-  let good = 0;
+  let missing = state.allocationList.length <= COMPARE_ALL_UP_TO ? Infinity : ENOUGH_CHOICES;
   for (const allocation of inSearchOrder(state.allocationList, soonFree, search.random)) {
-    if (search.left <= 0 || (good >= COMPARE_ALL_UP_TO && !soonFree.has(allocation))) break;
+    if (search.left <= 0 || (missing === 0 && !soonFree.has(allocation))) break;
     search.left -= 1;
     if (!admits(allocation, job.plan, now) || !fits(demand, allocation.record.total)) continue;
     search.left -= allocation.jobs.size;
     const held = [...allocation.jobs].map((id) => jobs.get(id)).filter((other) => other !== undefined && isLive(other));
     const room = add(offers.roomFor(allocation, job), comingFree(state, held, now));
     if (fits(demand, room)) return null;
-    if (good >= COMPARE_ALL_UP_TO) continue;
+    if (missing === 0) continue;
     const candidates = held.filter(
       (other) =>
         outranks(job.plan, other.plan) &&
@@ -114,7 +120,7 @@ function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch):
     );
     const victims = chooseVictims(candidates, demand, room);
     if (victims === null) continue;
-    if (victims.every(({ plan }) => plan.priority === lowest)) good += 1;
+    if (victims.every(({ plan }) => plan.priority === lowest)) missing -= 1;
     if (best === null || compareVictims(victims, best.victims) < 0) best = { allocation, victims };
   }
   return best;

@@ -6,7 +6,7 @@ import { CLASSES_PER_LANE } from '../queue/front-classes.ts';
 import type { Lane } from '../queue/lane.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import { type Need, needOf } from './need.ts';
-import { shortfallOf, shortfallsFor } from './shortfalls.ts';
+import { shortfallOf, shortfallsIn } from './shortfalls.ts';
 
 /**
  * A runner is reserved for a job that has waited longer than this and that is next, or nearly next, in fair-share
@@ -70,8 +70,9 @@ export function reserve(
   if (cluster === null) return [];
   const kinds = passedKinds(state, near, priority, cluster.clock - RESERVE_AFTER_MS);
   if (kinds.length === 0) return [];
+  const shortfallsFor = shortfallsIn(state.runnerIndex);
   const choices = kinds.map((kind) => {
-    const shortfalls = shortfallsFor(state.runnerIndex, kind.wanted);
+    const shortfalls = shortfallsFor(kind.wanted);
     const isNeeded = shortfalls.roomy <= limit && (shortfalls.able > 1 || isKeptAlone(kind, cluster.clock));
     const nearest = isNeeded ? shortfalls.nearest(mostOf(shortfalls.able)) : [];
     return { kind, nearest, untried: nearest.values() };

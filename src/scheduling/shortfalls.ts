@@ -56,15 +56,33 @@ class Shortfalls implements RunnerView<Allocation> {
 }
 
 const KEPT = { most: 32, type: Shortfalls };
+/** How many runners are compared for a kind whose order is not kept. */
+const SAMPLE = 256;
 
-/** Valid until the state changes. */
-export function shortfallsFor(index: ClusterState['runnerIndex'], need: Need): Shortfalls {
+/**
+ * Returns a function for one call of the scheduler. Ordering many runners takes milliseconds, so it does that for one
+ * new kind at most. For further ones it compares a sample, which stays the same while no runner comes or goes.
+ */
+export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Need) => Shortfalls {
   const { list } = index;
-  if (list.length <= COMPARE_ALL_UP_TO) return new Shortfalls(list, need);
-  const known = index.view(KEPT, need.key);
-  if (known !== null) return known;
-  const made = new Shortfalls(index.labelled(need.constraints, list.length) ?? list, lasting(need));
-  return index.mayKeep(KEPT) ? index.keep(KEPT, need.key, made) : made;
+  let hasOrdered = false;
+  return (need) => {
+    if (list.length <= COMPARE_ALL_UP_TO) return new Shortfalls(list, need);
+    const known = index.view(KEPT, need.key);
+    if (known !== null) return known;
+    const among = index.labelled(need.constraints, list.length) ?? list;
+    if (index.mayKeep(KEPT) && (!hasOrdered || among.length <= SAMPLE)) {
+      hasOrdered ||= among.length > SAMPLE;
+      return index.keep(KEPT, need.key, new Shortfalls(among, lasting(need)));
+    }
+    const sample = new Shortfalls([], need);
+    const step = Math.ceil(among.length / SAMPLE);
+    // If few runners could run such jobs, it takes further samples to find them.
+    for (let first = 0; first < step && sample.able < 2; first += 1) {
+      for (let at = first; at < among.length; at += step) sample.put(among[at] as Allocation);
+    }
+    return sample;
+  };
 }
 
 /**
