@@ -33,6 +33,12 @@ interface Progress {
   state: 'unconfirmed' | 'confirmed' | 'stale';
 }
 
+/** What still fits into a call. */
+interface Room {
+  bytes: number;
+  pieces: number;
+}
+
 interface Due {
   readonly key: AttemptKey;
   readonly sizes: LogOffsets;
@@ -184,7 +190,7 @@ export class LogSender {
 
   /** @returns the first of these logs, as many as fit into one call */
   async #read(due: readonly Due[]): Promise<SentLog[]> {
-    const room = { bytes: LOG_CALL_LIMITS.bytes as number, pieces: LOG_CALL_LIMITS.pieces as number };
+    const room: Room = { ...LOG_CALL_LIMITS };
     const logs: SentLog[] = [];
     for (const log of due.slice(0, LOG_CALL_LIMITS.logs)) {
       if (room.bytes <= 0 || room.pieces <= 0) break;
@@ -195,7 +201,7 @@ export class LogSender {
     return logs;
   }
 
-  async #piecesOf({ key, sizes, progress }: Due, room: { bytes: number; pieces: number }): Promise<SentLog['pieces']> {
+  async #piecesOf({ key, sizes, progress }: Due, room: Room): Promise<SentLog['pieces']> {
     const [first, second] = unsent(progress, sizes);
     if (first === undefined) return [];
     const query = { stream: second === undefined ? first : 'both', follow: false, tail: null } as const;

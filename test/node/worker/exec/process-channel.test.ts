@@ -12,10 +12,12 @@ test('the refusal of a command names the limit that was reached', async () => {
   await expect(processChannel(here).messages().next()).rejects.toMatchObject({ code: 'tooManyRequests', details });
 });
 
+const EXITED = { kind: 'exited', exitCode: 0, signal: null };
+
 test.each([
   ['ends without an exit', [{ kind: 'started' }], 'peerUnreachable'],
   ['sends an exit without a code', [{ kind: 'exited' }], 'peerUnreachable'],
-  ['sends output that is not bytes', [{ kind: 'output', stream: 'stdout', data: 1 }], 'peerUnreachable'],
+  ['sends output that is not bytes', [{ kind: 'output', stream: 'stdout', data: 1 }, EXITED], 'peerUnreachable'],
   ['refuses with a code about the client', [refusal(new Rejection('unauthenticated', 'no'))], 'runnerUnavailable'],
   ['does not allow commands', [refusal(new Rejection('notSupported', 'no'))], 'notSupported'],
 ])('a command fails if its worker %s', async (_what, messages, code) => {
