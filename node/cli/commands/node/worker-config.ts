@@ -125,7 +125,8 @@ async function certificatesIn(file: string | undefined): Promise<string | undefi
   if (file === undefined) return undefined;
   const text = await readSmallFile(file, FILE_BYTES_MAX, 'the file of --ca');
   try {
-    return new X509Certificate(text) && text;
+    void new X509Certificate(text);
+    return text;
   } catch {
     throw new UsageError(`--ca: ${file} contains no certificate in PEM`, HELP);
   }

@@ -2,6 +2,8 @@ import http from 'node:http';
 import https from 'node:https';
 import { connect, isIP, type Socket } from 'node:net';
 import tls from 'node:tls';
+import { callbackify } from 'node:util';
+import { assert } from '../../../../src/base/errors.ts';
 import { hostOf } from '../../../platform/net/address.ts';
 
 export interface AgentOptions {
@@ -17,11 +19,10 @@ const IDLE_MS = 20_000;
 /** Opens connections to one address. Through a proxy it always uses a tunnel, because a WebSocket needs one. */
 export function memberAgent(url: URL, options: AgentOptions): http.Agent {
   const agent = new (url.protocol === 'https:' ? https : http).Agent({ keepAlive: true, timeout: IDLE_MS });
+  const create = callbackify(() => open(url, options));
   agent.createConnection = (_, done) => {
-    open(url, options).then(
-      (socket) => done?.(null, socket),
-      (error: Error) => (done as ((error: Error) => void) | undefined)?.(error),
-    );
+    assert(done !== undefined, 'an agent waits for its connection');
+    create(done);
     return undefined;
   };
   return agent;

@@ -1,0 +1,80 @@
+import { createServer } from 'node:http';
+import { pino } from 'pino';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { WebSocketServer } from 'ws';
+import { Connection } from '../../../../../node/worker/protocol/connection.ts';
+import * as core from '../../../../../node/worker/protocol/core.ts';
+import { Handlers } from '../../../../../node/worker/protocol/handlers.ts';
+import { MemberAddresses } from '../../../../../node/worker/remote/link/member-addresses.ts';
+import { MemberSession } from '../../../../../node/worker/remote/link/member-session.ts';
+import { remoteLease } from '../../../../../node/worker/remote/remote-lease.ts';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import type { Incarnation, NodeId } from '../../../../../src/base/ids.ts';
+import { listen } from '../listen.ts';
+
+const INCARNATION = 'one' as Incarnation;
+
+async function fakeMember(member: string, renewal: 'renewed' | 'unreachable' | 'silent' = 'renewed') {
+  const handlers = new Handlers<null>();
+  const connections: Connection[] = [];
+  handlers.onCall(core.hello, () => ({ protocol: 1, member: member as NodeId, leaseMs: 10_000, now: 0 }));
+  handlers.onCall(core.renew, () => (renewal === 'silent' ? new Promise<never>(() => {}) : renewal));
+  const server = createServer();
+  new WebSocketServer({ server }).on('connection', (socket) => {
+    connections.push(new Connection({ socket, handlers, peer: null }, { side: 'member' }));
+  });
+  return { ...(await listen(server)), connections };
+}
+
+function refusing(status: number, body: string) {
+  return listen(createServer((_, response) => response.writeHead(status).end(body)));
+}
+
+function sessionTo(members: readonly { readonly url: string }[], unreachableMs = 60_000): MemberSession {
+  const addresses = new MemberAddresses(() => 0, { urls: members.map(({ url }) => url), env: {} });
+  const logger = pino({ level: 'silent' });
+  const session = new MemberSession({ addresses, logger, index: () => 0 }, { token: 'qw_test', unreachableMs });
+  onTestFinished(() => session.close());
+  return session;
+}
+
+describe('the session of a worker', () => {
+  it('skips an address that fails', async () => {
+    const session = sessionTo([await refusing(502, 'Bad Gateway'), await fakeMember('b')]);
+    expect(await session.start()).toMatchObject({ member: 'b' });
+  });
+
+  it.each(['unreachable', 'silent'] as const)('leaves a member whose renewals are %s', async (renewal) => {
+    const session = sessionTo([await fakeMember('a', renewal), await fakeMember('b')]);
+    await session.start();
+    const lease = remoteLease(session);
+    const failed = [lease.renew(INCARNATION, 10_000), lease.renew(INCARNATION, 10_000)];
+    expect(await lease.renew(INCARNATION, 10_000)).toBe('renewed');
+    expect(await Promise.all(failed)).toEqual(['unreachable', 'unreachable']);
+  });
+
+  it('stays with a member that renews the lease', async () => {
+    const member = await fakeMember('a');
+    const session = sessionTo([member]);
+    await session.start();
+    const lease = remoteLease(session);
+    for (let n = 0; n < 4; n++) expect(await lease.renew(INCARNATION, 10_000)).toBe('renewed');
+    expect(member.connections).toHaveLength(1);
+  });
+
+  it('ends when a member refuses its credential, but not when a proxy answers with 401', async () => {
+    const member = await refusing(401, JSON.stringify({ code: 'unauthenticated', detail: 'revoked' }));
+    await expect(sessionTo([member]).start()).rejects.toMatchObject({ code: 'unauthenticated', message: 'revoked' });
+    const proxy = await refusing(401, '<html>');
+    await expect(sessionTo([proxy], 0).start()).rejects.toMatchObject({ code: 'peerUnreachable' });
+  });
+
+  it('ends when another process keeps replacing it', async () => {
+    const member = await fakeMember('a');
+    const session = sessionTo([member]);
+    session.onConnect(() => member.connections.at(-1)?.close(new Rejection('conflict', 'replaced')));
+    await session.start();
+    expect(await session.ended).toMatchObject({ code: 'conflict' });
+    expect(member.connections).toHaveLength(3);
+  });
+});
