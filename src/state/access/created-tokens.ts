@@ -1,6 +1,4 @@
 import type { TokenId } from '../../base/ids.ts';
-import { removeRunner } from '../cluster/members.ts';
-import { workersOf } from '../cluster/workers.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -26,21 +24,6 @@ export function withCreated(
     for (const { id } of createdWith.get(parent) ?? []) if (id !== kept) found.add(id);
   }
   return found;
-}
-
-/**
- * Removes tokens of clients and join tokens, and the workers that have registered with them.
- * @param creator what those that stay count as created with from now on, if a removed one created them
- */
-export function removeTokens(changes: ChangeSet, ids: ReadonlySet<TokenId>, creator?: TokenId): void {
-  const { tokens, joinTokens } = changes.state;
-  for (const id of ids) {
-    if (tokens.has(id)) changes.put(tokens, id, null);
-    else changes.put(joinTokens, id, null);
-  }
-  for (const worker of workersOf(changes.state, ids))
-    removeRunner(changes, worker, 'the token of its worker was revoked');
-  handOverCreated(changes, ids, creator);
 }
 
 /** Lets the tokens that these have created count as created with `creator`, or with none. */

@@ -1,6 +1,7 @@
 import { refuse } from '../../base/refusal.ts';
 import { isId } from '../checks/checks.ts';
-import { removeTokens, withCreated } from '../access/created-tokens.ts';
+import { withCreated } from '../access/created-tokens.ts';
+import { removeTokens } from '../cluster/remove-tokens.ts';
 import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
