@@ -35,7 +35,10 @@ export interface WorkerTerms {
 }
 
 /** Whether a runner may get jobs of this project. */
-export function servesProject({ worker }: { readonly worker?: WorkerRunner }, project: string): boolean {
+export function servesProject(
+  { worker }: { readonly worker?: Pick<WorkerRunner, 'projects'> | undefined },
+  project: string,
+): boolean {
   return worker?.projects === undefined || isAmong(worker.projects, project);
 }
 

@@ -3,6 +3,8 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../src/base/units.ts';
 import { isolationConstraint, isolationOf } from '../../../src/jobs/isolation.ts';
+import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
+import { servesProject } from '../../../src/matching/worker.ts';
 import { formatConstraint, matches, parseConstraint } from '../../../src/resources/constraint.ts';
 import { devicesOf } from '../../../src/resources/devices.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -38,10 +40,17 @@ const PLATFORM = ['os', 'arch'];
 /** Decides which pools there are, and how many workers each gets. */
 export function layOut(
   known: readonly RunnerView[],
-  { poolBy, workers: settings }: Pick<SiteRequest, 'poolBy' | 'workers'>,
+  {
+    poolBy,
+    workers: settings,
+    project,
+  }: Pick<SiteRequest, 'poolBy' | 'workers'> & Partial<Pick<SiteRequest, 'project'>>,
 ): Layout {
   const { device, count } = settings;
-  const eligible = known.filter((runner) => capacityOf([runner], settings) > 0);
+  const serving = known.filter((runner) => servesProject(runner, project ?? DEFAULT_NAME));
+  // Without --project, the jobs may also go to the project of the token.
+  const usable = project === undefined && serving.length === 0 ? known : serving;
+  const eligible = usable.filter((runner) => capacityOf([runner], settings) > 0);
   if (device !== undefined && poolBy.length > 0) {
     if (count === undefined) return layOutDevices(mainPlatform(eligible, settings), device, poolBy);
     throw new UsageError(

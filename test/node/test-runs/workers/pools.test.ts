@@ -13,6 +13,7 @@ const RUNNERS = [
   runner(4, { db: '15' }),
   runner(3, { db: '16' }),
   runner(64, { db: '17' }, 'lost'),
+  { ...runner(64, { db: '18' }), worker: { name: 'host', pool: 'ci', projects: ['other'], token: 't' } },
 ];
 
 it.each([
