@@ -4,7 +4,7 @@ import type { LiveJob, QueuedJob, WaitingJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import { takesJobs } from '../matching/feasibility.ts';
 import { hasTimeFor } from '../matching/worker.ts';
 import { orderKey } from '../queue/lane.ts';
 import { pathOfShare } from '../queue/share-account.ts';
@@ -181,7 +181,6 @@ export class Loans {
       if (!hasTimeFor(record, plan, this.#state.cluster?.clock ?? 0)) continue;
       const lenders = this.#lendersAt.get(record.id)?.filter((lender) => depthOf(lender) < depth) ?? [];
       const room = this.#roomAt(allocation);
-      if (room.attempts >= maxAttemptsOf(record)) continue;
       if (!fitsWithLoan(allocation, room, lenders, plan) || !acceptsLoan(allocation, lenders, plan)) continue;
       // A reservation stands while it frees the runner. It cannot do so if the large job waits for lenders.
       if (this.#reserved.has(allocation) && lenders.length === 0 && room.free.cpuMilli < record.total.cpuMilli)
