@@ -108,6 +108,23 @@ function endOf(n: number, { incarnation = I1, at = START, end = ending() } = {})
 }
 
 describe('the gateway', () => {
+  it('fails an attempt whose outputs have no valid seal', async () => {
+    const { gateway, join, place } = setUp();
+    gateway.checkOutputs((_job, _outputs, seal) => seal === 'valid');
+    const { id, connection, changes } = await join(1);
+    const outputs = { rootDigest: `sha256:${'a'.repeat(64)}`, entries: 1, bytes: 1 };
+    for (const [n, seal] of ['valid', 'forged'].entries()) {
+      place(n, id);
+      const { ends, ahead } = endOf(n, { end: { ...ending(), outputs } });
+      await connection.call(core.ended, { ends: [{ ...ends[0], seal }], ahead });
+    }
+    const ends = (await changes()).flatMap(({ kind, job }) => (kind === 'gone' ? job.past : []));
+    expect(ends.map((end) => [end.outcome, end.outputs])).toEqual([
+      ['succeeded', outputs],
+      ['failed', undefined],
+    ]);
+  });
+
   it('sends a job, its token and its own secrets only to its worker, and then its changes in order', async () => {
     const { join, place, propose, jobTokens } = setUp();
     const [first, second] = [await join(1), await join(2)];
