@@ -37,7 +37,8 @@ const clusters = { ...shared, testTimeout: 180_000, hookTimeout: 300_000 };
 
 /**
  * `quick` is the part of `unit` that a change of the code is checked with every few minutes. `e2e` and `faults` start
- * whole clusters and often wait for them, so more files run at a time than there are processors.
+ * whole clusters and often wait for them, so more files run at a time than there are processors. `workers` repeats
+ * some files of `e2e` with members that have no runner, and workers.
  */
 export default defineConfig({
   test: {
@@ -52,6 +53,15 @@ export default defineConfig({
           exclude: ['test/e2e/faults/**'],
           maxWorkers: 3,
           ...clusters,
+        },
+      },
+      {
+        test: {
+          name: 'workers',
+          include: ['test/e2e/jobs/{files,devices}.test.ts'],
+          maxWorkers: 3,
+          ...clusters,
+          env: { ...env, TEST_RUNNERS: 'workers' },
         },
       },
       { test: { name: 'faults', include: ['test/e2e/faults/**/*.test.ts'], maxWorkers: 3, ...clusters } },

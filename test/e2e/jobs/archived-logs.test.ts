@@ -24,7 +24,11 @@ describe('the logs of a machine that is lost permanently', () => {
     for (const id of [...short, talking, long, silent]) {
       expect((await asked.api.waitFinal(id)).state).toBe('succeeded');
     }
-    await waitUntil('the logs to be archived', async () => (await logsArchivedAt(lost)) >= short.length + 2 || null);
+    await waitUntil('the logs to be archived', async () => {
+      // The logs of a worker are archived by the member that it is connected to.
+      const counts = await Promise.all(cluster().nodes.map(logsArchivedAt));
+      return counts.reduce((sum, count) => sum + count) >= short.length + 2 || null;
+    });
 
     await lost.killMachine();
     await rm(lost.dataDir, { recursive: true });
