@@ -19,7 +19,7 @@ const REPEATS_SPEC = /\/batch$|\/groups\/:id\/jobs$|\/schedules$/;
 /** These are data and not names, so they keep NUL. */
 const WITH_NUL = /(^|\.)(labels|attributes|stdin|label)$/;
 /** No response shows them, or only in another form. */
-const NOT_SHOWN = /^(value|token|signature)$/;
+const NOT_SHOWN = /^(value|token|signature|removeVariables\..*)$/;
 
 /** The fields without which most methods would refuse a request before they look at the others. */
 const DIGEST = { hash: digestOf('{}').slice('sha256:'.length), sizeBytes: 2n };
@@ -47,6 +47,7 @@ beforeAll(async () => {
     id,
     job: id,
     digest,
+    record: digest,
     hash: digest.slice('sha256:'.length),
     // Accepted connections must reach nothing but this node.
     url: `${url}/`,

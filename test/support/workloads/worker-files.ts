@@ -5,7 +5,7 @@ import { shellSuite } from './shell-suite.ts';
 
 const CHANGES = `
 test "$(cat data/a data/b 'odd
-name' data/link node_modules/p/index node_modules/.vite/results)" = aboapr || exit 7
+name' data/link node_modules/p/index node_modules/.cache/results)" = aboapr || exit 7
 test ! -e made && test ! -x data/a || exit 7
 test "$QUORATE_TEST_WORKER/$QUORATE_TEST_WORKERS" = 1/1 || exit 7
 echo "$PWD" >>"$SHARED/clean starts"
@@ -13,7 +13,7 @@ printf x >data/a; chmod +x data/a; test "$(cat data/twin)" = a || exit 7
 rm -r data 'odd
 name'; ln -s t data
 mkdir -p made/closed; echo log >made/closed/log.txt; chmod 500 made/closed
-: >node_modules/p/new; printf r >node_modules/.vite/results || exit 7
+: >node_modules/p/new; printf r >node_modules/.cache/results || exit 7
 exit 1`;
 
 /** Checks on any site that a test may change all its files, and that neither its retries nor the user see that. */
@@ -29,7 +29,7 @@ export async function expectCleanRetries(
     'data/b': 'b',
     'odd\nname': 'o',
     'node_modules/p/index': 'p',
-    'node_modules/.vite/results': 'r',
+    'node_modules/.cache/results': 'r',
   };
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(at(path)), { recursive: true });
