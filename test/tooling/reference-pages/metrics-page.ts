@@ -18,6 +18,7 @@ import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.t
 import { registerPipelineMetrics } from '../../../node/server/service/jobs/pipeline-metrics.ts';
 import { registerScheduleMetrics } from '../../../node/server/service/jobs/schedule-metrics.ts';
 import type { LogStore } from '../../../node/server/storage/ports.ts';
+import { GatewayMetrics } from '../../../node/server/workers/gateway-metrics.ts';
 import { markdownTable } from './markdown-table.ts';
 
 interface Metric {
@@ -53,6 +54,7 @@ export function registeredMetrics(): readonly Metric[] {
   new TrafficMeter(registry);
   new LinkMetrics(registry, notCollected);
   new JobMetrics(registry, notCollected);
+  new GatewayMetrics({ logger, registry }, notCollected);
   new QuorumWatch({ logger, registry, members: notCollected, role: notCollected });
   createComparisonCounter(registry);
   registerReplicaMetrics(registry, {} as Replica, log as LogStore);
