@@ -14,7 +14,10 @@ function countLooks({ state }: LoadedCluster): { looks: number } {
         counter.looks += 1;
         return value;
       };
-      Object.defineProperty(allocation, field, { get, set: (next: unknown) => void (value = next) });
+      const set = (next: unknown): void => {
+        value = next;
+      };
+      Object.defineProperty(allocation, field, { get, set });
     }
   }
   return counter;

@@ -209,7 +209,7 @@ it('the indexes agree with a comparison of all workers while these and their job
     if (idle !== undefined && step % 2 === 0) fleet.apply({ kind: 'leaveRunner', runner: idle, incarnation: I1 });
     for (let n = 0; n < 2; n += 1) join(Math.floor(random() * 130));
     // No job waits for a minute, so nothing is reserved.
-    for (const { id } of [...state.queue.all()]) fleet.apply({ kind: 'cancel', job: id, mode: 'queued' });
+    fleet.apply(...state.queue.all().map(({ id }): Command => ({ kind: 'cancel', job: id, mode: 'queued' })));
     for (let n = 0; n < (step === 0 ? 250 : 20); n += 1) fleet.apply(submit((submitted += 1), { spec: anySpec() }));
     fleet.schedule();
     const all = state.allocationList.map(({ record }) => record);
