@@ -13,11 +13,13 @@ import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { ReportResult } from '../../worker/control/control.ts';
 import { endWithoutOutputs } from '../../worker/files/file-failures.ts';
 import type * as core from '../../worker/protocol/core.ts';
+import type { TimingConfig } from '../config/config.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import { Allowance } from './allowance.ts';
 import type { ReportBatcher } from './report-batcher.ts';
 import type { CheckOutputs, CompleteEnd } from './worker-session.ts';
 
+type LeaseTiming = Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>;
 type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
 
 /** Each registration is written to the log, whether or not it changes anything. */
@@ -57,18 +59,18 @@ export function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
  */
 export class WorkerReports {
   readonly #dependencies: WorkerReportsDependencies;
-  readonly #lostAfterMs: number;
+  readonly #timing: LeaseTiming;
   readonly #runtime: Pick<Runtime, 'now' | 'random'>;
   readonly #registrations = new Allowance(() => this.#runtime.now(), REGISTRATIONS);
 
   constructor(
     dependencies: WorkerReportsDependencies,
-    { lostAfterMs }: { readonly lostAfterMs: number },
+    timing: LeaseTiming,
     runtime: Pick<Runtime, 'now' | 'random'> = SYSTEM_RUNTIME,
   ) {
     this.#runtime = runtime;
     this.#dependencies = dependencies;
-    this.#lostAfterMs = lostAfterMs;
+    this.#timing = timing;
   }
 
   async register({ id }: Reporter, request: RequestOf<typeof core.register>): Promise<ReportResult> {
@@ -80,7 +82,7 @@ export class WorkerReports {
       incarnation,
       total,
       labels,
-      lostAfterMs: this.#lostAfterMs,
+      lostAfterMs: lostAfterOf(this.#timing, request.leaseMs),
       ...(ended.length > 0 && { ended: ended.filter((job) => this.#holds(id, job)) }),
       ...(remainingMs !== undefined && { remainingMs }),
       ...(maxJobs !== undefined && { maxJobs }),
@@ -189,4 +191,9 @@ export class WorkerReports {
       return result;
     });
   }
+}
+
+/** A worker with a longer lease than this member's gets the same margin, so that its jobs stop before it is lost. */
+function lostAfterOf({ leaseMs, lostAfterMs }: LeaseTiming, ofWorker = leaseMs): number {
+  return lostAfterMs + Math.max(0, ofWorker - leaseMs);
 }

@@ -109,6 +109,8 @@ export const register = defineCall(
     /** The time until the machine ends, and the attempts after which the worker does. */
     remainingMs: count.optional(),
     maxJobs: z.int().positive().optional(),
+    /** The lease that the worker uses. It is that of its first member, whose setting may differ. */
+    leaseMs: count.optional(),
   }),
   fromMember<ReportResult>(),
 );

@@ -12,6 +12,8 @@ export interface WorkerLimits {
   readonly remainingMs?: (() => number) | undefined;
   /** The attempts after which the cluster drains it. Absent: no limit. */
   readonly maxJobs?: number | undefined;
+  /** How long its jobs go on without a renewal. Absent: as its member is configured. */
+  readonly leaseMs?: number;
 }
 
 /** Repeating a registration cannot change these. */
@@ -38,11 +40,12 @@ export class RemoteReports implements ReportSink {
   }
 
   async register(registration: Registration): Promise<ReportResult> {
-    const { remainingMs, maxJobs } = this.#limits;
+    const { remainingMs, maxJobs, leaseMs } = this.#limits;
     const connection = await this.#link.connection();
     const limits = {
       ...(remainingMs !== undefined && { remainingMs: Math.max(0, Math.floor(remainingMs())) }),
       ...(maxJobs !== undefined && { maxJobs }),
+      ...(leaseMs !== undefined && { leaseMs }),
     };
     const answer = connection.call(core.register, { ...registration, ...limits });
     this.#registering = Promise.allSettled([this.#registering, answer]).then(() => undefined);

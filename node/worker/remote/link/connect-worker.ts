@@ -39,7 +39,8 @@ export async function connectWorker(
   signal?.addEventListener('abort', abort);
   try {
     const { leaseMs } = await session.start();
-    return { session, assignments, reports: new RemoteReports(session, options), lease: remoteLease(session), leaseMs };
+    const reports = new RemoteReports(session, { ...options, leaseMs });
+    return { session, assignments, reports, lease: remoteLease(session), leaseMs };
   } finally {
     signal?.removeEventListener('abort', abort);
   }

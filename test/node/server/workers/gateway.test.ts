@@ -251,3 +251,15 @@ describe('the gateway', () => {
     expect(await connection.closed).toMatchObject({ code: 'unauthenticated' });
   });
 });
+
+describe('a worker that has its lease from another member', () => {
+  it.each([
+    [60_000, 65_000],
+    [2_000, 15_000],
+  ])('with %i ms is lost after %i ms', async (leaseMs, lostAfterMs) => {
+    const { cluster, join } = setUp();
+    const { id, connection } = await join(1);
+    await connection.call(core.register, { ...OFFER, leaseMs });
+    expect(cluster.state.runners.get(id)?.lostAfterMs).toBe(lostAfterMs);
+  });
+});
