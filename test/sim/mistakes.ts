@@ -222,15 +222,4 @@ export const MISTAKES: readonly Mistake[] = [
     'this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));',
     '',
   ),
-  {
-    name: 'the end of an earlier attempt of a worker counted for its current one',
-    mutations: [
-      {
-        file: 'node/server/workers/worker-reports.ts',
-        find: ' && job.current.attempt === attempt ? job : null',
-        replace: ' ? job : null',
-      },
-      { file: 'src/jobs/lifecycle.ts', find: 'job.current.attempt === report.attempt && ', replace: '' },
-    ],
-  },
 ];

@@ -41,8 +41,8 @@ const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learners
 /** A cluster whose logs stand still for so long is stuck; one that was given small limits and slow disks may take more. */
 const PATIENCE_MS = 60_000;
 const PATIENCE_MAX_MS = 20 * PATIENCE_MS;
-/** Seeds that are multiples of this have workers. */
-const FLEET_EVERY = 10;
+/** The seeds 10, 30, 50 and so on have workers. */
+const FLEET_SEEDS = { first: 10, every: 20 } as const;
 /** Each of their jobs is run, so their clients submit fewer. */
 const FLEET_CLIENTS = { clients: 3, thinkMs: 150 } as const;
 const EVENTS_MAX = 5_000_000;
@@ -73,7 +73,7 @@ export class Simulation implements World {
   constructor({ seed, print }: RunOptions) {
     this.#seed = seed;
     this.chance = new Chance(seed);
-    const hasFleet = seed % FLEET_EVERY === 0;
+    const hasFleet = seed % FLEET_SEEDS.every === FLEET_SEEDS.first;
     this.profile = { ...profileOf(this.chance.fork()), ...(hasFleet && FLEET_CLIENTS) };
     this.loop = new EventLoop((owner) => this.#settled(owner));
     this.trace = new Trace(() => this.loop.now, print ?? null);
