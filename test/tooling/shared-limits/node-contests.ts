@@ -111,16 +111,12 @@ async function hostedRequests(): Promise<Contest> {
   };
 }
 
-/** Each project has a pool of its own. */
+/** Each project has a pool with one worker. */
 async function workerTransfers(): Promise<Contest> {
   const trap = new Trap();
-  const callerOf = (token: string | null) => ({ id: 'worker' as NodeId, pool: token ?? '' });
+  const findWorker = (token: string | null) => ({ id: token?.replaceAll('/', '-') as NodeId, pool: token ?? '' });
   const files = { write: () => trap.enter(), calls: {} } as never;
-  const layerRoutes = workerFileRoutes({
-    files,
-    findWorker: callerOf,
-    authenticate: async (token) => ({ ...callerOf(token), id: crypto.randomUUID() as NodeId }),
-  });
+  const layerRoutes = workerFileRoutes({ files, findWorker, authenticate: async (token) => findWorker(token) });
   const served = await serve(new FakeCore(), { layerRoutes });
   const path = '/v1/workers/files/write?job=1&kind=outputs';
   return { take: (project) => trap.race(() => refusalIn(open(served, project, 'POST', path).end())) };

@@ -226,7 +226,15 @@ describe('the outputs of an attempt', () => {
     expect(end).toEqual({ ...ending(), outputs: LEFT });
     const root = join(temp.path, 'runner/attempts', `${jobId(1)}-2`);
     const places = { work: `${root}/work`, outputs: `${root}/outputs`, patterns: ['dist'] };
-    expect(asked).toEqual([{ ...places, project: 'default', keepUntil: expect.any(Number), acknowledge: 'durable' }]);
+    expect(asked).toEqual([
+      {
+        ...places,
+        owner: { job: jobId(1), kind: 'outputs' },
+        project: 'default',
+        keepUntil: expect.any(Number),
+        acknowledge: 'durable',
+      },
+    ]);
     expect((asked[0] as OutputPlaces).keepUntil).toBeGreaterThanOrEqual(before + 60 * 60 * 1000);
   });
 
