@@ -5,7 +5,7 @@ import { nodeId } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
-const admittedWorker = z.object({
+export const admittedWorker = z.object({
   id: z.string(),
   clusterId: z.string(),
   pool: z.string(),
