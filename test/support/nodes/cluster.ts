@@ -258,13 +258,13 @@ export class TestCluster {
     return [...listen, ...grpc, ...flags];
   }
 
-  /** Its folder is in that of the node, so `killMachine` ends both. */
+  /** It shares the folder of the node, so `killMachine` ends both. */
   async #startWorkerOf(node: NodeProcess): Promise<void> {
     if (!ON_WORKERS || this.#flags.includes('--no-runner')) return;
     const folder = join(this.folder, node.name);
     const worker = await this.launchWorker({
       name: node.name,
-      folder: join(folder, 'worker'),
+      folder,
       urls: (await this.urls()).toReversed(),
       flags: splitFlags(this.#flags).worker,
       ...(this.#site && { place: this.#site.place(node.name, folder) }),

@@ -31,7 +31,8 @@ export class WorkerProcess {
     this.#options = options;
     this.name = options.name;
     this.folder = options.folder;
-    this.dataDir = join(options.folder, 'data');
+    // No longer than that of a node: `importImage` needs a short path.
+    this.dataDir = join(options.folder, 'work');
     this.#logPath = join(options.folder, 'worker.log');
   }
 
