@@ -3,7 +3,6 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { RunnerHost } from '../attempts/runner-host.ts';
 import type { Assignments, Control } from '../control/control.ts';
 import type { InputWaits } from '../files/input-waits.ts';
-import type { WorkerDependencies } from '../open-worker.ts';
 import type { MemberLink } from './member-link.ts';
 
 /** What each subject of a worker's side receives. `start-worker.ts` opens each with one line. */
@@ -21,9 +20,6 @@ export interface RemoteContext {
   /** Whether clients may start commands in running jobs. */
   readonly exec: 'allowed' | 'disabled';
 }
-
-/** Inputs, outputs, caches and images. */
-export type RemoteFiles = Pick<WorkerDependencies, 'blobs' | 'findJob'> & Pick<Control, 'caches' | 'images' | 'mirror'>;
 
 /** Logs and exec. */
 export interface RemoteStreams {
