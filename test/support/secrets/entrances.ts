@@ -66,7 +66,7 @@ export const ENTRANCES: Readonly<Record<string, (site: Site) => Promise<void>>> 
     const { id } = await api.submit({ command: ['sh', '-c', script], secrets: ['KEY'], constraints, ...SMALL });
     await waitUntil('the output', async () => (await api.logs(id)).includes(control) || null);
     await canaries.seeProcesses();
-    await canaries.seeFiles(join(cluster.node(2).dataDir, 'runner'));
+    await canaries.seeFiles(join(cluster.runnerDataOf(cluster.node(2)), 'runner'));
     canaries.addToken('the token of a job with secrets', await readText(path, 'token'));
     await writeFile(join(path, 'go'), '');
     expect((await api.waitFinal(id)).state).toBe('succeeded');
