@@ -21,7 +21,6 @@ import { type Answer, handle, json, type Route, type RouteProtocol } from './htt
 import type { WorkerIdentity } from './identity/worker-credentials.ts';
 import type { WorkerFiles } from './workers/files/worker-files.ts';
 
-type Json = Record<string, unknown>;
 type Caller = Pick<WorkerIdentity, 'id' | 'pool'>;
 
 export interface FileRoutesDependencies {
@@ -41,7 +40,7 @@ const ANY_REQUEST = {
   scope: 'public',
   summary: 'Transfer the files of the jobs of a worker',
   body: { kind: 'stream', types: null, content: null },
-  responses: { 200: { description: 'The format is internal.', schema: z.looseObject({}) } },
+  responses: { 200: { description: 'The format is internal.', schema: z.unknown() } },
 } as const;
 
 /** The requests of workers for files and images. */
@@ -58,8 +57,8 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
   async function serve(
     raw: IncomingMessage,
     kind: 'transfer' | 'call',
-    answer: (worker: NodeId) => Promise<Answer<Json>>,
-  ): Promise<Answer<Json>> {
+    answer: (worker: NodeId) => Promise<Answer<object>>,
+  ): Promise<Answer<object>> {
     const caller = await authenticate(bearerOf(raw.headers.authorization));
     const { id } = caller;
     if ((inProgress.get(id) ?? 0) >= REQUESTS_MAX) {
@@ -87,7 +86,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
   const calls = (Object.keys(FILE_CALLS) as FileCall[]).map((name) => {
     const call = files.calls[name] as (worker: NodeId, request: unknown) => Promise<object>;
     return handle(endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/${name}` }), ({ raw }) =>
-      serve(raw, 'call', async (worker) => json({ ...(await call(worker, await bodyOf(raw, FILE_CALLS[name]))) })),
+      serve(raw, 'call', async (worker) => json(await call(worker, await bodyOf(raw, FILE_CALLS[name])))),
     );
   });
   const protocol: RouteProtocol = {

@@ -61,7 +61,9 @@ export class Upload {
       }
     };
     // The request ends normally after a failure of the file, which would otherwise look like one of the network.
-    await this.#send(body).catch((error: unknown) => Promise.reject(failure ?? error));
+    await this.#send(body).catch((error: unknown) => {
+      throw failure ?? error;
+    });
   }
 
   async #send(body: () => AsyncIterable<Uint8Array>): Promise<void> {

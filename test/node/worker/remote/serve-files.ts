@@ -110,6 +110,6 @@ async function startProxy(port: number) {
     request.pipe(sent.on('error', () => response.destroy()));
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void proxy.close().closeAllConnections());
+  onTestFinished(() => proxy.close().closeAllConnections());
   return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, paths, troubles };
 }
