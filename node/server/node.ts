@@ -24,6 +24,7 @@ import { VERSION } from '../platform/version.ts';
 import { type Foundation, openFoundation, storeSettings } from './foundation.ts';
 import { openGateway } from './open-gateway.ts';
 import { openReplica } from './open-replica.ts';
+import { openWorkerFiles } from './open-worker-files.ts';
 import { createServices, type Services } from './services.ts';
 import { readinessOf } from './readiness.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
@@ -174,7 +175,7 @@ async function serveHttp(
   const { http: address, httpTls: tls, httpUrl: url, allowedHosts, allowedOrigins } = config;
   const parts = { foundation, replica, services, shutdown };
   const gateway = openGateway(parts);
-  const workerRoutes = [sessionRoute(gateway)];
+  const workerRoutes = [sessionRoute(gateway), ...openWorkerFiles(gateway, parts)];
   const server = await createHttpServer(
     {
       core,
