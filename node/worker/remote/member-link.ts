@@ -1,5 +1,3 @@
-import type { HttpAnswer } from '../../platform/http/http-answer.ts';
-import type { HttpRequest } from '../../platform/http/http-client.ts';
 import type { Connection } from '../protocol/connection.ts';
 import type { Handlers } from '../protocol/handlers.ts';
 
@@ -22,11 +20,4 @@ export interface MemberLink {
    * arrived. It sends again what a new member must know.
    */
   onConnect(listener: (connection: Connection) => void): void;
-  /**
-   * Sends a request with the worker's credential to the member of the latest connection, and returns the answer whatever
-   * its status. The caller must read or discard it, and repeats the request if it fails.
-   * @param path with its query, as in `/v1/workers/blobs/HASH?job=ID`
-   * @throws Fault `peerUnreachable`, also when the signal aborts
-   */
-  request(path: string, request: HttpRequest): Promise<HttpAnswer>;
 }

@@ -1,5 +1,4 @@
 import type { Logger } from 'pino';
-import type { NodeId } from '../../../src/base/ids.ts';
 import type { RunnerHost } from '../attempts/runner-host.ts';
 import type { Assignments, Control } from '../control/control.ts';
 import type { InputWaits } from '../files/input-waits.ts';
@@ -7,7 +6,6 @@ import type { MemberLink } from './member-link.ts';
 
 /** What each subject of a worker's side receives. `start-worker.ts` opens each with one line. */
 export interface RemoteContext {
-  readonly self: NodeId;
   readonly link: MemberLink;
   readonly assignments: Assignments;
   readonly waits: InputWaits;
@@ -15,8 +13,6 @@ export interface RemoteContext {
   /** Disposed after the jobs are reported, and before the link closes. */
   readonly shutdown: AsyncDisposableStack;
   readonly dataDir: string;
-  /** The space for the local cache of inputs and layers. */
-  readonly blobSpaceBytes: number;
   /** Whether clients may start commands in running jobs. */
   readonly exec: 'allowed' | 'disabled';
 }

@@ -3,8 +3,6 @@ import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Backoff } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
-import type { HttpRequest } from '../../../platform/http/http-client.ts';
 import { VERSION } from '../../../platform/version.ts';
 import { Connection, type Failure } from '../../protocol/connection.ts';
 import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
@@ -91,11 +89,6 @@ export class MemberSession implements MemberLink {
   onConnect(listener: (connection: Connection) => void): void {
     this.#listeners.push(listener);
     if (this.current !== null) listener(this.current);
-  }
-
-  request(path: string, request: HttpRequest): Promise<HttpAnswer> {
-    const headers = { ...request.headers, authorization: `Bearer ${this.#options.token}` };
-    return this.#dependencies.addresses.current.send(path, { ...request, headers });
   }
 
   /** Ends the session permanently. */

@@ -116,17 +116,7 @@ async function openJobs(
     logger.warn("jobs run as root and can read this worker's credential; choose a user for them with --job-user");
   const self = credential.id;
   const waits = new InputWaits();
-  const context: RemoteContext = {
-    self,
-    link: session,
-    assignments,
-    waits,
-    logger,
-    shutdown,
-    dataDir,
-    blobSpaceBytes,
-    exec,
-  };
+  const context: RemoteContext = { link: session, assignments, waits, logger, shutdown, dataDir, exec };
   const files = openRemoteFiles(
     { logger, onFatal },
     { dataDir, urls, ca, token: credential.token, cacheBytes: blobSpaceBytes },
@@ -151,7 +141,7 @@ async function openJobs(
   };
   const host = await openWorker(
     { control, blobs, findJob, waits, logger, registry: new Registry(), warnings },
-    { ...withinAllocation(config), dataDir, leaseMs, keyFiles: [] },
+    { ...withinAllocation(config), dataDir, leaseMs, keyFiles: config.keyFiles },
     shutdown,
   );
   streams.connectRunner(host);
