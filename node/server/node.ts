@@ -157,7 +157,9 @@ function answerPeers(foundation: Foundation, replica: Replica, services: Service
     encodeDispatchAnswer(await answerDispatch(answering, from, decodeDispatchRequest(body))),
   );
   network.handleOpen((_from, body, signal) => answerOpen({ replica, reader }, body, signal));
-  network.handleConnect((_from, body, stream) => execHere.answer(body, stream));
+  network.handleConnect((_from, body, stream) => {
+    if (!services.workerAttempts.answerExec(body, stream)) execHere.answer(body, stream);
+  });
   const { accessNotes } = services.core;
   const joining = { replica, network, members: () => membership.members(), accessNotes };
   network.onJoin((from, body) => answerNonMember(joining, from, body));
