@@ -1,8 +1,11 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { WorkerOptions } from '../../../node/cli/commands/node/node-commands.ts';
 import { workerConfig } from '../../../node/cli/commands/node/worker-config.ts';
 import { Output } from '../../../node/cli/terminal/output.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
 
 function configOf(options: WorkerOptions, env: Readonly<Record<string, string>> = {}) {
   const output = new Output(new Writable());
@@ -26,8 +29,17 @@ describe('the settings of a worker', () => {
       maxJobs: 1,
       maxAgeMs: 60_000,
       poolToken: 'qt_piped',
+      keyFiles: [],
       spot: null,
     });
+  });
+
+  it('name the file of the token as one that jobs must not read', async () => {
+    const { path, remove } = await makeTempFolder('worker-config');
+    onTestFinished(remove);
+    const file = join(path, 'token');
+    writeFileSync(file, 'qt_stored');
+    expect(await configOf({ token: `@${file}` })).toMatchObject({ poolToken: 'qt_stored', keyFiles: [file] });
   });
 
   it.each<[WorkerOptions, RegExp]>([

@@ -63,6 +63,7 @@ export async function workerConfig(
   };
   try {
     const settings = await sharedSettings(env, options);
+    const token = given('token');
     return {
       urls: urlsOf(options.url?.join(',') ?? plainValue(env['QUORATE_URL'] ?? '')),
       ca: await certificatesIn(given('ca')),
@@ -80,7 +81,8 @@ export async function workerConfig(
       maxAgeMs: limitOf('--max-age', given('maxAge')) ?? Infinity,
       maxJobs: maxJobsOf(given('maxJobs')),
       unreachableMs: limitOf('--unreachable-exit', given('unreachableExit')) ?? UNREACHABLE_MS,
-      poolToken: await tokenOf(context, given('token')),
+      poolToken: await tokenOf(context, token),
+      keyFiles: token?.startsWith('@') === true && token !== '@-' ? [resolve(token.slice(1))] : [],
     };
   } catch (error) {
     throw error instanceof Rejection ? new UsageError(error.message, HELP, error.code) : error;

@@ -7,6 +7,8 @@ export interface WorkerConfig extends AddressOptions {
   readonly dataDir: string;
   /** Null: only the credential in the data folder can be used. */
   readonly poolToken: string | null;
+  /** The file from which that token was read, which no job may read. */
+  readonly keyFiles: readonly string[];
   readonly name: string;
   readonly runner: RunnerConfig;
   readonly exec: 'allowed' | 'disabled';
