@@ -35,9 +35,16 @@ export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: stri
   }
 }
 
-/** Ends all attempts at a hosted runner that leaves as planned. Their jobs are queued again at once. */
+/**
+ * Ends all attempts at a hosted runner or worker that leaves as planned. Their jobs are queued again at once, except
+ * those of a worker that may run only once: a worker starts an attempt before it reports that.
+ */
 export function releaseAttempts(changes: ChangeSet, runner: NodeId): void {
-  release(changes, attemptsAt(changes.state, runner), 'its runner left the cluster');
+  const reason = 'its runner left the cluster';
+  const isWorker = changes.state.runners.get(runner)?.worker !== undefined;
+  const repeatable = attemptsAt(changes.state, runner).filter(({ plan }) => !isWorker || plan.retry.lostMax > 0);
+  release(changes, repeatable, reason);
+  if (isWorker) loseAllAttempts(changes, runner, reason);
 }
 
 /**

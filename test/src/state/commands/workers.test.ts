@@ -128,6 +128,17 @@ describe('a worker', () => {
     expect(codesOf(founded(poolToken(), admit(1)).system(connect(W1, offer)))).toEqual(['tooLarge']);
   });
 
+  it('queues its unreported jobs when it leaves, except those that may run only once', () => {
+    const replica = founded(poolToken(), admit(1), connect(W1));
+    replica.local(submit(1), submit(2, { spec: { retry: 'never' } }));
+    expect(codesOf(replica.system(assign(1, 1, W1), assign(2, 1, W1), about('leaveRunner')))).toEqual([
+      'ok',
+      'ok',
+      'ok',
+    ]);
+    expect([replica.job(1).state, replica.job(2).state]).toEqual(['queued', 'lost']);
+  });
+
   it('leaves nothing behind, whether it leaves, is lost, is removed or never connects', () => {
     const [, , w3] = [1, 2, 3].map((n) => credential(n).id) as [NodeId, NodeId, NodeId];
     const replica = founded(
