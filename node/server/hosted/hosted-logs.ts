@@ -175,6 +175,11 @@ export class HostedLogs {
       const { job } = event;
       if (isLive(job) && job.current.via !== undefined && job.current.via !== this.self)
         this.#release({ job: job.id, attempt: job.current.attempt }, 'moved');
+      if (event.before === 'assigned' && !isLive(job)) {
+        // The attempt of a job that was handed back keeps its number, and its next runner must find no log.
+        const key = { job: job.id, attempt: job.past.length + 1 };
+        if (job.state === 'queued' || this.#isInUse(key)) this.#release(key, 'moved');
+      }
       for (const { attempt, via } of job.past) {
         const key = { job: job.id, attempt };
         // A log from before a restart of this node is not open.

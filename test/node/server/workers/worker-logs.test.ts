@@ -25,7 +25,19 @@ import { toRejection } from '../../../../src/base/refusal.ts';
 import type { AttemptEnd, LiveJob } from '../../../../src/jobs/job.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
-import { assign, ending, I1, jobId, R1, register, START, started, submit, TestReplica } from '../../../src/builders.ts';
+import {
+  assign,
+  assignSuccessor,
+  ending,
+  I1,
+  jobId,
+  R1,
+  register,
+  START,
+  started,
+  submit,
+  TestReplica,
+} from '../../../src/builders.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 
 const WORKER = 'w-1' as NodeId;
@@ -269,6 +281,18 @@ describe('a member', () => {
     expect([receipts, existsSync(logs.folder)]).toEqual([others.map(() => ({ kind: 'stale' })), false]);
     const afterGap = await append([{ ...KEY, from: { stdout: 1, stderr: 0 }, pieces }]);
     expect(afterGap).toEqual([{ kind: 'held', sizes: NOTHING, full: [] }]);
+  });
+
+  it('keeps nothing of a job that is handed back, whose attempt another worker will have', async () => {
+    const { replica, commit, connect } = await setUp();
+    const { append, logs } = connect('a');
+    const key = { job: jobId(3), attempt: 1 };
+    replica.local(submit(3));
+    commit(assignSuccessor(3, 1, 1, WORKER));
+    expect(await append([{ ...key, from: NOTHING, pieces }])).toMatchObject([{ sizes: { stdout: 1 } }]);
+    expect(commit({ kind: 'handBack', job: key.job, index: replica.job(3).index })).toMatchObject([{ ok: true }]);
+    await logs.begin(key);
+    expect(logs.sizes(key)).toEqual(NOTHING);
   });
 
   it('handles one call of a worker at a time, of limited size', async () => {
