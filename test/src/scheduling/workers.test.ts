@@ -197,7 +197,11 @@ it('the indexes agree with a comparison of all workers while these and their job
   });
   const join = (n: number): void => {
     const ends = { endsAt: fleet.at + random() * 20 * MINUTE };
-    fleet.put(n, pick({}, { projects: ['a'] }, { projects: ['c'] }, ends), pick('x', 'y', 'z', 'z'));
+    fleet.put(
+      n,
+      pick<Partial<WorkerRunner>>({}, { projects: ['a'] }, { projects: ['c'] }, ends),
+      pick('x', 'y', 'z', 'z'),
+    );
   };
   for (let n = 0; n < 120; n += 1) join(n);
   let [submitted, waited] = [0, 0];
