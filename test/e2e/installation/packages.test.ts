@@ -121,17 +121,22 @@ it.skipIf(lacksTool('dpkg-deb'))('the deb package names the libraries that Node 
 const INSTALLATION = `== install
 systemctl daemon-reload
 systemctl try-restart quorate.service
+systemctl try-restart quorate-worker.service
 == job
 quorate
+== worker
+quorate-worker
 == upgrade
 apparmor_parser --replace --skip-cache /etc/apparmor.d/quorate
 systemctl daemon-reload
 systemctl try-restart quorate.service
+systemctl try-restart quorate-worker.service
 1
 etc/apparmor.d/quorate
 usr/libexec/quorate/devices.conf
 usr/libexec/quorate/images.conf
 == removal
+systemctl disable --now quorate-worker.service
 systemctl kill --kill-whom=all quorate.service
 systemctl disable --now quorate.service
 apparmor_parser --remove /etc/apparmor.d/quorate

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs a package on a copy of this machine that lacks the checkout, starts the node as its unit does, runs a job,
-# installs the package again as an upgrade does, and removes it. Prints what the scripts of the package ask of systemd,
+# does the same with a worker, installs the package again as an upgrade does, and removes it. Prints what the scripts of the package ask of systemd,
 # and what is there after each step.
 # Usage, as the first process of its own mount and process namespaces: install-package.sh PACKAGE EMPTY-FOLDER CHECKOUT
 set -eu
@@ -73,6 +73,20 @@ QUORATE_URL=http://$(sed -n 's/.*"http": *"\([^"]*\)".*/\1/p' $data/node.json)
 QUORATE_TOKEN=$(cat $data/admin.token)
 export QUORATE_URL QUORATE_TOKEN
 quorate run -- id --user --name
+
+echo '== worker'
+(umask 077 && quorate token create --worker --pool test >/etc/quorate/worker.token 2>/dev/null)
+unit=/usr/lib/systemd/system/quorate-worker.service
+command=$(sed -n 's/^ExecStart=//p' $unit) user=$(sed -n 's/^User=//p' $unit) input=$(sed -n 's/^StandardInput=file://p' $unit)
+env --unset QUORATE_TOKEN setpriv --reuid "$user" --regid "$user" --init-groups --no-new-privs $command <"$input" >/tmp/worker.log 2>&1 &
+worker=$!
+until quorate runners --json | grep --quiet '"pool"'; do
+  kill -0 $worker || { cat /tmp/worker.log >&2; exit 1; }
+  sleep 0.5
+done
+quorate run --constraint 'pool == test' -- sh -c "id --user --name; cat $input /proc/$worker/fd/0 $data/cluster.key 2>/dev/null || true"
+kill $worker
+wait $worker
 kill $node
 wait $node || true
 COMMANDS
