@@ -5,7 +5,6 @@ import { consensus } from './consensus.ts';
 import { costs } from './costs.ts';
 import { distribute } from './distribute.ts';
 import { failover } from './failover.ts';
-import { fleet } from './fleet.ts';
 import { followers } from './followers.ts';
 import { graphs } from './graphs.ts';
 import { idle } from './idle.ts';
@@ -23,7 +22,8 @@ import { snapshot } from './snapshot.ts';
 import { type BenchRun, formatTable, type Table } from './support/table.ts';
 import { flakyTests, testStrategies } from './test-strategies.ts';
 import { trees } from './trees.ts';
-import { workers } from './workers.ts';
+import { fleet } from './workers/fleet.ts';
+import { workers } from './workers/workers.ts';
 
 /** Measures the named tables, or all, on this machine and prints them. */
 const TABLES: readonly Table[] = [

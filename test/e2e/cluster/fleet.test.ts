@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { fleet } from '../../bench/fleet.ts';
+import { fleet } from '../../bench/workers/fleet.ts';
 
 /** With this election timeout, a busy test machine does not change the leader. */
 const SIZES: Readonly<Record<string, number>> = { real: 2, simulated: 15, jobs: 400, jobMs: 100, electionMs: 3_000 };

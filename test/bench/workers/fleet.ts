@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
-import type { JobView } from '../../src/api/views/views.ts';
-import type { TestCluster } from '../support/nodes/cluster.ts';
-import type { NodeProcess } from '../support/nodes/node-process.ts';
-import type { WorkerProcess } from '../support/nodes/worker-process.ts';
-import { waitUntil } from '../support/wait-until.ts';
-import { formatNumber } from './support/figures.ts';
-import { finalJobs, submitJobs } from './support/fleet-jobs.ts';
-import { withCluster } from './support/measured-cluster.ts';
-import { type AcceptedEnd, SimulatedFleet, untilReady } from './support/simulated-fleet.ts';
-import type { BenchRun, Table } from './support/table.ts';
+import type { JobView } from '../../../src/api/views/views.ts';
+import type { TestCluster } from '../../support/nodes/cluster.ts';
+import type { NodeProcess } from '../../support/nodes/node-process.ts';
+import type { WorkerProcess } from '../../support/nodes/worker-process.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+import { formatNumber } from '../support/figures.ts';
+import { finalJobs, submitJobs } from './fleet-jobs.ts';
+import { withCluster } from '../support/measured-cluster.ts';
+import { type AcceptedEnd, SimulatedFleet, untilReady } from './simulated-fleet.ts';
+import type { BenchRun, Table } from '../support/table.ts';
 
 const SIMULATED_CPU = 4;
 const REAL_CPU = 2;

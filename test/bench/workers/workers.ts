@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TestCluster } from '../support/nodes/cluster.ts';
-import { processesOf } from '../support/processes.ts';
-import { Figures, formatNumber } from './support/figures.ts';
-import { finalJobs, submitJobs } from './support/fleet-jobs.ts';
-import { withCluster } from './support/measured-cluster.ts';
-import { processorTimeOf } from './support/processor-time.ts';
-import { residentMiB } from './support/resident.ts';
-import { SimulatedFleet, untilReady } from './support/simulated-fleet.ts';
-import type { BenchRun, Table } from './support/table.ts';
+import type { TestCluster } from '../../support/nodes/cluster.ts';
+import { processesOf } from '../../support/processes.ts';
+import { Figures, formatNumber } from '../support/figures.ts';
+import { finalJobs, submitJobs } from './fleet-jobs.ts';
+import { withCluster } from '../support/measured-cluster.ts';
+import { processorTimeOf } from '../support/processor-time.ts';
+import { residentMiB } from '../support/resident.ts';
+import { SimulatedFleet, untilReady } from './simulated-fleet.ts';
+import type { BenchRun, Table } from '../support/table.ts';
 
 const SIMULATED_CPU = 16;
 const CLUSTER = { size: 3, flags: ['--no-runner'] };
