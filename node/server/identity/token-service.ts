@@ -20,7 +20,7 @@ import { rightsOfJob } from '../../../src/state/access/job-rights.ts';
 import type { TokenRecord } from '../../../src/state/tables/records.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { JobTokens } from './job-tokens.ts';
+import type { JobTokens, TokenSubject } from './job-tokens.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 
 export interface TokenRequest {
@@ -152,11 +152,15 @@ export class TokenService {
     return identityOf(record);
   }
 
-  async #authenticateJob(attempt: JobAttempt): Promise<Identity> {
+  async #authenticateJob({ worker, ...attempt }: TokenSubject): Promise<Identity> {
+    const find = (): LiveJob | null => {
+      const found = jobOfToken(this.#replica.state, attempt);
+      return worker === undefined || found?.current.runner === worker ? found : null;
+    };
     // This node may not have applied yet that the attempt was assigned. It may not have applied its end either, but
     // `apply` checks every command of the job again.
-    if (jobOfToken(this.#replica.state, attempt) === null) await this.#replica.barrier();
-    const job = jobOfToken(this.#replica.state, attempt);
+    if (find() === null) await this.#replica.barrier();
+    const job = find();
     if (job === null) throw new Rejection('unauthenticated', 'the attempt that this token belongs to has ended');
     return jobIdentity(this.#replica.state, attempt, job);
   }

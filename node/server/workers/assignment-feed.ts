@@ -175,7 +175,7 @@ export class AssignmentFeed {
     const extras = [...this.#extras].map(([name, describe]) => [name, describe(job)] as const);
     return {
       job,
-      token: jobTokens.format({ id: job.id, attempt: job.current.attempt }),
+      token: jobTokens.format({ id: job.id, attempt: job.current.attempt, worker: job.current.runner }),
       secrets: Object.fromEntries(names.map((name) => [name, revealSecret({ state, sealer }, { project, name })])),
       memoryRule: memoryRuleOf(state, queue),
       extras: Object.fromEntries(extras.filter(([, value]) => value !== undefined)),

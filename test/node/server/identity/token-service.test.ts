@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
+import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
 import { formatToken, makeToken, TokenService } from '../../../../node/server/identity/token-service.ts';
 
 /** A node that learns of the token `late` only when it catches up with the leader. */
@@ -39,4 +39,19 @@ test('many requests with unknown tokens do not all ask the leader', async () => 
   const results = await Promise.allSettled(requests);
   expect(results.every(({ status }) => status === 'rejected')).toBe(true);
   expect(asked.barriers).toBe(16);
+});
+
+test("the token of a job that a worker has handed back is refused, also without the worker's name", async () => {
+  const id = '019a0000-0000-7000-8000-000000000001' as never;
+  const job = { id, state: 'assigned', spec: {}, plan: { project: 'p' }, current: { attempt: 1, runner: 'first' } };
+  const replica = { state: { jobs: new Map([[id, job]]), runners: new Map(), cluster: {} }, barrier: async () => {} };
+  const jobTokens = new JobTokens({ clusterKey: new Uint8Array(32), clusterId: 'one' });
+  const service = new TokenService({ replica: replica as never, jobTokens }, () => '');
+  const token = jobTokens.format({ id, attempt: 1, worker: 'first' });
+  expect(await service.authenticate(token)).toMatchObject({ principal: { job: { id, attempt: 1 } } });
+  job.current.runner = 'second';
+  for (const ending of ['_first', '_second', ''])
+    await expect(service.authenticate(token.replace(/_first$/, ending))).rejects.toMatchObject({
+      code: 'unauthenticated',
+    });
 });

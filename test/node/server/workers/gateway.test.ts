@@ -132,7 +132,7 @@ describe('the gateway', () => {
       propose(LOCAL, [{ kind: 'setSecret', project: 'default', name, sealed: name }]);
     place(1, first.id, { secrets: ['KEY'] });
     const [assigned] = await first.changes();
-    expect(assigned).toMatchObject({ token: jobTokens.format({ id: jobId(1), attempt: 1 }) });
+    expect(assigned).toMatchObject({ token: jobTokens.format({ id: jobId(1), attempt: 1, worker: first.id }) });
     expect(assigned).toHaveProperty('secrets', { KEY: { kind: 'ready', value: 'opened KEY' } });
     propose(LOCAL, [cancel(1)]);
     await first.connection.call(core.ended, endOf(1, { end: ending({ outcome: 'cancelled' }) }));
