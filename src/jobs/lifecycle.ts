@@ -159,6 +159,8 @@ export function handBackJob(job: Job, index: number, now: Moment): Job | Refusal
 export interface AttemptReport {
   readonly attempt: number;
   readonly incarnation: Incarnation;
+  /** Absent: the incarnation identifies the runner. */
+  readonly runner?: NodeId | undefined;
 }
 
 export interface StartReport extends AttemptReport {
@@ -229,7 +231,7 @@ export function endJob(job: Job, report: EndReport, now: Moment, rules: RetryRul
     return settle(job, { ...ended, outcome: 'preempted', reason }, now, {});
   }
   const past = job.past[report.attempt - 1];
-  const isRepeated = past?.incarnation === report.incarnation && past.endedAt === report.endedAt;
+  const isRepeated = past !== undefined && isReportedBy(past, report) && past.endedAt === report.endedAt;
   return isRepeated ? job : staleAttempt(job, report);
 }
 
@@ -394,7 +396,11 @@ export function isAt(attempt: LiveAttempt, placement: Placement): boolean {
 
 function isCurrent(job: Job, report: AttemptReport): job is LiveJob {
   if (job.state !== 'assigned' && job.state !== 'running') return false;
-  return job.current.attempt === report.attempt && job.current.incarnation === report.incarnation;
+  return job.current.attempt === report.attempt && isReportedBy(job.current, report);
+}
+
+function isReportedBy(attempt: Placement, { incarnation, runner = attempt.runner }: AttemptReport): boolean {
+  return attempt.incarnation === incarnation && attempt.runner === runner;
 }
 
 function staleAttempt(job: Job, { attempt }: AttemptReport): Refusal {

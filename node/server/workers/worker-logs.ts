@@ -64,9 +64,10 @@ export class WorkerLogs {
     const cuts = logs.cuts(command);
     if (logBytes === 0 && cuts.size === 0 && end.cut === undefined)
       return ending(current.via === undefined ? { ...end, silent: true } : end);
+    const { runner } = current;
     const reported = { ...withCuts(end, cuts), logBytes };
     if (current.via === logs.self || (current.via !== undefined && delivered === 0)) return ending(reported);
-    return ending(reported, { kind: 'started', job, attempt, incarnation, at: startedAt, via: logs.self });
+    return ending(reported, { kind: 'started', job, attempt, runner, incarnation, at: startedAt, via: logs.self });
   }
 
   async #store(session: Sender, log: SentLog): Promise<LogReceipt> {
@@ -90,8 +91,8 @@ export class WorkerLogs {
     if (readableAt === undefined || current?.state !== 'running' || current.via === logs.self) return [];
     const sizes = logs.sizes({ job, attempt });
     const isReadable = current.via === undefined ? sizes.stdout + sizes.stderr > 0 : covers(sizes, readableAt);
-    const { incarnation, startedAt: at } = current;
-    return isReadable ? [{ kind: 'started', job, attempt, incarnation, at, via: logs.self }] : [];
+    const { runner, incarnation, startedAt: at } = current;
+    return isReadable ? [{ kind: 'started', job, attempt, runner, incarnation, at, via: logs.self }] : [];
   }
 }
 

@@ -54,8 +54,8 @@ export function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
 }
 
 /**
- * Turns what workers report into commands of the cluster. `apply` trusts those, so nothing is proposed that concerns
- * another runner, and nothing that would change nothing.
+ * Turns what workers report into commands of the cluster. Nothing is proposed that concerns another runner, and nothing
+ * that would change nothing. Starts and ends name the worker, because a job may move before they are applied.
  */
 export class WorkerReports {
   readonly #dependencies: WorkerReportsDependencies;
@@ -95,7 +95,8 @@ export class WorkerReports {
       if (job === null) return notItsAttempt(start);
       if (job.state === 'running') return OK;
       const { attempt, incarnation } = start;
-      return { kind: 'started', job: job.id, attempt, incarnation, at: this.#timeOf(worker, job, start.at) } as const;
+      const at = this.#timeOf(worker, job, start.at);
+      return { kind: 'started', job: job.id, attempt, runner: worker.id, incarnation, at } as const;
     });
     return this.#propose(worker.id, 'started', steps);
   }
@@ -110,7 +111,8 @@ export class WorkerReports {
       const startedAt = report.startedAt === null ? null : this.#timeOf(worker, job, report.startedAt);
       const endedAt = Math.max(startedAt ?? 0, this.#timeOf(worker, job, report.endedAt));
       const end = endOf(this.#withStoredOutputs(job, report), levelOf(replica.state));
-      const command = { kind: 'ended', job: job.id, attempt, incarnation, startedAt, endedAt, end } as const;
+      const key = { job: job.id, attempt, runner: worker.id, incarnation };
+      const command = { kind: 'ended', ...key, startedAt, endedAt, end } as const;
       jobs.push(job.id);
       return completeEnd?.(job, command) ?? [command];
     });

@@ -1,11 +1,12 @@
 import type { Timestamp } from '../../base/time.ts';
-import type { Incarnation, JobId } from '../../base/ids.ts';
+import type { Incarnation, JobId, NodeId } from '../../base/ids.ts';
 import type { AttemptEnd, Outputs, Placement, Usage } from '../../jobs/job.ts';
 import { endJob } from '../../jobs/lifecycle.ts';
+import { WORKERS_LEVEL } from '../../matching/worker.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { isAttemptEnd } from '../checks/attempt-end-checks.ts';
-import { isId, isPositive, isTime, orNull } from '../checks/checks.ts';
+import { isId, isPositive, isTime, optional, orNull } from '../checks/checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
 import { isLive } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -16,6 +17,8 @@ export interface EndedCommand {
   readonly job: JobId;
   readonly attempt: number;
   readonly incarnation: Incarnation;
+  /** For a worker, which chooses its incarnation and may use that of another runner. */
+  readonly runner?: NodeId;
   readonly startedAt: Timestamp | null;
   readonly endedAt: Timestamp;
   readonly end: AttemptEnd;
@@ -40,19 +43,21 @@ export const ended: CommandDefinition<EndedCommand> = {
     job: isId,
     attempt: isPositive,
     incarnation: isId,
+    runner: optional(isId),
     startedAt: orNull(isTime),
     endedAt: isTime,
     end: isAttemptEnd,
   }),
+  levelOfFields: ({ runner }) => (runner === undefined ? 1 : WORKERS_LEVEL),
   scope: null,
   system: 'may',
   apply(changes, command) {
     const job = findJob(changes, command.job);
     if (!isJob(job)) return job;
-    const { attempt, incarnation, startedAt, endedAt } = command;
+    const { attempt, incarnation, runner, startedAt, endedAt } = command;
     const level = levelOf(changes.state);
     const end = endOf(command.end, level);
-    const report = { attempt, incarnation, startedAt, endedAt, end };
+    const report = { attempt, incarnation, runner, startedAt, endedAt, end };
     const rules = level < RETRY_RULES ? 'level1' : 'current';
     const result = putStep(changes, job, endJob(job, report, changes.now, rules));
     if (result.ok && end.causedBy === 'machine' && isLive(job) && job.current.attempt === attempt)

@@ -2,6 +2,7 @@ import type { Timestamp } from '../../base/time.ts';
 import type { Incarnation, JobId, NodeId } from '../../base/ids.ts';
 import type { Outputs } from '../../jobs/job.ts';
 import { startJob } from '../../jobs/lifecycle.ts';
+import { WORKERS_LEVEL } from '../../matching/worker.ts';
 import { isId, isPositive, isTime, optional } from '../checks/checks.ts';
 import { isOutputs } from '../checks/attempt-end-checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
@@ -13,6 +14,8 @@ export interface StartedCommand {
   readonly job: JobId;
   readonly attempt: number;
   readonly incarnation: Incarnation;
+  /** For a worker, which chooses its incarnation and may use that of another runner. */
+  readonly runner?: NodeId;
   readonly at: Timestamp;
   /** For a hosted runner: the member that keeps the log. */
   readonly via?: NodeId;
@@ -26,11 +29,15 @@ export const started: CommandDefinition<StartedCommand> = {
     job: isId,
     attempt: isPositive,
     incarnation: isId,
+    runner: optional(isId),
     at: isTime,
     via: optional(isId),
     outputs: optional(isOutputs),
   }),
-  levelOfFields: ({ via, outputs }) => (via === undefined && outputs === undefined ? 1 : 2),
+  levelOfFields: ({ runner, via, outputs }) => {
+    if (runner !== undefined) return WORKERS_LEVEL;
+    return via === undefined && outputs === undefined ? 1 : 2;
+  },
   scope: null,
   system: 'may',
   apply(changes, command) {

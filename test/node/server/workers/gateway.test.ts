@@ -17,6 +17,7 @@ import {
   assignSuccessor,
   cancel,
   createToken,
+  ended,
   ending,
   I1,
   jobId,
@@ -97,7 +98,7 @@ function setUp() {
       { ok: true },
     ]);
   };
-  return { cluster, gateway, registry, jobTokens, propose, connect, join, place };
+  return { cluster, replica, gateway, registry, jobTokens, propose, connect, join, place };
 }
 
 function endOf(n: number, { incarnation = I1, at = START, end = ending() } = {}) {
@@ -183,6 +184,26 @@ describe('the gateway', () => {
     expect(await registry.metrics()).toContain('quorate_worker_refusals_total{call="ended",code="staleAttempt"} 2');
     await owner.connection.call(core.handBack, [{ job: jobId(2), index }]);
     expect(cluster.job(2).state).toBe('queued');
+  });
+
+  it('does not apply reports to the attempt that another worker has got while they were proposed', async () => {
+    const { join, place, propose, cluster, replica } = setUp();
+    const [first, second] = [await join(1), await join(2)];
+    place(1, first.id);
+    for (const n of [2, 3]) {
+      propose(LOCAL, [submit(n)]);
+      propose(SYSTEM, [assignSuccessor(n, 1, 1, first.id)]);
+      replica.propose = async (principal, commands) => {
+        propose(SYSTEM, [{ kind: 'handBack', job: jobId(n), index: cluster.job(n).index }, assign(n, 1, second.id)]);
+        return propose(principal, commands);
+      };
+      const results = await (n === 2
+        ? first.connection.call(core.ended, endOf(n))
+        : first.connection.call(core.started, [{ job: jobId(n), attempt: 1, incarnation: I1, at: START }]));
+      expect(results).toMatchObject([{ ok: false, code: 'staleAttempt' }]);
+      expect(cluster.job(n)).toMatchObject({ state: 'assigned', current: { runner: second.id } });
+      propose(SYSTEM, [ended(n, 1)]);
+    }
   });
 
   it('writes a repeated start or stop once, and limits registrations', async () => {

@@ -51,7 +51,7 @@ const poll = <Value>(read: () => Value) => expect.poll(read, { interval: 5, time
 async function setUp({ logBytes = 2 ** 30 } = {}) {
   const { path, remove } = await makeTempFolder('worker-logs');
   const replica = TestReplica.withRunner();
-  replica.system({ kind: 'raiseLevel', level: 2 }, register(WORKER, I1));
+  replica.system({ kind: 'raiseLevel', level: 2 }, { kind: 'raiseLevel', level: 3 }, register(WORKER, I1));
   replica.local(submit(1), submit(2));
   replica.system(assign(1, 1, WORKER), assign(2, 1, R1), started(2, 1));
   const watch = new JobWatch();
