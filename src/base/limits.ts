@@ -382,6 +382,8 @@ export const LIMITS = {
   workers: 10_000,
   /** How long the record and the credential of a lost worker are kept, and those of one that never connected. */
   lostWorkerKeptMs: 10 * 60 * 1000,
+  /** How long a worker has to report an end after a timeout, a preemption or the grace period of a cancellation. */
+  workerOverdueMs: 2 * 60 * 60 * 1000,
   /** The processors that one worker offers, and also its GPUs. */
   workerUnits: 4096,
   /** The memory that one worker offers. */

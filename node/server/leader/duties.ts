@@ -17,6 +17,7 @@ import type { ClusterClock } from './cluster-clock.ts';
 import { Leases } from './leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 import { LogTime } from './log-time.ts';
+import { OverdueAttempts } from './overdue-attempts.ts';
 import { Placer } from './placer.ts';
 import { Purger } from './purger.ts';
 import { StateComparer, type StateComparerDependencies } from './state-comparer.ts';
@@ -51,6 +52,7 @@ export class LeaderDuties {
   readonly #logTime: LogTime;
   readonly #schedules: DueTimer;
   readonly #purger: Purger;
+  readonly #overdue: OverdueAttempts;
   readonly #voters: Voters;
   readonly upgrader: Upgrader;
   readonly #comparer: StateComparer;
@@ -69,6 +71,7 @@ export class LeaderDuties {
       { replica, clock, logger },
       { finalJobs: LIMITS.finalJobs, batch: LEADER_LIMITS.purgesPerRound },
     );
+    this.#overdue = new OverdueAttempts({ replica, clock, logger, now: () => performance.now() });
     this.#voters = new Voters({ self, replica, logger, now: () => performance.now() });
     this.upgrader = new Upgrader({
       replica,
@@ -118,7 +121,7 @@ export class LeaderDuties {
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;
     const { leases, upgrader } = this;
-    const timed = [this.#logTime, this.#deadlines, this.#schedules, this.#purger];
+    const timed = [this.#logTime, this.#deadlines, this.#schedules, this.#purger, this.#overdue];
     for (const duty of [this.#placer, ...timed, this.#comparer, upgrader, this.#voters, leases]) duty.stop();
   }
 
@@ -137,7 +140,7 @@ export class LeaderDuties {
     if (!clock.isCompared) await compareClocks();
     await this.#logTime.review();
     if (this.#timer !== tenure) return;
-    for (const duty of [this.#deadlines, this.#schedules, this.#purger]) duty.start();
+    for (const duty of [this.#deadlines, this.#schedules, this.#purger, this.#overdue]) duty.start();
   }
 
   #review(): void {
@@ -145,6 +148,7 @@ export class LeaderDuties {
     if (now - this.#reviewedAt > 4 * LEADER_TIMES.reviewMs) this.#restartAfterSuspension();
     this.#reviewedAt = now;
     void this.leases.review();
+    void this.#overdue.review();
     void this.#logTime.review();
     void this.#voters.review();
     void this.upgrader.review();

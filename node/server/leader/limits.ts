@@ -7,7 +7,7 @@ export const LEADER_LIMITS = {
   placementsPerRound: 512,
   /** Renewals of leases in one request to the leader. */
   renewalsPerRequest: 2_000,
-  /** Lost runners, or silent attempts of hosted runners, in one proposal. */
+  /** Lost runners, silent attempts of hosted runners, or overdue attempts of workers, in one proposal. */
   lossesPerRound: 256,
   /** Firings of schedules in one proposal. */
   firingsPerRound: 512,
@@ -28,6 +28,8 @@ export const LEADER_TIMES = {
   renewalTimeoutMs: 2_000,
   /** How long the loss of workers and hosted runners may wait while the leases of further ones are expiring. */
   lossGatherMs: 3_000,
+  /** Between two searches for attempts that workers should have stopped. */
+  overdueReviewMs: 60_000,
   /** Pause after a proposal of the leader that was not committed. */
   retryPauseMs: 100,
   /** Pause before jobs are considered that a round had to leave out, if nothing else happens. */

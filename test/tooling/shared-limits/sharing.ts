@@ -83,7 +83,7 @@ const SEPARATE = [
   'exchangedTokensEach', 'exchangedTokenTtlMaxMs', 'joinTokenUses', 'joinTokenTtlMaxMs', 'tokenRunners',
   'lostWorkerKeptMs', 'workerUnits', 'workerMemoryBytes', 'workerDiskBytes', 'workerCustomUnits', 'workerOfferLength',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
-  'drainWaitMs', 'execSilentMs', 'keptAttemptsMs',
+  'drainWaitMs', 'execSilentMs', 'keptAttemptsMs', 'workerOverdueMs',
 ] as const;
 
 export const SHARING: Readonly<Record<LimitName, Sharing>> = {
