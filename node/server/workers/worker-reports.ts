@@ -24,6 +24,8 @@ type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['re
 
 /** Each registration is written to the log, whether or not it changes anything. */
 const REGISTRATIONS = { everyMs: 1_000, burst: 20, keys: LIMITS.workers } as const;
+/** Stands for the incarnation of a worker that has no runner. */
+const UNREGISTERED = 'unregistered' as Incarnation;
 const OK = { ok: true } as const;
 
 export interface Reporter {
@@ -139,11 +141,11 @@ export class WorkerReports {
     await this.#proposeOne(id, 'stop', { kind: 'stopRunner', runner: id, incarnation });
   }
 
-  /** The credential of a worker that has never registered expires by itself. @throws Rejection */
+  /** @throws Rejection */
   async leave({ id }: Reporter): Promise<void> {
-    const known = this.#dependencies.replica.state.runners.get(id);
-    if (known === undefined) return;
-    const { incarnation } = known;
+    const { runners, workerCredentials } = this.#dependencies.replica.state;
+    if (!runners.has(id) && !workerCredentials.has(id)) return;
+    const incarnation = runners.get(id)?.incarnation ?? UNREGISTERED;
     const result = await this.#proposeOne(id, 'leave', { kind: 'leaveRunner', runner: id, incarnation });
     if (!result.ok) throw toRejection(result);
   }

@@ -162,6 +162,11 @@ export class RunnerHost {
     return this.#session?.pid ?? null;
   }
 
+  /** Why the machine does not support this isolation; null if it does, or if that is not known yet. */
+  whyMissing(isolation: Isolation): string | null {
+    return this.#session?.abilities.missing[isolation] ?? null;
+  }
+
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) {
       if (event.kind === 'job') this.#onJob(event.job, event.before);

@@ -22,7 +22,11 @@ export const leaveRunner: CommandDefinition<LeaveRunnerCommand> = {
   system: 'may',
   apply(changes, { runner: id, incarnation }) {
     const known = changes.state.runners.get(id);
-    if (known === undefined) return DONE;
+    if (known === undefined) {
+      // A worker that has never registered has only a credential.
+      removeWorkerCredential(changes, id);
+      return DONE;
+    }
     if (known.hosted === undefined && known.worker === undefined)
       return refuse('wrongState', 'the runner of a member can only be removed with its member');
     if (known.incarnation !== incarnation) return staleRunner(id);

@@ -19,6 +19,7 @@ import { withSeals } from '../files/with-seals.ts';
 import { MemberAddresses } from '../link/member-addresses.ts';
 import { openRemoteStreams } from '../open-remote-streams.ts';
 import type { RemoteContext } from '../remote-parts.ts';
+import { announceReadiness } from './announce-readiness.ts';
 import { openJobApiRelay } from './job-api-relay.ts';
 import { joinCluster, type JoinedWorker } from './join-cluster.ts';
 import { Lifetime, type LifetimeEnd } from './lifetime.ts';
@@ -36,7 +37,7 @@ export interface WorkerProcessDependencies {
   readonly logger: Logger;
   /** Aborts when the process is asked to stop. */
   readonly signal: AbortSignal;
-  /** Called once the worker is connected and its runner process runs. */
+  /** Called once the worker is connected and its machine can run jobs, which may never happen. */
   readonly ready: (worker: { readonly id: NodeId; readonly runnerPid: number }) => Promise<void>;
 }
 
@@ -85,14 +86,20 @@ export async function runWorker(
       host.runnerChanged();
     },
   });
-  const { pid } = await host.start();
+  await host.start();
   const limits = { remainingMs: remainingMs(), maxAgeMs: left(config.maxAgeMs), idleExitMs: config.idleExitMs };
   const lifetime = shutdown.use(new Lifetime({ assignments, reports, logger }, limits));
   assignments.listen({ dropped() {}, changed: () => lifetime.review() });
-  await ready({ id: joined.credential.id, runnerPid: pid });
+  const ending = shutdown.adopt(new AbortController(), (controller) => controller.abort());
+  const announced = announceReadiness(
+    { host, logger, signal: ending.signal, ready: (runnerPid) => ready({ id: joined.credential.id, runnerPid }) },
+    config.runner,
+  ).catch(fatal.resolve);
 
   const notices = [aborted(signal), ...spotNotices(config, logger, shutdown)];
   const end = await Promise.race([session.ended, reports.refused, fatal.promise, lifetime.ended, ...notices]);
+  ending.abort();
+  await announced;
   const parts = { joined, folder, host, logger };
   if (end instanceof Error) return await fail(parts, end);
   logger.info({ reason: end }, 'the worker is ending');

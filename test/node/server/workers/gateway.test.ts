@@ -265,6 +265,14 @@ describe('the gateway', () => {
     await expect(gateway.accept(token, upgrade)).rejects.toMatchObject({ code: 'unauthenticated' });
   });
 
+  it('removes the credential of a worker that leaves without having registered', async () => {
+    const { connect, cluster } = setUp();
+    const { connection } = await connect(1);
+    await connection.call(core.hello, HELLO);
+    await connection.call(core.leave, {});
+    expect([cluster.state.workerCredentials.size, cluster.state.tokens.get(POOL)?.workers?.present]).toEqual([0, 0]);
+  });
+
   it('ends the sessions of a pool whose token is revoked', async () => {
     const { join, propose } = setUp();
     const { connection } = await join(1);
