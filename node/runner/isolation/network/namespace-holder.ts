@@ -2,6 +2,7 @@ import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Launcher } from '../../launch/launcher.ts';
+import { isGroupLeft, signalGroup } from '../../processes/process-group.ts';
 import type { InputPipe, MakeInputPipe, MakePipe, Pipe } from '../../system/make-pipe.ts';
 import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 
@@ -37,14 +38,25 @@ export function startHolder(
     ended(problem);
   }
   const socket = new Socket({ fd: output.from, readable: true, writable: false });
-  socket.on('data', (text) => ready(Number(text.toString())));
+  let isReady = false;
+  socket.on('data', (text) => {
+    isReady = true;
+    ready(Number(text.toString()));
+  });
   socket.on('error', () => {});
   socket.unref();
   const start = async () => {
     const argv = await command();
     const streams = { stdin: input.path, stdout: output.path, stderr: errors.path };
     const request = { executable: argv[0] ?? '', argv, env: { PATH: DEFAULT_PATH }, cwd: '/', ...streams };
-    launcher.launch(request, { failed: end, exited: () => end(errors.read().trim()) });
+    const pid = launcher.launch(request, {
+      failed: end,
+      exited() {
+        // The child of a pasta that has failed waits for its signal for ever, and does not read the input.
+        if (!isReady && pid !== null && isGroupLeft(pid)) signalGroup(pid, 'SIGKILL');
+        end(errors.read().trim());
+      },
+    });
   };
   void start()
     .catch((error: unknown) => end(String(error)))

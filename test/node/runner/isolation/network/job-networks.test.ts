@@ -7,7 +7,7 @@ import { JobNetworks } from '../../../../../node/runner/isolation/network/job-ne
 import { chooseMakeInputPipe, chooseMakePipe } from '../../../../../node/runner/system/make-pipe.ts';
 import { createMakeMemoryFile } from '../../../../../node/runner/system/memory-file.ts';
 import { tempFolder } from '../../../server/storage/temp-folder.ts';
-import { silent, until } from '../../support.ts';
+import { pidIn, runs, silent, until } from '../../support.ts';
 
 /** @param filesMax how many pipes and files in memory can be made; `script`: the program that stands for pasta */
 async function setUp(filesMax: number, script = 'exec cat') {
@@ -65,4 +65,14 @@ test('a network that cannot be created is blamed on the machine, unless the cont
   expect(failureIn(folder, network)).toMatchObject({ outcome: 'lost', causedBy: 'machine', reason });
   writeFileSync(join(folder, 'job.pid'), '7');
   expect(failureIn(folder, network)).toBe(null);
+});
+
+test('a pasta that fails leaves no process behind', async () => {
+  const file = join(await tempFolder(), 'pid');
+  // As with the real one, its child waits for a signal and does not read its input.
+  const { networks } = await setUp(Infinity, `sleep 600 & echo $! >${file}; exit 1`);
+  networks.take({ reach: 'outgoing', api: null }).opened();
+  const child = await pidIn(file);
+  onTestFinished(() => void (runs(child) && process.kill(child, 'SIGKILL')));
+  await until(() => !runs(child));
 });
