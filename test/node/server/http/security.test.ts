@@ -25,6 +25,8 @@ const PUBLIC: Readonly<Record<string, number>> = {
   '/v1/tokens/exchange': 415,
   '/v1/tokens/recover': 415,
   '/v1/login': 200,
+  // Its handler requires the token of a pool: worker-credentials.test.ts.
+  '/v1/workers': 415,
   '/.well-known/jwks.json': 200,
   // The cluster has no issuer URL.
   '/.well-known/openid-configuration': 404,
