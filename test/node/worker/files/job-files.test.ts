@@ -64,7 +64,7 @@ describe('the inputs of an attempt', () => {
     const asked: unknown[] = [];
     const files = await open({
       trees: { materialise: async (parts, folder) => void asked.push(parts, folder) },
-      findJob: async () => ({ past: [ending(), { ...ending(), outputs: LEFT }] }) as unknown as Job,
+      findJob: async () => ({ past: [ending(), { ...ending(), outputs: LEFT }] }),
     });
     const outputsOf = [{ job: jobId(2) }, { job: jobId(3), at: 'deep' }];
     const prepared = await files.prepare(live({ rootDigest: ROOT, outputsOf }));
@@ -82,7 +82,7 @@ describe('the inputs of an attempt', () => {
     const asked: unknown[] = [];
     const files = await open({
       trees: { materialise: async (parts) => void asked.push(parts) },
-      findJob: async () => ({ past: [ending()] }) as unknown as Job,
+      findJob: async () => ({ past: [ending()] }),
     });
     await files.prepare(live({ outputsOf: [{ job: jobId(2) }] }));
     expect(asked).toEqual([[]]);
@@ -99,7 +99,7 @@ describe('the inputs of an attempt', () => {
   });
 
   it.each(['../x', '/x', 'a/../../x'])('fail the attempt when their path %s is outside of its folder', async (at) => {
-    const files = await open({ findJob: async () => ({ past: [{ ...ending(), outputs: LEFT }] }) as unknown as Job });
+    const files = await open({ findJob: async () => ({ past: [{ ...ending(), outputs: LEFT }] }) });
     expect(await files.prepare(live({ outputsOf: [{ job: jobId(2), at }] }))).toMatchObject({
       kind: 'failed',
       end: { outcome: 'failed', reason: expect.stringContaining(at) },
