@@ -1,4 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
@@ -59,8 +60,11 @@ export async function removeFolder(folder: string): Promise<void> {
 async function removeForbidden(folder: string): Promise<void> {
   try {
     removeReadOnly(folder);
+    // The failed removal may still be deleting files, and `force` takes a file that has just gone for the end.
+    if (!existsSync(folder)) return;
   } catch {
-    const [program = '', ...args] = await asContainerRoot();
-    await promisify(execFile)(program, [...args, 'rm', '-rf', '--', folder]);
+    // The rest belongs to other ids.
   }
+  const [program = '', ...args] = await asContainerRoot();
+  await promisify(execFile)(program, [...args, 'rm', '-rf', '--', folder]);
 }
