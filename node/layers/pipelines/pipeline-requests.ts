@@ -4,11 +4,11 @@ import { type PipelineJobsView, type StartedJobsView, toPipelineView } from '../
 import type { GroupId } from '../../../src/base/ids.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { throwIfRefused } from '../../server/replica/throw-if-refused.ts';
-import type { JobsPage, PipelineEvaluation, PipelineWish } from '../../server/service/jobs/pipeline-evaluation.ts';
+import type { JobsPage, PipelineEvaluation, PipelineAction } from '../../server/service/jobs/pipeline-evaluation.ts';
 import type { PipelineThreads } from './pipeline-threads.ts';
 import type { Access, ThreadCalls } from './thread/calls.ts';
 
-/** How often a wish is evaluated while other clients change the decisions of the same pipeline. */
+/** How often playing or retrying is attempted while other clients change the decisions of the same pipeline. */
 const MAX_TRIES = 10;
 
 /** Answers the requests that need the plan of a pipeline. Any node does that in its own thread. */
@@ -25,13 +25,13 @@ export class PipelineRequests implements PipelineEvaluation {
     return this.#ask(identity, id, signal, (calls, access) => calls.listJobs(access, page));
   }
 
-  async decide(identity: Identity, id: GroupId, wish: PipelineWish, signal: AbortSignal): Promise<StartedJobsView> {
+  async decide(identity: Identity, id: GroupId, action: PipelineAction, signal: AbortSignal): Promise<StartedJobsView> {
     const { replica } = this.#context;
     for (let tries = 1; ; tries += 1) {
       const { jobs, decisions, adopt } = await this.#ask(identity, id, signal, (calls, access) =>
-        calls.decide(access, wish),
+        calls.decide(access, action),
       );
-      const ifEnded = wish.kind === 'retry' ? 'reopen' : 'keep';
+      const ifEnded = action.kind === 'retry' ? 'reopen' : 'keep';
       const results = await replica.propose(identity.principal, [
         { kind: 'resumePipeline', id, ifEnded, decisions, adopt },
       ]);

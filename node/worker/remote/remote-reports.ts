@@ -6,7 +6,7 @@ import * as core from '../protocol/core.ts';
 import type { Call } from '../protocol/messages.ts';
 import type { MemberLink } from './member-link.ts';
 
-/** What a worker tells the cluster about its end. */
+/** What a worker reports to the cluster about its end. */
 export interface WorkerLimits {
   /** The time until the worker ends its jobs. Absent: not known. */
   readonly remainingMs?: (() => number) | undefined;

@@ -1,6 +1,6 @@
 import type { PipelineJobsView } from '../../../../src/api/views/pipeline-view.ts';
 import type { PipelineSubject, PipelineSummary } from '../../../../src/pipelines/pipeline.ts';
-import type { JobsPage, PipelineWish } from '../../../server/service/jobs/pipeline-evaluation.ts';
+import type { JobsPage, PipelineAction } from '../../../server/service/jobs/pipeline-evaluation.ts';
 
 /** What the main thread and the pipeline thread ask of each other. */
 
@@ -52,7 +52,7 @@ export interface ThreadCalls {
   /** @param job null: the group has changed */
   changed(task: number, job: string | null, index: number): Promise<void>;
   listJobs(access: Access, page: JobsPage): Promise<PipelineJobsView>;
-  decide(access: Access, wish: PipelineWish): Promise<StoredDecisions>;
+  decide(access: Access, action: PipelineAction): Promise<StoredDecisions>;
 }
 
 /** The first argument is the number of a task that drives. */

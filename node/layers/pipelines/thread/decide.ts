@@ -3,19 +3,19 @@ import { decidePlay, decideRetry, playableJobs } from '../../../pipelines/run/de
 import { LABELS, storeRecord } from '../../../pipelines/run/record.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import { subjectOf } from '../../../pipelines/start-pipeline.ts';
-import type { PipelineWish } from '../../../server/service/jobs/pipeline-evaluation.ts';
+import type { PipelineAction } from '../../../server/service/jobs/pipeline-evaluation.ts';
 import type { StoredDecisions } from './calls.ts';
 
-/** Stores the decisions that fulfil a wish. They have no effect until the group names them. */
-export async function decide(client: QuorateClient, id: string, wish: PipelineWish): Promise<StoredDecisions> {
+/** Stores which jobs are played or retried. That has no effect until the group names the stored decisions. */
+export async function decide(client: QuorateClient, id: string, action: PipelineAction): Promise<StoredDecisions> {
   const run = await StoredRun.open(client, id);
   const { decisions, jobs } =
-    wish.kind === 'retry'
-      ? decideRetry(run, wish.jobs)
+    action.kind === 'retry'
+      ? decideRetry(run, action.jobs)
       : decidePlay(
           run,
-          playableJobs(run.state(), wish.job),
-          Object.entries(wish.variables).map(([key, value]) => ({ key, value })),
+          playableJobs(run.state(), action.job),
+          Object.entries(action.variables).map(([key, value]) => ({ key, value })),
         );
   const { commit = null, ref = null, source = null } = subjectOf(run.record);
   return {

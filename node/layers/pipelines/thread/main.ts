@@ -37,7 +37,7 @@ answerThread<ThreadCalls>(fromNode, {
   },
   changed: async (task, job, index) => drives.get(task)?.changed(job, index),
   listJobs: (access, page) => lists.page(clientFor(access), access.pipeline, page).catch(rethrow),
-  decide: (access, wish) => decide(clientFor(access), access.pipeline, wish).catch(rethrow),
+  decide: (access, action) => decide(clientFor(access), access.pipeline, action).catch(rethrow),
 });
 
 /** It does not repeat refused requests itself, so that a project over its quota is noticed at once. */

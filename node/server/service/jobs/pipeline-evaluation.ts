@@ -2,7 +2,7 @@ import type { Identity } from '../../../../src/access/auth.ts';
 import type { PipelineJobsView, StartedJobsView } from '../../../../src/api/views/pipeline-view.ts';
 import type { GroupId } from '../../../../src/base/ids.ts';
 
-export type PipelineWish =
+export type PipelineAction =
   | { readonly kind: 'play'; readonly job: string; readonly variables: Readonly<Record<string, string>> }
   /** Null: all jobs that have failed or were cancelled. */
   | { readonly kind: 'retry'; readonly jobs: readonly string[] | null };
@@ -16,5 +16,5 @@ export interface JobsPage {
 export interface PipelineEvaluation {
   listJobs(identity: Identity, id: GroupId, page: JobsPage, signal: AbortSignal): Promise<PipelineJobsView>;
   /** Makes the jobs due, and the caller the owner of the pipeline. */
-  decide(identity: Identity, id: GroupId, wish: PipelineWish, signal: AbortSignal): Promise<StartedJobsView>;
+  decide(identity: Identity, id: GroupId, action: PipelineAction, signal: AbortSignal): Promise<StartedJobsView>;
 }

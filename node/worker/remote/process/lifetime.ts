@@ -25,7 +25,7 @@ const TIMER_MS_MAX = 60 * 60_000;
 const RETRY = { minMs: 200, maxMs: 3_000 };
 
 /**
- * Decides when a worker ends by itself. One that is idle or too old first tells the cluster, and then finishes the jobs
+ * Decides when a worker ends by itself. One that is idle or too old first notifies the cluster, and then finishes the jobs
  * that it has, including those that were assigned in the meantime.
  */
 export class Lifetime implements Disposable {
