@@ -1,0 +1,74 @@
+import type { Logger } from 'pino';
+import type { PoolProblem, PoolSettings } from '../../src/pools/pool.ts';
+
+/**
+ * Starts, lists and stops the machines of one pool in one engine. It decides nothing and retries nothing, and another
+ * member may continue its work at any time. Each call ends when its signal aborts, and fails with an `EngineError`.
+ */
+export interface Driver {
+  /** Its machines are processes of this member, which no other member can list or stop. */
+  readonly isOnMember?: true;
+  /** The engine chooses the ids of machines and stores no name: `start` and `list` then report none. */
+  readonly isAnonymous?: true;
+  /** The shortest time between two calls of `list`, for engines that limit requests. */
+  readonly listIntervalMs?: number;
+  /** Asks whether the engine would accept the machine, and starts none. @returns what was checked, as a sentence */
+  check(request: MachineRequest, signal: AbortSignal): Promise<string>;
+  /** After an unknown outcome it is repeated with the same request, if a later `list` lacks the machine. */
+  start(request: MachineRequest, signal: AbortSignal): Promise<{ readonly id?: string }>;
+  /** All machines of this cluster and pool, and no others. A new one may be missing for a while. */
+  list(signal: AbortSignal): Promise<readonly EngineMachine[]>;
+  /** Ends the machine and removes what is left of it. It succeeds for a machine that is gone. */
+  stop(machine: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void>;
+  /** For anonymous machines: starts the worker on one that runs. It is repeated until it succeeds. */
+  startWorker?(id: string, request: MachineRequest, signal: AbortSignal): Promise<void>;
+  /** Releases what the driver holds on this member. Machines continue. */
+  close?(): Promise<void>;
+}
+
+export interface MachineRequest {
+  readonly name: string;
+  /** Admits one worker, as this machine. It must not appear in a log, a message or a list of processes. */
+  readonly token: string;
+  /** What follows `quorate worker`: every flag except `--token`, `--data` and `--ca`. */
+  readonly workerArguments: readonly string[];
+  /** The certificates for `--ca`, as PEM. */
+  readonly ca?: string;
+}
+
+export interface EngineMachine {
+  readonly id: string;
+  /** Null for an anonymous machine. */
+  readonly name: string | null;
+  /** `ended` machines still need `stop`. A state that the driver does not know is `running`. */
+  readonly state: 'pending' | 'running' | 'stopping' | 'ended';
+  /** The engine's reason why it waits or has ended. */
+  readonly message?: string;
+  /** Of an anonymous machine, by which its worker is recognised. */
+  readonly addresses?: readonly string[];
+}
+
+/** `Options` come from the pool's settings, and so from the API. `Engine` comes from this member's configuration. */
+export interface DriverContext<Options, Engine> {
+  readonly clusterId: string;
+  readonly pool: string;
+  readonly settings: Omit<PoolSettings, 'driver'>;
+  readonly options: Options;
+  readonly engine: Engine;
+  /** The current value of a secret that the options name. */
+  secret(name: string): Promise<string>;
+  /** A private folder of this pool on this member, which outlasts restarts. */
+  readonly folder: string;
+  readonly logger: Logger;
+}
+
+/** `unreachable` means that the outcome is unknown. With the other kinds the engine has done nothing. */
+export class EngineError extends Error {
+  override readonly name = 'EngineError';
+  readonly kind: Exclude<PoolProblem['kind'], 'machine'>;
+
+  constructor(kind: EngineError['kind'], message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.kind = kind;
+  }
+}
