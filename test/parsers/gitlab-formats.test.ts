@@ -14,6 +14,7 @@ import { globMatcher } from '../../node/pipelines/plan/path-patterns.ts';
 import { planPipeline } from '../../node/pipelines/plan/plan-pipeline.ts';
 import { parseDotenvReport } from '../../node/pipelines/run/job-outputs.ts';
 import { parseExpression, parsePattern } from '../../node/pipelines/variables/expression.ts';
+import { parsePoolFile } from '../../node/cli/commands/pools/pool-file.ts';
 import { parseVariablesFile } from '../../node/pipelines/variables/variables-file.ts';
 import { Variables } from '../../src/gitlab/job/variables.ts';
 import { Rejection } from '../../src/base/errors.ts';
@@ -99,6 +100,11 @@ describeParsers([
       '[{"key":"A","value":"b","raw":true}]',
     ],
     parse: text((file) => parseVariablesFile(file, 'variables')),
+  },
+  {
+    name: 'files of pools',
+    samples: ['driver: {kind: local}\nmachine:\n  labels: {a: 1.10}\nmax: 4\n', '{"machine": {"cpu": 2}, "max": 4}'],
+    parse: text((file) => parsePoolFile(file, 'pool')),
   },
   {
     name: 'dotenv reports',
