@@ -1,0 +1,85 @@
+// A program for the driver `command` whose machines are worker processes: docs/operations/pools/command.md.
+// Usage: node processes.ts QUORATE… VERB, where QUORATE… runs Quorate. It keeps one folder per machine in its current
+// folder. Replace `start`, `list` and `stop` with calls of your engine.
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { json } from 'node:stream/consumers';
+
+interface Request {
+  readonly version: number;
+  readonly parameters: { readonly limit?: number };
+  readonly dryRun?: object;
+  readonly name: string;
+  readonly token: string;
+  readonly workerArguments: readonly string[];
+  readonly ca?: string;
+}
+
+const MACHINES = resolve('machines');
+const [program = 'quorate', ...programArguments] = process.argv.slice(2, -1);
+
+async function start({ name, token, workerArguments, ca, parameters }: Request): Promise<object> {
+  const folder = join(MACHINES, name);
+  // A request may be repeated.
+  if (existsSync(folder)) return { id: name };
+  const { limit = Infinity } = parameters;
+  if (readdirSync(MACHINES).length >= limit) {
+    return { error: { kind: 'shortage', message: `the limit of ${limit} is reached` } };
+  }
+  mkdirSync(folder, { mode: 0o700 });
+  writeFileSync(join(folder, 'token'), token);
+  const flags = ['--token', `@${join(folder, 'token')}`, '--data', join(folder, 'data')];
+  if (ca !== undefined) {
+    writeFileSync(join(folder, 'ca.pem'), ca);
+    flags.push('--ca', join(folder, 'ca.pem'));
+  }
+  // Quorate waits until this program's outputs are closed, so the worker must not inherit them.
+  const log = openSync(join(folder, 'log'), 'a');
+  const worker = spawn(program, [...programArguments, 'worker', ...workerArguments, ...flags], {
+    detached: true,
+    stdio: ['ignore', log, log],
+  });
+  await once(worker, 'spawn');
+  worker.unref();
+  writeFileSync(join(folder, 'pid'), String(worker.pid));
+  return { id: name };
+}
+
+function list({ dryRun }: Request): object {
+  const machines = readdirSync(MACHINES).map((name) => ({
+    id: name,
+    name,
+    state: workerOf(name) === null ? 'ended' : 'running',
+  }));
+  if (dryRun === undefined) return { machines };
+  if (spawnSync(program, [...programArguments, '--version']).status === 0) {
+    return { machines, checked: `${program} runs.` };
+  }
+  return { error: { kind: 'refused', message: `cannot run ${program}` } };
+}
+
+/** Quorate repeats it while the machine is listed. */
+function stop({ name }: Request): object {
+  const pid = workerOf(name);
+  if (pid === null) rmSync(join(MACHINES, name), { recursive: true, force: true });
+  else process.kill(pid, 'SIGTERM');
+  return {};
+}
+
+/** The id of a worker that has ended may belong to another process by now. */
+function workerOf(name: string): number | null {
+  const file = join(MACHINES, name, 'pid');
+  if (!existsSync(file)) return null;
+  const pid = readFileSync(file, 'utf8');
+  const { stdout, error } = spawnSync('ps', ['-ww', '-o', 'args=', '-p', pid], { encoding: 'utf8' });
+  if (error !== undefined) throw error;
+  return stdout.includes(join(MACHINES, name, 'data')) ? Number(pid) : null;
+}
+
+const request = (await json(process.stdin)) as Request;
+const verb = { start, list, stop }[process.argv.at(-1) ?? ''];
+if (verb === undefined || request.version !== 1) throw new Error('unknown verb or version');
+mkdirSync(MACHINES, { recursive: true });
+process.stdout.write(JSON.stringify(await verb(request)));

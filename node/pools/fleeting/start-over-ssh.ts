@@ -1,0 +1,83 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { quote } from '../../../src/base/quote.ts';
+import { hideSecrets } from '../common/hide-secrets.ts';
+import { runProgram } from '../common/run-program.ts';
+import { EngineError, type MachineRequest } from '../driver.ts';
+import type { FleetingEngine } from './engine.ts';
+import type { Access } from './protocol/gen/instance_group_pb.js';
+
+/** A plugin does not know the host keys of its machines, whose addresses are used again. */
+const SSH_OPTIONS = [
+  'BatchMode=yes',
+  'IdentitiesOnly=yes',
+  'ForwardAgent=no',
+  'StrictHostKeyChecking=no',
+  'UserKnownHostsFile=/dev/null',
+  'ConnectTimeout=10',
+  'LogLevel=ERROR',
+].flatMap((option) => ['-o', option]);
+
+export interface SshTarget {
+  readonly access: Access;
+  readonly ssh: FleetingEngine['ssh'];
+  /** A private folder for the key. */
+  readonly folder: string;
+}
+
+/** Some plugins append a port to an address. */
+export function splitAddress(address: string): { readonly host: string; readonly port: string | undefined } {
+  const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(address) ?? [];
+  return { host: bracketed ?? plain ?? address, port };
+}
+
+/** Starts the worker in the background. It does nothing on a machine where it has succeeded before. */
+export async function startOverSsh(target: SshTarget, request: MachineRequest, signal: AbortSignal): Promise<void> {
+  const { access, ssh, folder } = target;
+  const { login } = access;
+  const { host, port } = splitAddress(ssh.address === 'internal' ? access.internalAddress : access.externalAddress);
+  if (!/^[\w:][\w.:-]*$/.test(host)) {
+    throw new EngineError('refused', `the plugin reports no valid ${ssh.address} address; check ssh.address`);
+  }
+  if (login === undefined || login.privateKey.length === 0 || !['', 'ssh'].includes(login.protocol)) {
+    throw new EngineError('refused', 'the plugin provides no SSH key; passwords and WinRM are not supported');
+  }
+  const user = login.user || (ssh.user ?? '');
+  if (!/^\w[\w.@-]*$/.test(user)) throw new EngineError('refused', 'the plugin reports no valid user; set ssh.user');
+
+  const keyFile = join(folder, `${request.name}.key`);
+  const destination = ['-i', keyFile, '-l', user, '-p', port ?? String(Number(login.port) || (ssh.port ?? 22))];
+  try {
+    await writeFile(keyFile, login.privateKey, { mode: 0o600 });
+    const command = [...ssh.command, ...SSH_OPTIONS, '-T', ...destination, '--', host, 'sh -s'];
+    const { exitCode, stdout, stderr } = await runProgram(command, { signal, input: scriptOf(request, ssh.quorate) });
+    // Some images answer the wrong user with a hint and the exit code 0.
+    if (exitCode === 0 && stdout.includes(`started ${request.name}`)) return;
+    const said = hideSecrets(stderr || stdout.trim().slice(-200), [request.token]);
+    throw new EngineError('unreachable', `ssh to ${host} started no worker (exit code ${exitCode}): ${said}`);
+  } finally {
+    await rm(keyFile, { force: true });
+  }
+}
+
+/** The braces keep a script that was cut off from running. `printf` is built in, so no process shows the token. */
+function scriptOf({ name, token, workerArguments, ca }: MachineRequest, quorate: readonly string[]): string {
+  const program = quote(quorate[0] ?? '');
+  const worker = [...quorate, 'worker', ...workerArguments].map(quote).join(' ');
+  const files = `--token "@$folder/token" --data "$folder/data"${ca === undefined ? '' : ' --ca "$folder/ca.pem"'}`;
+  return `{
+set -e
+command -v ${program} >/dev/null || { echo ${program} is not installed >&2; exit 127; }
+folder=\${XDG_STATE_HOME:-$HOME/.local/state}/quorate-machines/${quote(name)}
+mkdir -p "$folder"
+chmod 700 "$folder"
+if [ ! -e "$folder/log" ]; then
+  printf %s ${quote(token)} >"$folder/token"
+  printf %s ${quote(ca ?? '')} >"$folder/ca.pem"
+  : >"$folder/log"
+  nohup ${worker} ${files} </dev/null >>"$folder/log" 2>&1 &
+fi
+echo started ${quote(name)}
+}
+`;
+}
