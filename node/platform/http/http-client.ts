@@ -19,6 +19,8 @@ export interface HttpClientOptions {
   readonly stallMs: number;
   /** The certificates that trusted hosts are checked with, in PEM. Default: those of the system. */
   readonly ca?: string | undefined;
+  /** Shown to trusted hosts that ask for one, in PEM. */
+  readonly clientCertificate?: { readonly cert: string; readonly key: string } | undefined;
   /** For the proxy variables. Default: that of this process. */
   readonly env?: NodeJS.ProcessEnv;
   /** Resolves the names of hosts that are not trusted. Replaced in tests. */
@@ -27,7 +29,7 @@ export interface HttpClientOptions {
 
 export interface HttpRequest {
   /** Default: GET. */
-  readonly method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH';
+  readonly method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** With names in lower case. */
   readonly headers?: Headers;
   readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
@@ -108,7 +110,7 @@ export class HttpClient {
   /** Most nodes never send a request, so they start without the library. */
   async #openDispatcher(reach: 'anywhere' | 'public', proxy: URL | null): Promise<Dispatcher> {
     const { Agent, Pool, ProxyAgent } = await import('undici');
-    const { stallMs, ca } = this.#options;
+    const { stallMs, ca, clientCertificate } = this.#options;
     const times = {
       connectTimeout: stallMs,
       headersTimeout: stallMs,
@@ -117,7 +119,7 @@ export class HttpClient {
     };
     // With HTTP/2, all downloads from a host would share the bandwidth and the failures of one connection.
     const common = { ...times, allowH2: false };
-    const tls = reach === 'anywhere' && ca !== undefined ? { ca } : {};
+    const tls = reach === 'anywhere' ? { ...(ca !== undefined && { ca }), ...clientCertificate } : {};
     if (proxy === null) {
       return new Agent({ ...common, connect: reach === 'public' ? { lookup: lookupPublic(this.#lookup) } : tls });
     }
