@@ -1,0 +1,120 @@
+import { createHash } from 'node:crypto';
+import type { KubernetesOptions } from '../../../src/pools/drivers/kubernetes.ts';
+import type { DriverContext, MachineRequest } from '../driver.ts';
+
+type Context = Pick<DriverContext<KubernetesOptions, unknown>, 'clusterId' | 'pool' | 'settings' | 'options'>;
+
+const DATA_FOLDER = '/var/lib/quorate-worker';
+const CA_FOLDER = '/etc/quorate-worker';
+const CA_ANNOTATION = 'quorate/ca';
+/** The user of the image. */
+const USER_ID = 10_001;
+/** A worker needs this long to end its jobs and send their logs. */
+const GRACE_SECONDS = 90;
+
+const DO_NOT_DISRUPT = {
+  'karpenter.sh/do-not-disrupt': 'true',
+  'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
+};
+/** What the Pod Security Standard `restricted` requires. */
+const POD_SECURITY = {
+  runAsNonRoot: true,
+  runAsUser: USER_ID,
+  runAsGroup: USER_ID,
+  seccompProfile: { type: 'RuntimeDefault' },
+};
+const CONTAINER_SECURITY = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
+
+/** The labels by which the Pods of a pool are found. */
+export function labelsOf({ clusterId, pool }: Context): Record<string, string> {
+  return { 'quorate/cluster': labelValue(clusterId), 'quorate/pool': labelValue(pool) };
+}
+
+/** The template replaces the defaults, but not what identifies the Pod and its worker. */
+export function workerPod(context: Context, request: MachineRequest): object {
+  const { metadata, spec = {} } = context.options.template ?? {};
+  const { lifetimeMs, startTimeoutMs } = context.settings;
+  const caFile = { path: 'ca.pem', fieldRef: { fieldPath: `metadata.annotations['${CA_ANNOTATION}']` } };
+  const volumes = [
+    { name: 'quorate-data', emptyDir: {} },
+    ...(request.ca === undefined ? [] : [{ name: 'quorate-ca', downwardAPI: { items: [caFile] } }]),
+  ];
+  const defaults = {
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: GRACE_SECONDS,
+    securityContext: POD_SECURITY,
+    // The worker ends by itself before this, unless it hangs.
+    ...(lifetimeMs !== undefined && { activeDeadlineSeconds: Math.ceil((lifetimeMs + startTimeoutMs) / 1000) }),
+  };
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      name: request.name,
+      labels: { 'app.kubernetes.io/name': 'quorate-worker', ...metadata?.labels, ...labelsOf(context) },
+      annotations: { ...DO_NOT_DISRUPT, ...metadata?.annotations, ...(request.ca && { [CA_ANNOTATION]: request.ca }) },
+    },
+    spec: {
+      ...merge(defaults, spec),
+      restartPolicy: 'Never',
+      containers: [workerContainer(context, request)],
+      volumes: joinByName(volumes, spec.volumes),
+    },
+  };
+}
+
+function workerContainer({ options, settings }: Context, request: MachineRequest): object {
+  const given = options.template?.spec?.containers?.[0];
+  const { cpuMilli, memoryBytes, diskBytes, gpu } = settings.machine.total;
+  const size = {
+    cpu: `${cpuMilli}m`,
+    ...(memoryBytes > 0 && { memory: String(memoryBytes) }),
+    ...(diskBytes > 0 && { 'ephemeral-storage': String(diskBytes) }),
+    ...(gpu > 0 && { [options.gpuResource ?? 'nvidia.com/gpu']: String(gpu) }),
+  };
+  const defaults = {
+    name: 'worker',
+    image: options.image,
+    resources: { requests: size, limits: size },
+    securityContext: CONTAINER_SECURITY,
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+  };
+  const mounts = [
+    { name: 'quorate-data', mountPath: DATA_FOLDER },
+    ...(request.ca === undefined ? [] : [{ name: 'quorate-ca', mountPath: CA_FOLDER, readOnly: true }]),
+  ];
+  const ca = request.ca === undefined ? [] : ['--ca', `${CA_FOLDER}/ca.pem`];
+  // The kubelet replaces $(NAME) in arguments, and $$ by $.
+  const literal = request.workerArguments.map((argument) => argument.split('$').join('$$'));
+  return {
+    ...merge(defaults, given ?? {}),
+    args: ['worker', ...literal, '--data', `${DATA_FOLDER}/data`, ...ca, ...(given?.args ?? [])],
+    env: joinByName(given?.env ?? [], [{ name: 'QUORATE_TOKEN', value: request.token }]),
+    volumeMounts: [...mounts, ...(given?.volumeMounts ?? [])],
+  };
+}
+
+/** As a JSON merge patch (RFC 7386): objects are merged, other values are replaced, and null removes a field. */
+function merge(base: object, patch: object): Record<string, unknown> {
+  const merged = new Map<string, unknown>(Object.entries(base));
+  for (const [key, value] of Object.entries(patch)) {
+    const previous = merged.get(key);
+    if (value === null) merged.delete(key);
+    else merged.set(key, isObject(previous) && isObject(value) ? merge(previous, value) : value);
+  }
+  return Object.fromEntries(merged);
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function joinByName<T extends { readonly name: string }>(first: readonly T[], winning: readonly T[] = []): T[] {
+  return [...first.filter(({ name }) => !winning.some((other) => other.name === name)), ...winning];
+}
+
+function labelValue(name: string): string {
+  if (/^[a-z0-9](?:[\w.-]{0,61}[a-z0-9])?$/i.test(name)) return name;
+  return createHash('sha256').update(name).digest('hex').slice(0, 32);
+}
