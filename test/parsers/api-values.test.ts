@@ -13,7 +13,7 @@ import * as libp2p from '../../node/platform/libp2p/addresses.ts';
 import { parseAddress } from '../../node/platform/net/address.ts';
 import { resolverInside } from '../../node/runner/isolation/network/resolver.ts';
 import { subordinateIdsOf } from '../../node/runner/isolation/users/subordinate-ids.ts';
-import { devices } from '../../node/server/config/resource-settings.ts';
+import { devices } from '../../src/resources/resource-settings.ts';
 import { splitLabels } from '../../node/server/config/sources.ts';
 import { CronLines } from '../../node/server/cron/cron-line.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';

@@ -3,11 +3,13 @@ import { z } from 'zod';
 import { identifier, labelValue } from '../../../src/base/fields.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { parseJson } from '../../../src/base/parse-json.ts';
 import { expandSizeUnit, parseDuration, parseSize } from '../../../src/base/units.ts';
 import { parseAddress, type Address } from '../../platform/net/address.ts';
 import { parseMirroredRegistry } from '../../blobs/mirror/mirrored-registry.ts';
+import { enginesOfKinds, namedEngines } from '../../pools/engines.ts';
 import { LOG_LEVELS } from './config.ts';
-import { devices, resources } from './resource-settings.ts';
+import { devices, resources } from '../../../src/resources/resource-settings.ts';
 
 /**
  * The settings of a node, by their names in the configuration file. Flags and environment variables contain the same
@@ -100,6 +102,16 @@ const sandboxPath = z
     'must not be / or /tmp, nor in /etc, /proc, /dev or /sys: sandboxes have their own',
   );
 
+/** A flag or a variable contains the object as JSON. */
+const engines = z.preprocess((given, context) => {
+  try {
+    return typeof given === 'string' ? parseJson(given) : given;
+  } catch {
+    context.addIssue('must be JSON, such as {"batch": {"kind": "slurm"}}');
+    return z.NEVER;
+  }
+}, namedEngines);
+
 export const settingsSchema = z
   .strictObject({
     data: z.string().min(1),
@@ -138,6 +150,8 @@ export const settingsSchema = z
     mirror: z.array(registry).max(64),
     cacheProperty: z.array(z.string().min(1)).max(64),
     allowClientEnv: z.array(z.string().min(1)).max(1024),
+    engine: enginesOfKinds,
+    engines,
     killJobs: flag,
     /** Whether the start that creates a cluster prints its tokens. */
     printTokens: flag,
@@ -190,6 +204,8 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   mirror: '--mirror',
   cacheProperty: '--cache-property',
   allowClientEnv: '--allow-client-env',
+  engine: '--engine',
+  engines: '--engines',
   killJobs: '--kill-jobs',
   printTokens: '--no-print-tokens',
   bulk: '--bulk',

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { identifier, text, variableName } from '../../../src/base/fields.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
-import { type Device, deviceId } from '../../../src/resources/devices.ts';
+import { identifier, text, variableName } from '../base/fields.ts';
+import { LIMITS } from '../base/limits.ts';
+import { type Device, deviceId } from './devices.ts';
 
 const ENV = 'env.';
 const DEVICE =
