@@ -1,0 +1,132 @@
+import { spawn } from 'node:child_process';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pino } from 'pino';
+import { expect, it, onTestFinished } from 'vitest';
+import { openDriver } from '../../../../node/pools/fleeting/driver.ts';
+import { fleetingEngine } from '../../../../node/pools/fleeting/engine.ts';
+import { startPluginProcess } from '../../../../node/pools/fleeting/plugin-process.ts';
+import { quote } from '../../../../src/base/quote.ts';
+import { fleetingOptions } from '../../../../src/pools/drivers/fleeting.ts';
+import { isAlive } from '../../../support/processes.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
+
+const STAND_IN = `exec ${quote(process.execPath)} ${quote(join(import.meta.dirname, 'stand-in.ts'))}`;
+const HANDSHAKE = 'echo "1|0|unix|$PLUGIN_UNIX_SOCKET_DIR/socket|grpc|"';
+
+function writePlugin(folder: string, script: string): string {
+  writeFileSync(join(folder, 'plugin'), `#!/bin/sh\n${script}\n`, { mode: 0o700 });
+  return join(folder, 'plugin');
+}
+
+function open(folder: string, script: string, options: object = {}, settings: object = {}) {
+  const plugin = writePlugin(folder, script);
+  const engine = fleetingEngine.parse({ pool: 'ci', plugin, env: { GROUP: folder }, ...settings });
+  const driver = openDriver(programContext(folder, fleetingOptions.parse(options), engine));
+  onTestFinished(() => driver.close?.());
+  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
+  const answer = (answers: object): void =>
+    writeFileSync(join(folder, 'answers'), JSON.stringify({ Init: [{ id: 'g', maxSize: 4 }], ...answers }));
+  return { driver, answer, read, started: () => JSON.parse(read('process')) as { pid: number } };
+}
+
+const failure = (kind: string, text: RegExp) => ({ kind, message: expect.stringMatching(text) as string });
+
+it('grows, lists and shrinks a group, and starts the plugin again after a crash', async () => {
+  const secret = [{ credentialsSecret: 'KEY' }, { credentialsVariable: 'CREDENTIALS' }] as const;
+  const { driver, answer, read, started } = open(await programFolder(), STAND_IN, ...secret);
+  answer({ Increase: [{ count: 1 }] });
+  expect(await Promise.all([driver.start(REQUEST, NEVER), driver.start(REQUEST, NEVER)])).toEqual([{}, {}]);
+  expect(read('calls').match(/^Init/gm)).toHaveLength(1);
+  expect(started()).toMatchObject({ credentials: 'value-of-KEY' });
+  answer({ Increase: [{ count: 0 }] });
+  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('shortage', /did not grow/));
+  answer({ Increase: 'bad key value-of-KEY' });
+  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('unreachable', /bad key \*\*\*$/));
+  answer({ Increase: 'crash' });
+  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('unreachable', /^Increase/));
+
+  const Update = [0, 1, 2, 3, 99].map((state) => ({ id: `i${state}`, state }));
+  answer({ Update, ConnectInfo: [{ internalAddress: '192.0.2.1:22', externalAddress: '2001:db8::1' }] });
+  const addresses = ['192.0.2.1', '2001:db8::1'];
+  expect(await driver.list(NEVER)).toEqual([
+    { id: 'i0', name: null, state: 'pending', addresses: [] },
+    { id: 'i1', name: null, state: 'running', addresses },
+    { id: 'i2', name: null, state: 'stopping', addresses: [] },
+    { id: 'i99', name: null, state: 'running', addresses },
+  ]);
+  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('shortage', /largest size, 4/));
+
+  answer({ Update, Decrease: 'unknown instance' });
+  await driver.stop({ id: 'i3', name: null }, NEVER);
+  await expect(driver.stop({ id: 'i1', name: null }, NEVER)).rejects.toThrow('unknown instance');
+  answer({ Update, Decrease: [{ ids: [] }] });
+  await expect(driver.stop({ id: 'i1', name: null }, NEVER)).rejects.toThrow('did not accept');
+  answer({ Update: 'the cloud is down' });
+  await expect(driver.list(NEVER)).rejects.toThrow('the cloud is down');
+
+  await driver.close?.();
+  expect(read('calls')).toMatch(/Shutdown {}\n$/);
+  await waitUntil('the end of the plugin', () => (isAlive(started().pid) ? null : true));
+  await expect(driver.list(NEVER)).rejects.toThrow('no longer manages');
+});
+
+it('starts one worker over SSH, however often it is asked', async () => {
+  const folder = await programFolder();
+  const command = ['sh', '-c', 'cd "$0"; echo "$@" >ssh; XDG_STATE_HOME=$0 exec sh -s', folder];
+  const quorate = ['sh', '-c', 'echo "$@" >>workers', 'quorate'];
+  const { driver, answer, read } = open(folder, STAND_IN, { start: 'ssh' }, { ssh: { command, quorate } });
+  const login = { user: 'ci', privateKey: 'a2V5', port: 2222 };
+  const start = () => driver.startWorker?.('i1', REQUEST, NEVER);
+  answer({ ConnectInfo: [{ login, internalAddress: '192.0.2.1' }] });
+  await start();
+  await start();
+  const home = join(folder, 'quorate-machines/ci-1');
+  expect(await waitUntil('the worker', () => read('workers') || null)).toBe(
+    `worker --name it's $HOME --token @${home}/token --data ${home}/data --ca ${home}/ca.pem\n`,
+  );
+  expect(read('quorate-machines/ci-1/token')).toBe(REQUEST.token);
+  expect(read('ssh')).toMatch(/ -l ci -p 2222 -- 192.0.2.1 sh -s\n$/);
+
+  answer({ ConnectInfo: [{ login, internalAddress: '-v' }] });
+  await expect(start()).rejects.toThrow('no valid internal address');
+  answer({ ConnectInfo: [{ login: { user: 'ci' }, internalAddress: '192.0.2.1' }] });
+  await expect(start()).rejects.toThrow('no SSH key');
+});
+
+it.each([
+  ['echo no credentials >&2', /ended at its start: no credentials$/],
+  ['echo "1|5|unix|socket|grpc|"; sleep 60', /is not a fleeting plugin/],
+])('refuses the plugin %s', async (script, text) => {
+  const { driver } = open(await programFolder(), script);
+  await expect(driver.list(NEVER)).rejects.toMatchObject(failure('refused', text));
+});
+
+it('refuses the group of another pool', async () => {
+  const folder = await programFolder();
+  expect(() => open(folder, '', {}, { pool: 'other' })).toThrow('belongs to the pool other');
+});
+
+it('limits the log of a plugin', async () => {
+  const program = writePlugin(await programFolder(), `seq 1000 >&2; echo last >&2`);
+  const lines: string[] = [];
+  const logger = pino({}, { write: (line) => void lines.push(line) });
+  await expect(startPluginProcess({ program, env: process.env, secrets: [], logger }, NEVER)).rejects.toThrow('last');
+  expect(lines.filter((line) => line.includes('log of the plugin'))).toHaveLength(60);
+});
+
+it('ends the plugin and removes its private folder when the node is killed', async () => {
+  const folder = await programFolder();
+  const program = writePlugin(folder, `echo $$ $PLUGIN_UNIX_SOCKET_DIR >${folder}/started; ${HANDSHAKE}; sleep 100`);
+  const source = join(import.meta.dirname, '../../../../node/pools/fleeting/plugin-process.ts');
+  const launch = JSON.stringify({ program, env: { PATH: process.env['PATH'] }, secrets: [] });
+  const script = `require(${JSON.stringify(source)}).startPluginProcess(${launch})`;
+  const node = spawn(process.execPath, ['-e', script], { cwd: folder, stdio: 'ignore' });
+  const started = await waitUntil('the plugin', () => readFileSync(join(folder, 'started'), 'utf8').trim() || null);
+  const [pid = '', sockets = ''] = started.split(' ');
+  expect(statSync(sockets).mode & 0o777).toBe(0o700);
+  node.kill('SIGKILL');
+  await waitUntil('its end', () => (isAlive(Number(pid)) ? null : true));
+  expect(existsSync(sockets)).toBe(false);
+});
