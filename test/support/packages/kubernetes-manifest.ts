@@ -30,7 +30,7 @@ interface Variable {
 }
 
 export function readManifest(): readonly { readonly kind: string }[] {
-  const text = readFileSync(join(ROOT, 'deploy/kubernetes/statefulset.yaml'), 'utf8');
+  const text = readFileSync(join(ROOT, 'deploy/helm/quorate/members.yaml'), 'utf8');
   return parseAllDocuments(text).map((document) => document.toJS({}) as { readonly kind: string });
 }
 

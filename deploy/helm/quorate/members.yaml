@@ -1,4 +1,4 @@
-# Nodes in Kubernetes. An example: set the image, the storage class, the resources and the sizes.
+# The members of a cluster. The Helm chart adapts these objects to its values; `kubectl apply` can also use them as they are.
 # How to start, add, replace and remove nodes: docs/operations/running-a-cluster.md, "Kubernetes".
 apiVersion: v1
 kind: Service
