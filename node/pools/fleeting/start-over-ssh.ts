@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
 import { hideSecrets } from '../common/hide-secrets.ts';
 import { runProgram } from '../common/run-program.ts';
+import { workerScript } from '../common/worker-script.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import type { FleetingEngine } from './engine.ts';
 import type { Access } from './protocol/gen/instance_group_pb.js';
@@ -61,23 +62,20 @@ export async function startOverSsh(target: SshTarget, request: MachineRequest, s
 }
 
 /** The braces keep a script that was cut off from running. `printf` is built in, so no process shows the token. */
-function scriptOf({ name, token, workerArguments, ca }: MachineRequest, quorate: readonly string[]): string {
-  const program = quote(quorate[0] ?? '');
-  const worker = [...quorate, 'worker', ...workerArguments].map(quote).join(' ');
-  const files = `--token "@$folder/token" --data "$folder/data"${ca === undefined ? '' : ' --ca "$folder/ca.pem"'}`;
+function scriptOf(request: MachineRequest, program: readonly string[]): string {
+  const [name, quorate] = [quote(request.name), quote(program[0] ?? '')];
   return `{
 set -e
-command -v ${program} >/dev/null || { echo ${program} is not installed >&2; exit 127; }
-folder=\${XDG_STATE_HOME:-$HOME/.local/state}/quorate-machines/${quote(name)}
+command -v ${quorate} >/dev/null || { echo ${quorate} is not installed >&2; exit 127; }
+folder=\${XDG_STATE_HOME:-$HOME/.local/state}/quorate-machines/${name}
 mkdir -p "$folder"
 chmod 700 "$folder"
-if [ ! -e "$folder/log" ]; then
-  printf %s ${quote(token)} >"$folder/token"
-  printf %s ${quote(ca ?? '')} >"$folder/ca.pem"
-  : >"$folder/log"
-  nohup ${worker} ${files} </dev/null >>"$folder/log" 2>&1 &
+cd "$folder"
+if [ ! -e log ]; then
+  : >log
+  (printf %s ${quote(workerScript(request, { program, dataFolder: 'data' }))} | nohup sh) </dev/null >>log 2>&1 &
 fi
-echo started ${quote(name)}
+echo started ${name}
 }
 `;
 }

@@ -75,18 +75,16 @@ it('grows, lists and shrinks a group, and starts the plugin again after a crash'
 it('starts one worker over SSH, however often it is asked', async () => {
   const folder = await programFolder();
   const command = ['sh', '-c', 'cd "$0"; echo "$@" >ssh; XDG_STATE_HOME=$0 exec sh -s', folder];
-  const quorate = ['sh', '-c', 'echo "$@" >>workers', 'quorate'];
+  const quorate = ['sh', '-c', 'echo "$(cat)" "$@" >>"$0/workers"', folder];
   const { driver, answer, read } = open(folder, STAND_IN, { start: 'ssh' }, { ssh: { command, quorate } });
   const login = { user: 'ci', privateKey: 'a2V5', port: 2222 };
   const start = () => driver.startWorker?.('i1', REQUEST, NEVER);
   answer({ ConnectInfo: [{ login, internalAddress: '192.0.2.1' }] });
   await start();
   await start();
-  const home = join(folder, 'quorate-machines/ci-1');
-  expect(await waitUntil('the worker', () => read('workers') || null)).toBe(
-    `worker --name it's $HOME --token @${home}/token --data ${home}/data --ca ${home}/ca.pem\n`,
+  expect(await waitUntil('the worker', () => read('workers') || null)).toMatch(
+    /^token-of-the-machine worker --name it's \$HOME --data data .*\n$/,
   );
-  expect(read('quorate-machines/ci-1/token')).toBe(REQUEST.token);
   expect(read('ssh')).toMatch(/ -l ci -p 2222 -- 192.0.2.1 sh -s\n$/);
 
   answer({ ConnectInfo: [{ login, internalAddress: '-v' }] });
