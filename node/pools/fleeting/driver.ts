@@ -55,6 +55,8 @@ class FleetingDriver implements Driver {
   #isClosed = false;
   /** Of the instances in the last list. */
   #addresses = new Map<string, readonly string[]>();
+  /** A cloud may list them as running for a while, and a new request must not be tied to one of them. */
+  readonly #removed = new Set<string>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -82,16 +84,17 @@ class FleetingDriver implements Driver {
   async list(signal: AbortSignal): Promise<readonly EngineMachine[]> {
     const { plugin } = await this.#connect(signal);
     const describe = async ({ id, state: code }: Instance): Promise<EngineMachine> => {
-      const state = STATES[code] ?? { state: 'running' };
+      const state = this.#removed.has(id) ? { state: 'stopping' as const } : (STATES[code] ?? { state: 'running' });
       let addresses = this.#addresses.get(id) ?? [];
       if (addresses.length === 0 && state.state === 'running' && this.startWorker === undefined) {
         addresses = await this.#askAddresses(plugin, id, signal);
       }
-      return { id, name: null, ...state, addresses };
+      return { id, name: null, ...state, ...(addresses.length > 0 && { addresses }) };
     };
     const instances = Readable.from(await instancesOf(plugin, signal));
     const machines = (await instances.map(describe, { concurrency: ADDRESS_CALLS }).toArray()) as EngineMachine[];
     this.#addresses = new Map(machines.map(({ id, addresses = [] }) => [id, addresses]));
+    for (const id of this.#removed) if (!this.#addresses.has(id)) this.#removed.delete(id);
     return machines;
   }
 
@@ -99,7 +102,10 @@ class FleetingDriver implements Driver {
     const { plugin } = await this.#connect(signal);
     let failure: unknown = new EngineError('refused', `the plugin did not accept the removal of ${id}`);
     try {
-      if ((await plugin.call(decrease, { ids: [id] }, signal)).ids.includes(id)) return;
+      if ((await plugin.call(decrease, { ids: [id] }, signal)).ids.includes(id)) {
+        this.#removed.add(id);
+        return;
+      }
     } catch (error) {
       if (!plugin.isUsable) throw error;
       failure = error;

@@ -51,9 +51,9 @@ it('grows, lists and shrinks a group, and starts the plugin again after a crash'
   answer({ Update, ConnectInfo: [{ internalAddress: '192.0.2.1:22', externalAddress: '2001:db8::1' }] });
   const addresses = ['192.0.2.1', '2001:db8::1'];
   expect(await driver.list(NEVER)).toEqual([
-    { id: 'i0', name: null, state: 'pending', addresses: [] },
+    { id: 'i0', name: null, state: 'pending' },
     { id: 'i1', name: null, state: 'running', addresses },
-    { id: 'i2', name: null, state: 'stopping', addresses: [] },
+    { id: 'i2', name: null, state: 'stopping' },
     { id: 'i99', name: null, state: 'running', addresses },
   ]);
   await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('shortage', /largest size, 4/));
@@ -63,6 +63,9 @@ it('grows, lists and shrinks a group, and starts the plugin again after a crash'
   await expect(driver.stop({ id: 'i1', name: null }, NEVER)).rejects.toThrow('unknown instance');
   answer({ Update, Decrease: [{ ids: [] }] });
   await expect(driver.stop({ id: 'i1', name: null }, NEVER)).rejects.toThrow('did not accept');
+  answer({ Update, Decrease: [{ ids: ['i1'] }] });
+  await driver.stop({ id: 'i1', name: null }, NEVER);
+  expect((await driver.list(NEVER))[1]).toMatchObject({ id: 'i1', state: 'stopping' });
   answer({ Update: 'the cloud is down' });
   await expect(driver.list(NEVER)).rejects.toThrow('the cloud is down');
 
