@@ -1,0 +1,145 @@
+import type { Timestamp } from '../base/time.ts';
+import { add, amountOf, fits, mapAmounts, type Resources, subtract } from '../resources/resources.ts';
+import type { Decision, Obstacle, Outlook, PoolInput, WaitingClass } from './decision.ts';
+import { type Bin, PoolPlan } from './pool-plan.ts';
+
+/** Durations are trusted until the first job of a class has waited for this many starts of a machine. */
+const PATIENCE_STARTS = 2;
+
+/**
+ * Decides for all pools which machines to add and to remove (ADR 84). Waiting jobs are packed into free room, then into
+ * draining and starting machines, then into new machines of the cheapest pool that can grow.
+ */
+export function decide({ now, pools, machines, runners, waiting }: PoolInput): Decision {
+  const byPool = Map.groupBy(machines, ({ pool }) => pool);
+  const plans = pools
+    .toSorted((a, b) => a.settings.cost - b.settings.cost || (a.name < b.name ? -1 : 1))
+    .map((pool) => new PoolPlan(pool, byPool.get(pool.name) ?? [], now));
+  const others = runners.map(({ id, free, attemptsLeft }): Bin => ({
+    plan: null,
+    machine: null,
+    runner: id,
+    free,
+    attemptsLeft,
+    isNeeded: false,
+  }));
+  const bins = [...others, ...plans.flatMap((plan) => plan.bins)].toSorted((a, b) => stageOf(a) - stageOf(b));
+  const packing: Packing = { now, plans, bins, decideAt: Infinity };
+  const outlooks = new Map(waiting.toSorted(compareClasses).map((one) => [one.key, pack(packing, one)]));
+  const decisions = new Map(plans.map((plan) => [plan.pool.name, plan.conclude()]));
+  const decideAt = Math.min(packing.decideAt, ...plans.map((plan) => plan.decideAt));
+  return { pools: decisions, waiting: outlooks, decideAt: decideAt === Infinity ? null : decideAt };
+}
+
+interface Packing {
+  readonly now: Timestamp;
+  /** The cheapest first. */
+  readonly plans: readonly PoolPlan[];
+  /** In the order in which they are filled. */
+  readonly bins: Bin[];
+  decideAt: Timestamp;
+}
+
+function stageOf({ runner, machine }: Bin): number {
+  if (runner === null) return 2;
+  return machine?.state === 'draining' ? 1 : 0;
+}
+
+/** Jobs with few choices come first, and large ones before the small ones that fill the gaps. */
+function compareClasses(a: WaitingClass, b: WaitingClass): number {
+  return (
+    a.pools.length - b.pools.length ||
+    b.demand.gpu - a.demand.gpu ||
+    b.demand.cpuMilli - a.demand.cpuMilli ||
+    b.demand.memoryBytes - a.demand.memoryBytes ||
+    (a.key < b.key ? -1 : 1)
+  );
+}
+
+function pack(packing: Packing, waiting: WaitingClass): Outlook {
+  if (waiting.jobs === 0) return { kind: 'held', coming: [], obstacles: [] };
+  const suitable = packing.plans.filter(({ pool }) => waiting.pools.includes(pool.name));
+  const places = placesFor(packing, waiting, suitable);
+  const coming: Outlook['coming'][number][] = [];
+  const obstacles: Obstacle[] = [];
+  let left = places;
+  let unassigned = waiting.jobs;
+  function assign(plan: PoolPlan | null | undefined, jobs: number): void {
+    unassigned -= jobs;
+    if (!plan || jobs === 0) return;
+    const resources = add(plan.queued.resources, times(waiting.demand, jobs));
+    plan.queued = { jobs: plan.queued.jobs + jobs, resources };
+  }
+  function fill(bin: Bin): number {
+    const jobs = Math.min(left, bin.attemptsLeft, countFitting(waiting.demand, bin.free));
+    if (jobs <= 0) return 0;
+    bin.free = subtract(bin.free, times(waiting.demand, jobs));
+    bin.attemptsLeft -= jobs;
+    bin.isNeeded = true;
+    left -= jobs;
+    assign(bin.plan, jobs);
+    if (bin.runner === null && bin.plan) coming.push({ pool: bin.plan.pool.name, machine: bin.machine?.name ?? null });
+    return jobs;
+  }
+  for (const bin of packing.bins) {
+    if (left === 0) break;
+    if (!fits(waiting.demand, bin.free)) continue;
+    if (bin.runner === null ? suitable.some((plan) => plan === bin.plan) : waiting.runsOn(bin.runner)) fill(bin);
+  }
+  for (const plan of suitable.filter(({ pool }) => fits(waiting.demand, pool.settings.machine.total))) {
+    while (left > 0 && plan.obstacle() === null) {
+      const bin = plan.grow();
+      packing.bins.push(bin);
+      fill(bin);
+    }
+    const obstacle = left > 0 ? plan.obstacle() : null;
+    if (obstacle !== null) obstacles.push(obstacle);
+  }
+  assign(suitable[0], unassigned);
+  if (left === 0) {
+    const kind = coming.length > 0 ? 'coming' : places < waiting.jobs ? 'soon' : 'room';
+    return { kind, coming, obstacles: [] };
+  }
+  for (const plan of packing.plans) {
+    const pool = plan.pool.name;
+    plan.isCramped ||= obstacles.some((one) => one.pool === pool && one.kind === 'atMax');
+    const message = waiting.mismatches.find((one) => one.pool === pool)?.message;
+    if (message === undefined) continue;
+    plan.mismatch ??= message;
+    obstacles.push({ pool, kind: 'mismatch', message });
+  }
+  return { kind: coming.length > 0 ? 'coming' : obstacles.length > 0 ? 'blocked' : 'noPool', coming, obstacles };
+}
+
+/** For how many of the jobs room is needed. Jobs that are shorter than the start of a machine use a place in turns. */
+function placesFor(packing: Packing, { jobs, since, pace }: WaitingClass, suitable: readonly PoolPlan[]): number {
+  const pool = suitable[0]?.pool;
+  if (pace === undefined || pool === undefined || pool.startMs === null) return jobs;
+  const turns = Math.floor(pool.startMs / Math.max(1, pace.durationMs));
+  const trustedUntil = since + PATIENCE_STARTS * pool.startMs;
+  if (turns === 0 || pool.settings.jobsPerMachine !== undefined || packing.now >= trustedUntil) return jobs;
+  packing.decideAt = Math.min(packing.decideAt, trustedUntil);
+  return Math.max(0, Math.ceil(jobs / turns) - pace.running);
+}
+
+function countFitting(demand: Resources, free: Resources): number {
+  const count = (wanted: number, there: number): number => (wanted > 0 ? Math.floor(there / wanted) : Infinity);
+  return Math.min(
+    count(demand.cpuMilli, free.cpuMilli),
+    count(demand.memoryBytes, free.memoryBytes),
+    count(demand.gpu, free.gpu),
+    count(demand.diskBytes, free.diskBytes),
+    ...Object.entries(demand.custom).map(([name, wanted]) => count(wanted, amountOf(free.custom, name))),
+  );
+}
+
+/** The demand of several equal jobs. */
+export function times({ cpuMilli, memoryBytes, gpu, diskBytes, custom }: Resources, count: number): Resources {
+  return {
+    cpuMilli: cpuMilli * count,
+    memoryBytes: memoryBytes * count,
+    gpu: gpu * count,
+    diskBytes: diskBytes * count,
+    custom: mapAmounts(custom, (amount) => amount * count),
+  };
+}

@@ -1,0 +1,98 @@
+import type { Timestamp } from '../base/time.ts';
+import type { Resources } from '../resources/resources.ts';
+import type { Machine } from './machine.ts';
+import type { Pool, PoolProblem } from './pool.ts';
+
+/** All that `decide` knows. `poolInputOf` builds it from the state. */
+export interface PoolInput {
+  readonly now: Timestamp;
+  readonly pools: readonly Pool[];
+  readonly machines: readonly MachineInput[];
+  /** The runners that take jobs and are not machines of a pool. */
+  readonly runners: readonly RunnerRoom[];
+  readonly waiting: readonly WaitingClass[];
+}
+
+export interface RunnerRoom {
+  readonly id: string;
+  readonly free: Resources;
+  /** How many more attempts it accepts. */
+  readonly attemptsLeft: number;
+}
+
+export interface MachineInput extends Pick<Machine, 'name' | 'pool' | 'revision' | 'state' | 'requestedAt'> {
+  /** Absent: its worker has not registered yet, or has left. */
+  readonly runner?: MachineRunner;
+}
+
+export interface MachineRunner extends RunnerRoom {
+  readonly jobs: number;
+  /** When it last had a job, or joined. */
+  readonly idleSince: Timestamp;
+  /** `usable`: it takes jobs, or would without the pool's drain. `usedUp`: it has run `jobsPerMachine` jobs. */
+  readonly condition: 'usable' | 'unusable' | 'usedUp';
+}
+
+/** Equal queued jobs. Those that wait for a time, another job or a semaphore are not queued. */
+export interface WaitingClass {
+  readonly key: string;
+  readonly demand: Resources;
+  /** How many of them their limits allow to start now. 0: a pause or a limit holds all of them. */
+  readonly jobs: number;
+  /** When the first of them was queued. */
+  readonly since: Timestamp;
+  /** The pools whose new machines would take such a job. */
+  readonly pools: readonly string[];
+  /** The pools that declare a suitable machine, but whose real machines are not. */
+  readonly mismatches: readonly { readonly pool: string; readonly message: string }[];
+  /** Whether this runner would accept such a job if it had room and were not draining. */
+  readonly runsOn: (runner: string) => boolean;
+  /** The usual duration of such jobs, and how many of them are running. Absent: not known. */
+  readonly pace?: { readonly durationMs: number; readonly running: number };
+}
+
+export interface Decision {
+  /** Has an entry for each pool. */
+  readonly pools: ReadonlyMap<string, PoolDecision>;
+  /** By the key of the class. */
+  readonly waiting: ReadonlyMap<string, Outlook>;
+  /** When to decide again if the input does not change before. Null: only after a change. */
+  readonly decideAt: Timestamp | null;
+}
+
+export interface PoolDecision {
+  /** The number of machines to request now. */
+  readonly request: number;
+  /** Running machines that shall get no more jobs. */
+  readonly drain: readonly Removal[];
+  /** The names of draining machines that are needed again. */
+  readonly undrain: readonly string[];
+  /** Machines without jobs: those that are draining, and those that have not joined. */
+  readonly stop: readonly Removal[];
+  /** The waiting jobs that are meant for this pool, and what they request together. Each job counts for one pool. */
+  readonly queued: { readonly jobs: number; readonly resources: Resources };
+  /** How its machines differ from its settings, if that keeps a job waiting. Other jobs can still use the pool. */
+  readonly mismatch: string | null;
+}
+
+export interface Removal {
+  readonly machine: string;
+  readonly reason: string;
+}
+
+/** What the pools do for a class of jobs. */
+export interface Outlook {
+  /** `held`: by a pause or a limit. `room`: all fit on present runners. `soon`: running jobs end before a machine could start. */
+  readonly kind: 'held' | 'room' | 'soon' | 'coming' | 'blocked' | 'noPool';
+  /** The machines that are starting or planned for these jobs. `machine` is null before the request. */
+  readonly coming: readonly { readonly pool: string; readonly machine: string | null }[];
+  /** Why suitable pools add no machine for the remaining jobs. */
+  readonly obstacles: readonly Obstacle[];
+}
+
+export type Obstacle = { readonly pool: string } & (
+  | { readonly kind: 'paused' }
+  | { readonly kind: 'atMax'; readonly max: number }
+  | { readonly kind: 'backingOff'; readonly problem: PoolProblem }
+  | { readonly kind: 'mismatch'; readonly message: string }
+);

@@ -1,0 +1,177 @@
+import type { NodeId } from '../base/ids.ts';
+import type { Timestamp } from '../base/time.ts';
+import type { QueuedJob } from '../jobs/job.ts';
+import { depthOf } from '../jobs/nesting.ts';
+import type { JobPlan } from '../jobs/plan.ts';
+import { demandsOf } from '../matching/demands.ts';
+import { couldHold, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import { poolsFor } from '../matching/pool-fit.ts';
+import { hasTimeFor } from '../matching/worker.ts';
+import { times } from '../pools/decide.ts';
+import type { MachineInput, PoolInput, RunnerRoom, WaitingClass } from '../pools/decision.ts';
+import type { Machine } from '../pools/machine.ts';
+import { classKey, type JobClass, orderKey } from '../queue/lane.ts';
+import { addUse, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
+import { formatConstraint, matches, RUNNER_LABEL } from '../resources/constraint.ts';
+import { lendersAmong, lends } from '../state/placement/lending.ts';
+import type { RunnerRecord } from '../state/tables/records.ts';
+import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
+import { LimitsInRound } from './limits-in-round.ts';
+import { PoolHistory } from './pool-history.ts';
+
+/** The timeouts of this many jobs of a class are read. The later jobs are taken to be like the last of them. */
+const TIMED_JOBS = 256;
+/** A machine must outlast a job by this much when it joins, because the job is not placed in the same instant. */
+const PLACING_MS = 1000;
+
+/**
+ * The input of `decide`. Its cost depends on the machines and on the classes of queued jobs, not on their number.
+ * @param history a manager passes the same one in each round, and this call updates it. Without one, no machine has been
+ *   idle for long and no duration is known.
+ */
+export function poolInputOf(state: ClusterState, now: Timestamp, history = new PoolHistory()): PoolInput {
+  history.observe(state, now);
+  const pools = [...state.pools.values()];
+  if (pools.length === 0) return { now, pools, machines: [], runners: [], waiting: [] };
+  const machines = [...state.machines.values()].map((machine) =>
+    inputOf(state, machine, history.idleSince(machine.name, now)),
+  );
+  const inPools = new Set(machines.map(({ runner }) => runner?.id));
+  const runners = state.allocationList.filter(({ record }) => takesJobs(record) && !inPools.has(record.id)).map(roomOf);
+  const limits = new LimitsInRound(state);
+  const waiting = queuedGroups(state).map(({ first, size }): WaitingClass => {
+    const { plan } = first;
+    const { suitable, mismatches } = choosePools(state, history, plan);
+    const runsOn = (id: string): boolean => {
+      const record = state.runners.get(id as NodeId);
+      return record !== undefined && couldHold(record, plan) && hasTimeFor(record, plan, now);
+    };
+    // Jobs that can run nowhere must not use up the limits of the others.
+    const canRun = suitable.length > 0 || state.allocationList.some(({ record }) => runsOn(record.id));
+    const isPaused = settingsOf(state, plan.queue).state === 'paused';
+    const jobs = isPaused ? 0 : canRun ? admit(state, limits, first, size) : size;
+    const pace = history.paceOf(plan);
+    const key = waitingKeyOf(state, plan);
+    return {
+      key,
+      demand: plan.demand,
+      jobs,
+      since: first.queuedAt,
+      pools: suitable,
+      mismatches,
+      runsOn,
+      ...(pace && { pace }),
+    };
+  });
+  return { now, pools, machines, runners, waiting };
+}
+
+/** The key of a queued job in `Decision.waiting`. It may be missing there for a job far back in its class. */
+export function waitingKeyOf(state: ClusterState, plan: JobPlan): string {
+  return `${plan.queue}\n${plan.project}\n${timeoutsMatter(state) ? plan.timeoutMs : ''}\n${classKey(plan)}`;
+}
+
+function timeoutsMatter({ pools, runnerIndex }: ClusterState): boolean {
+  return runnerIndex.hasEnds || pools.values().some(({ settings }) => settings.lifetimeMs !== undefined);
+}
+
+function roomOf({ record, free, jobs }: Allocation): RunnerRoom {
+  // Loans make the free processors negative, which does not keep out jobs that need none.
+  const room = free.cpuMilli < 0 ? { ...free, cpuMilli: 0 } : free;
+  return { id: record.id, free: room, attemptsLeft: maxAttemptsOf(record) - jobs.size };
+}
+
+function inputOf({ allocations }: ClusterState, machine: Machine, idleSince: Timestamp): MachineInput {
+  const allocation = machine.worker === undefined ? undefined : allocations.get(machine.worker);
+  if (allocation === undefined) return machine;
+  const { record, jobs } = allocation;
+  const isOwnDrain = machine.state === 'draining' && record.state === 'draining';
+  const isUsable = takesJobs(isOwnDrain ? { ...record, state: 'ready' } : record);
+  const condition = record.worker?.jobsLeft === 0 ? 'usedUp' : isUsable ? 'usable' : 'unusable';
+  return { ...machine, runner: { ...roomOf(allocation), jobs: jobs.size, idleSince, condition } };
+}
+
+interface Group {
+  readonly first: QueuedJob;
+  size: number;
+}
+
+/** The queued jobs by key, in the order in which they get what their limits allow. */
+function queuedGroups(state: ClusterState): Group[] {
+  const sampled = timeoutsMatter(state) ? TIMED_JOBS : 1;
+  const lanes = [...state.queue.queues.values()].flatMap((queue) => [...queue.lanes.values()]);
+  const groups = lanes.flatMap((lane) => [...lane.classes.values()].flatMap((one) => groupByTimeout(one, sampled)));
+  return groups.toSorted((a, b) => orderKey(a.first) - orderKey(b.first));
+}
+
+function groupByTimeout({ jobs }: JobClass, sampled: number): Group[] {
+  const groups = new Map<number | null, Group>();
+  const head = jobs.head(sampled);
+  for (const [at, job] of head.entries()) {
+    const group = groups.get(job.plan.timeoutMs) ?? { first: job, size: 0 };
+    group.size += at === head.length - 1 ? jobs.size - at : 1;
+    groups.set(job.plan.timeoutMs, group);
+  }
+  return [...groups.values()];
+}
+
+/** Counts as many of these equal jobs as their limits allow. @returns their number */
+function admit(state: ClusterState, limits: LimitsInRound, first: QueuedJob, size: number): number {
+  const { plan } = first;
+  const { demand } = plan;
+  const one = useOfOne(demand);
+  const count = (jobs: number): void =>
+    limits.count(plan, demand, (use) =>
+      addUse(use, {
+        running: jobs,
+        taken: times(demand, jobs),
+        extraCpuMilli: one.extraCpuMilli * jobs,
+        extraMemoryBytes: one.extraMemoryBytes * jobs,
+      }),
+    );
+  const depth = depthOf(first);
+  const lenders = depth > 0 && lends(state) ? lendersAmong(state, state.nested.lenders, depth) : [];
+  // Lenders keep their memory.
+  const loans = lenders.map((lender) => ({ owner: lender.plan, lent: { ...lender.plan.demand, memoryBytes: 0 } }));
+  for (const { owner, lent } of loans) limits.count(owner, lent, withOneLess);
+  let admitted = 0;
+  for (let step = 2 ** Math.floor(Math.log2(size)); step >= 1; step /= 2) {
+    if (admitted + step > size) continue;
+    count(step - 1);
+    const isAllowed = limits.inTheWay(plan, demand) === null;
+    count(isAllowed ? 1 : 1 - step);
+    if (isAllowed) admitted += step;
+  }
+  for (const { owner, lent } of loans) limits.count(owner, lent, withOneMore);
+  return admitted;
+}
+
+function choosePools(
+  state: ClusterState,
+  history: PoolHistory,
+  plan: JobPlan,
+): { readonly suitable: string[]; readonly mismatches: WaitingClass['mismatches'] } {
+  const suitable: string[] = [];
+  const mismatches: WaitingClass['mismatches'][number][] = [];
+  for (const { name } of poolsFor(state.pools.values(), plan)) {
+    const offers = history.offersOf(name);
+    const isTaken = offers.some((offer) => whyUnlike(offer, plan) === null);
+    const why = isTaken || offers[0] === undefined ? null : whyUnlike(offers[0], plan);
+    if (why === null) suitable.push(name);
+    else mismatches.push({ pool: name, message: `its machines differ from its settings: ${why}` });
+  }
+  return { suitable, mismatches };
+}
+
+/** Why a new machine like this one would not take the job; null: it would. */
+function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: JobPlan): string | null {
+  const unmet = plan.constraints.find((one) => one.label !== RUNNER_LABEL && !matches(one, labels));
+  if (unmet !== undefined) return `they do not meet ${formatConstraint(unmet)}`;
+  for (const { field, wanted, of, perUnit } of demandsOf(plan)) {
+    if (wanted > of(total))
+      return `they offer ${of(total) / perUnit} of ${field}, and a job requests ${wanted / perUnit}`;
+  }
+  const lifeMs = (worker?.endsAt ?? Infinity) - registeredAt;
+  if (plan.timeoutMs === null || plan.timeoutMs + PLACING_MS <= lifeMs) return null;
+  return `they end ${Math.floor(lifeMs / 1000)}s after they join, and a job has a timeout of ${plan.timeoutMs / 1000}s`;
+}

@@ -1,0 +1,98 @@
+import type { JobId } from '../base/ids.ts';
+import type { Timestamp } from '../base/time.ts';
+import type { JobPlan } from '../jobs/plan.ts';
+import type { WaitingClass } from '../pools/decision.ts';
+import type { Machine } from '../pools/machine.ts';
+import { classKey } from '../queue/lane.ts';
+import type { RunnerRecord } from '../state/tables/records.ts';
+import type { Allocation, ClusterState } from '../state/tables/state.ts';
+
+/** The number of classes whose durations are kept. */
+const PACED_CLASSES = 1024;
+/** A duration is known after this many jobs, and each later job has this share in it. */
+const LEAST_SAMPLES = 5;
+const NEWEST_WEIGHT = 0.1;
+
+/**
+ * What a member has seen of the pools' machines, and the state does not record. Losing it is harmless: machines stay for
+ * one more idle time, and unsuitable ones are tried once more.
+ */
+export class PoolHistory {
+  #idleSince = new Map<string, Timestamp | null>();
+  #running = new Map<JobId, { readonly key: string; readonly since: Timestamp }>();
+  #runningByClass = new Map<string, number>();
+  readonly #durations = new Map<string, { readonly meanMs: number; readonly samples: number }>();
+  readonly #offers = new Map<string, { readonly revision: number; readonly runners: readonly RunnerRecord[] }>();
+
+  observe(state: ClusterState, now: Timestamp): void {
+    const joined = [...state.machines.values()].flatMap((machine) => {
+      const allocation = machine.worker === undefined ? undefined : state.allocations.get(machine.worker);
+      return allocation === undefined ? [] : [{ machine, allocation }];
+    });
+    this.#idleSince = new Map(
+      joined.map(({ machine: { name }, allocation }) => [
+        name,
+        allocation.jobs.size > 0 ? null : this.idleSince(name, now),
+      ]),
+    );
+    this.#observeOffers(state, joined);
+    this.#observeJobs(state, joined, now);
+  }
+
+  idleSince(machine: string, now: Timestamp): Timestamp {
+    return this.#idleSince.get(machine) ?? now;
+  }
+
+  /** The runners of the pool's machines with its present settings, or the last ones that it had. */
+  offersOf(pool: string): readonly RunnerRecord[] {
+    return this.#offers.get(pool)?.runners ?? [];
+  }
+
+  paceOf(plan: JobPlan): WaitingClass['pace'] {
+    const key = paceKey(plan);
+    const known = this.#durations.get(key);
+    if (known === undefined || known.samples < LEAST_SAMPLES) return undefined;
+    return { durationMs: known.meanMs, running: this.#runningByClass.get(key) ?? 0 };
+  }
+
+  #observeOffers({ pools }: ClusterState, joined: readonly Joined[]): void {
+    for (const [name, { revision }] of this.#offers)
+      if (pools.get(name)?.revision !== revision) this.#offers.delete(name);
+    const current = joined.filter(({ machine }) => machine.revision === pools.get(machine.pool)?.revision);
+    for (const [name, own] of Map.groupBy(current, ({ machine }) => machine.pool)) {
+      const revision = pools.get(name)?.revision ?? 0;
+      this.#offers.set(name, { revision, runners: own.map(({ allocation }) => allocation.record) });
+    }
+  }
+
+  #observeJobs({ jobs }: ClusterState, joined: readonly Joined[], now: Timestamp): void {
+    const before = this.#running;
+    this.#running = new Map();
+    this.#runningByClass = new Map();
+    for (const id of joined.flatMap(({ allocation }) => [...allocation.jobs])) {
+      const plan = jobs.get(id)?.plan;
+      if (plan === undefined) continue;
+      const seen = before.get(id) ?? { key: paceKey(plan), since: now };
+      this.#running.set(id, seen);
+      this.#runningByClass.set(seen.key, (this.#runningByClass.get(seen.key) ?? 0) + 1);
+    }
+    for (const [id, { key, since }] of before) if (!this.#running.has(id)) this.#noteDuration(key, now - since);
+  }
+
+  #noteDuration(key: string, durationMs: number): void {
+    const { meanMs, samples } = this.#durations.get(key) ?? { meanMs: 0, samples: 0 };
+    const weight = Math.max(NEWEST_WEIGHT, 1 / (samples + 1));
+    this.#durations.delete(key);
+    this.#durations.set(key, { meanMs: meanMs + weight * (durationMs - meanMs), samples: samples + 1 });
+    if (this.#durations.size > PACED_CLASSES) this.#durations.delete(this.#durations.keys().next().value ?? key);
+  }
+}
+
+interface Joined {
+  readonly machine: Machine;
+  readonly allocation: Allocation;
+}
+
+function paceKey(plan: JobPlan): string {
+  return `${plan.queue}\n${plan.project}\n${classKey(plan)}`;
+}
