@@ -36,6 +36,7 @@ import { ClusterService } from './service/cluster/cluster-service.ts';
 import { EventFeed } from './service/jobs/event-feed.ts';
 import { ExecService } from './service/jobs/exec-service.ts';
 import { GroupService } from './service/jobs/group-service.ts';
+import { registerPoolMetrics } from './service/cluster/pool-metrics.ts';
 import { registerPipelineMetrics } from './service/jobs/pipeline-metrics.ts';
 import { registerScheduleMetrics } from './service/jobs/schedule-metrics.ts';
 import { ScheduleService } from './service/jobs/schedule-service.ts';
@@ -57,6 +58,7 @@ import { StateService } from './service/cluster/state-service.ts';
 import { UpgradeService } from './service/cluster/upgrade-service.ts';
 import { TokenRecovery } from './service/access/token-recovery.ts';
 import { TokenService } from './identity/token-service.ts';
+import { MachineTokens } from './identity/machine-tokens.ts';
 import { WorkerCredentials } from './identity/worker-credentials.ts';
 import { WorkerAttempts } from './workers/worker-attempts.ts';
 import { WorkerLogs } from './workers/worker-logs.ts';
@@ -148,6 +150,7 @@ export async function createServices(
   const metrics = new JobMetrics(registry, () => replica.state);
   registerScheduleMetrics(registry, () => replica.state);
   registerPipelineMetrics(registry, () => replica.state);
+  registerPoolMetrics(registry, () => replica.state);
   const jobTokens = new JobTokens(founding);
   const sealer = new SecretSealer(founding);
   const tokens = new TokenService({ replica, jobTokens }, (token, expiresAt) =>
@@ -202,7 +205,7 @@ export async function createServices(
     audit,
     accessNotes: access,
     tokens,
-    workerCredentials: new WorkerCredentials(replica),
+    workerCredentials: new WorkerCredentials(replica, new MachineTokens(founding)),
     tokenRecovery: new TokenRecovery({ self, replica, now: Date.now }),
     identities: new JobIdentities({ replica, now: Date.now, access }, founding),
     tokenExchanges: new TokenExchanges({ replica, catchUp: () => tokens.catchUp(), now: Date.now, logger }, founding),

@@ -394,6 +394,22 @@ export const LIMITS = {
   workerCustomUnits: 1_000_000,
   /** The labels of one worker and the names of its custom resources, together. */
   workerOfferLength: 16 * 1024,
+  /** Pools whose machines the cluster starts. */
+  pools: 256,
+  /** The settings of one pool, as JSON. */
+  poolSettingsLength: 64 * 1024,
+  /** The periods of a pool with their own number of spare machines. */
+  poolPeriods: 32,
+  /** The machines of all pools, including those that are stopping. */
+  machines: 20_000,
+  /** Changes of machines in one command. */
+  machineChanges: 1000,
+  /** The addresses by which the worker of a machine is recognised. */
+  machineAddresses: 32,
+  /** An engine's message about a machine or a pool. The rest is cut off. */
+  engineMessageLength: 1000,
+  /** Pairs of a pool and a project whose machine hours are counted. Further projects are counted together. */
+  poolUseRecords: 10_000,
   /** Hosted runners: those that are not members of the cluster. */
   hostedRunners: 4000,
   /** Hosted runners that use one token. */

@@ -10,6 +10,7 @@ import { JobsClient } from './resources/jobs-client.ts';
 import { JobTreeClient } from './job-tree/job-tree-client.ts';
 import { NamesClient } from './resources/names-client.ts';
 import { PipelinesClient } from './resources/pipelines-client.ts';
+import { PoolsClient } from './resources/pools-client.ts';
 import { ProjectsClient } from './resources/projects-client.ts';
 import { QueuesClient } from './resources/queues-client.ts';
 import { RunnersClient } from './resources/runners-client.ts';
@@ -54,6 +55,7 @@ export class QuorateClient {
   readonly events: EventsClient;
   readonly schedules: SchedulesClient;
   readonly runners: RunnersClient;
+  readonly pools: PoolsClient;
   readonly cluster: ClusterClient;
   readonly tokens: TokensClient;
   readonly secrets: SecretsClient;
@@ -88,6 +90,7 @@ export class QuorateClient {
     this.groups = new GroupsClient(calls, { jobs: this.jobs, events: this.events });
     this.schedules = new SchedulesClient(calls);
     this.runners = new RunnersClient(calls);
+    this.pools = new PoolsClient(calls);
     this.cluster = new ClusterClient(calls);
     this.tokens = new TokensClient(calls);
     this.secrets = new SecretsClient(calls);

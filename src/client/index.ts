@@ -48,6 +48,8 @@ export type {
   StartedJobsView,
 } from '../api/views/pipeline-view.ts';
 export type { PipelineQuery, PipelineRequest, PipelineSettingsChange } from './resources/pipelines-client.ts';
+export type { MachineView, PoolView } from '../api/views/pool-view.ts';
+export type { PoolRequest } from './resources/pools-client.ts';
 export type { InvocationView } from '../api/views/invocation-view.ts';
 export type { PastTestCaseView, TestCaseView, TestRunView } from '../api/views/test-run-view.ts';
 export type { ContentNameView } from '../api/views/content-name-view.ts';

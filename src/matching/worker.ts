@@ -15,8 +15,12 @@ export interface WorkerRunner {
   readonly pool: string;
   /** Names and patterns such as `team-a/*`. Absent: it runs jobs of all projects. */
   readonly projects?: readonly string[];
-  /** The token of its pool. */
-  readonly token: TokenId;
+  /** The token of its pool. Absent: it came with the token of its machine. */
+  readonly token?: TokenId;
+  /** Absent: the cluster does not manage its machine. */
+  readonly machine?: string;
+  /** Only its pool drains it, which may be cancelled, so the worker must not exit when it is idle. */
+  readonly drainedByPool?: true;
   /** When its machine ends. Absent: not known. */
   readonly endsAt?: Timestamp;
   /** The attempts that it may still hold, including its current ones. It drains at zero. Absent: any number. */

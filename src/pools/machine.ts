@@ -5,7 +5,7 @@ import type { Timestamp } from '../base/time.ts';
  * - `requested`: recorded before the engine is asked, which may or may not have happened.
  * - `starting`: the engine has accepted the request.
  * - `running`: its worker has registered.
- * - `draining`: it gets no more jobs, and is stopped once it has none.
+ * - `draining`: the pool gives it no more jobs, and stops it once it has none. That can be cancelled.
  * - `stopping`: it has no jobs and no credential. The record stays until the engine no longer has the machine.
  */
 export const MACHINE_STATES = ['requested', 'starting', 'running', 'draining', 'stopping'] as const;
@@ -16,7 +16,7 @@ export interface Machine {
   /** Never used again. A DNS label, so that every engine accepts it as a name. */
   readonly name: string;
   readonly pool: string;
-  /** Of the settings with which it was requested. */
+  /** The last revision of the pool's settings that would have given the same machine. */
   readonly revision: number;
   readonly state: MachineState;
   /** The member that requested it. */
@@ -26,9 +26,32 @@ export interface Machine {
   readonly changedAt: Timestamp;
   /** The engine's id, once that is known. */
   readonly id?: string;
-  /** Its worker, which is also the id of its runner. */
+  /** Its worker, from its admission on, and also after its end. This is also the id of its runner. */
   readonly worker?: NodeId;
   readonly joinedAt?: Timestamp;
   /** What the engine says about it, or why it is removed. */
   readonly message?: string;
+  /** When the engine was first known to have it. Its hours count from then on. */
+  readonly acceptedAt?: Timestamp;
+  /** Only of an anonymous machine. A worker with a shared token is recognised by one of them, or by `id` as its name. */
+  readonly addresses?: readonly string[];
+  /** Since when its worker is lost. Absent again once the worker is back. */
+  readonly lostAt?: Timestamp;
+  /** When its worker left or was removed before the manager stopped it. The machine is `stopping` from then on. */
+  readonly leftAt?: Timestamp;
+  /** What the pool declares and its worker does not offer, so that jobs which need it would wait in vain. */
+  readonly lacks?: string;
+  /** The attempts that have ended on it. Absent: none. */
+  readonly attempts?: number;
+  /** When the last of them ended. Without jobs it is idle since then, or else since `joinedAt`. */
+  readonly lastEndedAt?: Timestamp;
+}
+
+export const MACHINE_NAME = /^[a-z][a-z0-9-]{0,61}[a-z0-9]$/;
+
+const LETTERS = 'abcdefghijklmnopqrstuvwxyz234567';
+
+/** @param random 10 random bytes */
+export function machineName(pool: string, random: Uint8Array): string {
+  return `${pool}-${Array.from(random, (byte) => LETTERS[byte % LETTERS.length]).join('')}`;
 }

@@ -1,9 +1,13 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
+import type { Isolation } from '../jobs/isolation.ts';
 import type { Resources } from '../resources/resources.ts';
 
 /** The level of the cluster from which on it has pools. */
 export const POOLS_LEVEL = 3;
+
+/** The project of the secrets that the options of drivers name. */
+export const POOL_SECRETS_PROJECT = 'pools';
 
 export const DRIVER_KINDS = ['local', 'kubernetes', 'slurm', 'nomad', 'ec2', 'fleeting', 'command'] as const;
 export type DriverKind = (typeof DRIVER_KINDS)[number];
@@ -22,13 +26,18 @@ export interface Pool {
   readonly problem: PoolProblem | null;
   /** The recent time from a request to the first session of its worker. Null: no machine has joined yet. */
   readonly startMs: number | null;
+  /** The time of all its machines that were forgotten. Absent: 0. */
+  readonly endedMachineMs?: number;
 }
 
 /** The settings of a pool with all defaults, in the units of the state. */
 export interface PoolSettings {
   readonly driver: DriverSettings;
-  /** What each machine offers. `labels` includes those that follow from other settings, such as the isolation. */
-  readonly machine: { readonly total: Resources; readonly labels: Readonly<Record<string, string>> };
+  readonly machine: MachineSettings;
+  /** How workers reach the API. Absent: see `workerUrlsOf`. */
+  readonly urls?: readonly string[];
+  /** The certificates that workers check members with, as PEM. */
+  readonly ca?: string;
   /** Names and patterns such as `team-a/*`. Absent: all. */
   readonly projects?: readonly string[];
   readonly min: number;
@@ -50,12 +59,31 @@ export interface PoolSettings {
   readonly cost: number;
 }
 
+/** What each machine offers. */
+export interface MachineSettings {
+  /** Including its devices. */
+  readonly total: Resources;
+  /** Including those that a worker sets itself: `os`, `arch`, and those of its isolations and devices. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** As the user wrote them, for the worker's flags `--label`, `--resource`, `--device` and `--isolation`. */
+  readonly declared?: {
+    readonly labels?: Readonly<Record<string, string>>;
+    readonly resources?: Readonly<Record<string, number>>;
+    readonly devices?: readonly string[];
+    readonly isolation?: readonly Isolation[];
+  };
+}
+
 export interface DriverSettings {
   readonly kind: DriverKind;
   /** The name of an engine in the configuration of members. Default: the kind. */
   readonly engine: string;
   /** The other fields of `driver`, which the schema of its kind has checked. */
   readonly options: Readonly<Record<string, unknown>>;
+  /** The options that say where the engine keeps the machines. They cannot change while it has any. Absent: none. */
+  readonly place?: Readonly<Record<string, unknown>>;
+  /** The secrets that the options name. Absent: none. */
+  readonly secrets?: readonly string[];
 }
 
 export interface SparePeriod {
@@ -68,9 +96,11 @@ export interface SparePeriod {
   readonly spare: number;
 }
 
+export const PROBLEM_KINDS = ['shortage', 'refused', 'unreachable', 'machine'] as const;
+
 export interface PoolProblem {
   /** `shortage`: a quota or the engine's capacity. `machine`: machines do not join, or do not work. */
-  readonly kind: 'shortage' | 'refused' | 'unreachable' | 'machine';
+  readonly kind: (typeof PROBLEM_KINDS)[number];
   /** With the engine's own words. */
   readonly message: string;
   readonly since: Timestamp;
@@ -78,4 +108,13 @@ export interface PoolProblem {
   readonly failures: number;
   /** Before this time the pool requests nothing, and other pools take its jobs. */
   readonly retryAt: Timestamp;
+}
+
+/** What the jobs of one project have used of a pool. */
+export interface PoolUse {
+  readonly pool: string;
+  /** Null: the projects for which `poolUseRecords` left no room. */
+  readonly project: string | null;
+  /** The time of their attempts, each multiplied by the largest share that it requested of a resource of its machine. */
+  readonly machineMs: number;
 }

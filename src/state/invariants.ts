@@ -6,6 +6,7 @@ import type { Job, LiveJob, UnfinishedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { fits } from '../resources/resources.ts';
 import { dueOf as dueOfSchedule } from '../schedules/schedule.ts';
+import { machinesOf, termsOf } from './cluster/machines.ts';
 import { followUpKey } from './tables/follow-up-key.ts';
 import { lends } from './placement/lending.ts';
 import { NestedJobs } from '../queue/nested-jobs.ts';
@@ -22,6 +23,7 @@ export function checkInvariants(state: ClusterState): void {
   checkNested(state);
   checkSchedules(state);
   checkWorkers(state);
+  checkMachines(state);
   const successors = [...state.jobs.values()].filter((job) => isLive(job) && job.current.takesOverFrom !== undefined);
   assert(state.successors.size === successors.length, 'the index of successors has one entry for each successor');
   const shared = [...state.jobs.values()].filter((job) => job.shared !== undefined);
@@ -41,15 +43,57 @@ function checkWorkers({ workerCredentials, tokens, runners, allocations }: Clust
   for (const { id, workers } of tokens.values())
     assert((workers?.present ?? 0) === (byToken.get(id)?.length ?? 0), 'the token of a pool counts its workers');
   for (const [id, { token, expiresAt }] of workerCredentials) {
-    assert(tokens.has(token), 'the credential of a worker ends with the token of its pool');
+    assert(token === undefined || tokens.has(token), 'the credential of a worker ends with the token of its pool');
     assert((expiresAt === null) === runners.has(id), 'the credential of a worker expires unless it has a runner');
   }
   for (const { record, jobs } of allocations.values()) {
     const { id, worker, state } = record;
-    assert(workerCredentials.get(id)?.token === worker?.token, 'workers, and no other runners, have a credential');
+    assert(workerCredentials.has(id) === (worker !== undefined), 'workers, and no other runners, have a credential');
+    assert(workerCredentials.get(id)?.token === worker?.token, 'a worker and its credential name the same token');
     if (worker === undefined) continue;
     assert((state === 'lost') === (worker.lostAt !== undefined), 'the record of a lost worker expires');
     assert(jobs.size <= (worker.jobsLeft ?? Infinity), 'a worker holds no more jobs than it may still run');
+  }
+}
+
+function checkMachines(state: ClusterState): void {
+  const { pools, machines, poolUse, workerCredentials, runners, nodes } = state;
+  for (const { name, state: mode, manager } of pools.values()) {
+    assert(manager === null || nodes.has(manager.node), 'the manager of a pool is a member');
+    assert(mode !== 'deleting' || machinesOf(state, name).length > 0, 'a deleted pool goes with its last machine');
+  }
+  for (const { pool } of poolUse.values()) assert(pools.has(pool), 'the use of a pool goes with the pool');
+  for (const [id, credential] of workerCredentials) {
+    const { token, machine } = credential;
+    const { worker } = runners.get(id) ?? {};
+    assert(
+      machine === undefined ? token !== undefined : machines.get(machine)?.worker === id,
+      'a worker has a token or a machine',
+    );
+    if (worker === undefined) continue;
+    assert(worker.machine === machine, 'a worker and its credential name the same machine');
+    assert(
+      String(worker.projects) === String(termsOf(state, credential)?.projects),
+      'a worker serves the projects of its pool',
+    );
+  }
+  for (const { name, pool, state: mode, worker, joinedAt, lostAt } of machines.values()) {
+    assert(pools.has(pool), 'the pool of a machine exists');
+    const hasCredential = worker !== undefined && workerCredentials.get(worker)?.machine === name;
+    assert(hasCredential === (worker !== undefined && mode !== 'stopping'), 'a machine has its worker until it stops');
+    if (mode === 'stopping') continue;
+    const runner = worker && runners.get(worker);
+    const hasJoined = mode === 'running' || mode === 'draining';
+    assert(
+      hasJoined === (runner !== undefined) && hasJoined === (joinedAt !== undefined),
+      'a machine runs once it has a runner',
+    );
+    assert((lostAt !== undefined) === (runner?.state === 'lost'), 'a machine shows that its worker is lost');
+    assert(mode !== 'draining' || runner?.state !== 'ready', 'a draining machine gets no jobs');
+    assert(
+      mode === 'draining' || runner?.worker?.drainedByPool === undefined,
+      'a drain of a pool ends with its cancellation',
+    );
   }
 }
 

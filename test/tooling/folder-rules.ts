@@ -18,7 +18,8 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   'node/blobs': BELOW_ALL,
   'node/runner': BELOW_ALL,
   'node/worker': WORKER_SIDE,
-  'node/server': ['node/worker', ...WORKER_SIDE],
+  'node/pools': BELOW_ALL,
+  'node/server': ['node/pools', 'node/worker', ...WORKER_SIDE],
   'node/client': CLIENT_SIDE,
   'node/pipelines': CLIENT_SIDE,
   'node/test-runs': CLIENT_SIDE,
@@ -31,7 +32,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
   src: words(`base async testing resources access content invocations test-runs jobs pipelines projects matching queue schedules gitlab
     state scheduling api client`),
   'node/server': words(`observability cron secrets storage config p2p replica recovery identity cluster blobs logs
-    leader hosted workers service http`),
+    leader hosted workers pools service http`),
 };
 
 const MAX_FILES = 25;

@@ -22,6 +22,7 @@ import { nameRoutes } from './routes/names.ts';
 import { outputRoutes } from './routes/outputs.ts';
 import { pipelineRoutes } from './routes/pipelines.ts';
 import type { Route } from './requests/route.ts';
+import { poolRoutes } from './routes/pools.ts';
 import { projectRoutes } from './routes/projects.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import type { HttpLogger } from './requests/serve.ts';
@@ -71,6 +72,7 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...eventRoutes(core, followers.events),
     ...auditRoutes(core, followers.audit),
     ...scheduleRoutes(core),
+    ...poolRoutes(core),
     ...projectRoutes(core),
     ...clusterRoutes(core),
     ...tokenRoutes(core),

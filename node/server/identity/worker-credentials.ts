@@ -1,11 +1,13 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { parseWorkerCredential, workerIdOf } from '../../../src/access/worker-credential.ts';
 import type { AdmittedWorker } from '../../../src/api/endpoints/workers.ts';
-import { Rejection } from '../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { termsOf } from '../../../src/state/cluster/machines.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import type { MachineTokens } from './machine-tokens.ts';
 import { isSame, parseToken } from './token-service.ts';
 
 /** A worker that has shown its own credential. It need not have a runner yet. */
@@ -22,16 +24,22 @@ export interface WorkerIdentity {
  * removes the worker's runner, so a session must end at the event `runner` with the value null.
  */
 export function findWorker(
-  { workerCredentials, tokens }: Pick<ClusterState, 'workerCredentials' | 'tokens'>,
+  state: Pick<ClusterState, 'workerCredentials' | 'tokens' | 'machines' | 'pools'>,
   bearer: string | null,
 ): WorkerIdentity | null {
   const shown = parseWorkerCredential(bearer ?? '');
-  const known = shown === null ? undefined : workerCredentials.get(shown.id);
+  const known = shown === null ? undefined : state.workerCredentials.get(shown.id);
   // The time of this comparison can reveal only the hash, which is of no use without the token.
   if (shown === null || known?.hash !== shown.hash) return null;
-  const terms = tokens.get(known.token)?.workers;
+  const terms = termsOf(state, known);
   if (terms === undefined) return null;
   return { id: shown.id, name: known.name, pool: terms.pool, ...(terms.projects && { projects: terms.projects }) };
+}
+
+interface NewWorker {
+  readonly hash: string;
+  readonly name: string;
+  readonly addresses?: readonly string[];
 }
 
 type Reader = Pick<Replica, 'state' | 'barrier' | 'propose'>;
@@ -39,10 +47,12 @@ type Reader = Pick<Replica, 'state' | 'barrier' | 'propose'>;
 /** Admits workers, and authenticates their requests and sessions. */
 export class WorkerCredentials {
   readonly #replica: Reader;
+  readonly #machineTokens: Pick<MachineTokens, 'parse'>;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<unknown> | null = null;
 
-  constructor(replica: Reader) {
+  constructor(replica: Reader, machineTokens: Pick<MachineTokens, 'parse'>) {
+    this.#machineTokens = machineTokens;
     this.#replica = replica;
   }
 
@@ -64,10 +74,16 @@ export class WorkerCredentials {
 
   /**
    * Stores the credential of a worker.
-   * @param bearer the token of its pool
+   * @param bearer the token of its pool or of its machine
    * @throws Rejection `unauthenticated`, `forbidden`, `tokenExpired`, `tokenUsedUp`, `conflict`, `tooManyRequests`
    */
-  async admit(bearer: string | null, { hash, name }: { hash: string; name: string }): Promise<AdmittedWorker> {
+  async admit(bearer: string | null, { hash, name, addresses }: NewWorker): Promise<AdmittedWorker> {
+    const machine = this.#machineTokens.parse(bearer ?? '');
+    if (machine !== null) {
+      throwIfRefused(await this.#replica.propose(SYSTEM, [{ kind: 'admitMachine', machine, hash, name }]));
+      return this.#admitted(hash);
+    }
+    if (bearer?.startsWith('qm_')) throw new Rejection('unauthenticated', 'the token is not known to this cluster');
     const shown = parseToken(bearer ?? '');
     if (shown === null) {
       throw new Rejection(
@@ -76,17 +92,30 @@ export class WorkerCredentials {
       );
     }
     if (!this.#replica.state.tokens.has(shown.id)) await this.catchUp();
-    const { tokens, cluster } = this.#replica.state;
-    const token = tokens.get(shown.id);
-    if (cluster === null || token === undefined || !isSame(shown.hash, token.hash)) {
+    const token = this.#replica.state.tokens.get(shown.id);
+    if (token === undefined || !isSame(shown.hash, token.hash)) {
       throw new Rejection('unauthenticated', 'the token is not known to this cluster');
     }
     if (token.workers === undefined) {
       throw new Rejection('forbidden', 'this is not the token of a pool: quorate token create --worker --pool NAME');
     }
-    throwIfRefused(await this.#replica.propose(SYSTEM, [{ kind: 'admitWorker', token: token.id, hash, name }]));
-    const { pool, projects } = token.workers;
-    return { id: workerIdOf(hash), clusterId: cluster.clusterId, pool, ...(projects && { projects }) };
+    const command = { kind: 'admitWorker', token: token.id, hash, name, ...(addresses && { addresses }) } as const;
+    const results = await this.#replica.propose(SYSTEM, [command]);
+    const [result] = results;
+    // A new machine may have the address of one that is not forgotten yet, so its worker must try again.
+    if (result?.ok === false && result.code === 'wrongState') throw new Fault('overloaded', result.message);
+    throwIfRefused(results);
+    return this.#admitted(hash);
+  }
+
+  #admitted(hash: string): AdmittedWorker {
+    const { state } = this.#replica;
+    const id = workerIdOf(hash);
+    const credential = state.workerCredentials.get(id);
+    const terms = credential && termsOf(state, credential);
+    if (state.cluster === null || terms === undefined) throw new Rejection('unauthenticated', 'the worker was removed');
+    const { pool, projects } = terms;
+    return { id, clusterId: state.cluster.clusterId, pool, ...(projects && { projects }) };
   }
 
   /** Callers share one barrier that starts after their call, so unknown tokens cannot displace other reads. */

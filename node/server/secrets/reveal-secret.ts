@@ -1,5 +1,6 @@
 import { Fault } from '../../../src/base/errors.ts';
 import { type Secret, secretKey } from '../../../src/access/secrets/secret.ts';
+import { POOL_SECRETS_PROJECT } from '../../../src/pools/pool.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { RevealedSecret } from '../../worker/control/control.ts';
 import type { SecretSealer } from './sealer.ts';
@@ -9,11 +10,27 @@ export interface RevealDependencies {
   readonly sealer: Pick<SecretSealer, 'open'>;
 }
 
+/** For a job, which never gets a secret of pools, even if it has named that before it was set. */
 export function revealSecret(
+  dependencies: RevealDependencies,
+  secret: Pick<Secret, 'project' | 'name'>,
+): RevealedSecret {
+  return reveal(dependencies, secret, 'jobs');
+}
+
+/** For the driver of a pool. */
+export function revealPoolSecret(dependencies: RevealDependencies, name: string): RevealedSecret {
+  return reveal(dependencies, { project: POOL_SECRETS_PROJECT, name }, 'pools');
+}
+
+function reveal(
   { state, sealer }: RevealDependencies,
   { project, name }: Pick<Secret, 'project' | 'name'>,
+  user: 'jobs' | 'pools',
 ): RevealedSecret {
-  const sealed = state.secrets.get(secretKey({ project, name }))?.sealed ?? null;
+  const { sealed = null, forPools } = state.secrets.get(secretKey({ project, name })) ?? {};
+  if (sealed !== null && user !== (forPools ? 'pools' : 'jobs'))
+    return { kind: 'missing', reason: `the secret ${name} of the project ${project} is not for ${user}` };
   if (sealed === null) return { kind: 'missing', reason: `the project ${project} has no secret ${name} any more` };
   try {
     return { kind: 'ready', value: sealer.open({ project, name }, sealed) };

@@ -155,7 +155,7 @@ export class AssignmentFeed {
         changes: jobs.map((job) => this.#changeOf(id, job)),
         level: levelOf(state),
         pauseReason: runner?.paused?.reason ?? null,
-        draining: runner?.state === 'draining',
+        draining: runner?.state === 'draining' && runner.worker?.drainedByPool === undefined,
       });
     } catch (error) {
       receiver.failed(error);

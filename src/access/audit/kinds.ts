@@ -15,6 +15,7 @@ export const AUDIT_KINDS = [
   'name',
   'pipeline',
   'pipelineSettings',
+  'pool',
   'project',
   'queue',
   'runner',

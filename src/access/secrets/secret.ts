@@ -14,6 +14,8 @@ export interface Secret {
   readonly sealed: string | null;
   /** It holds private variables of one pipeline, or one of the pipeline settings, and changes only with them. */
   readonly partOf?: 'pipeline' | 'settings';
+  /** An administrator created it in the project of pools. Only they can change it, and no job gets it. */
+  readonly forPools?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
 }

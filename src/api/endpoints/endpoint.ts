@@ -1,7 +1,9 @@
 import type { z } from 'zod';
 import type { Scope } from '../../access/auth.ts';
+import type { Rights } from '../../access/grants.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
+import type { Timestamp } from '../../base/time.ts';
 import type { Secret } from '../../access/secrets/secret.ts';
 import type { Command, CommandResult, Idempotency } from '../../state/proposal.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
@@ -66,6 +68,9 @@ export interface StateMoment {
   readonly sees: (project: string) => boolean;
   /** Whether the caller has the scope `admin`. */
   readonly isAdmin?: boolean;
+  readonly rights?: Rights;
+  /** By the clock of this node. */
+  readonly now?: Timestamp;
 }
 
 /**

@@ -22,7 +22,7 @@ export const followEvents = endpoint({
   query: z.strictObject({
     kind: several(z.enum(EVENT_KINDS))
       .optional()
-      .describe('Default: all kinds that the token may read, except `pipeline` and `testRun`.'),
+      .describe('Default: all kinds that the token may read, except `pipeline`, `testRun`, `pool` and `machine`.'),
     state: several(z.enum(JOB_STATES)).optional().describe('Only jobs that changed to one of these states.'),
     job: z.string().transform(jobId).optional(),
     project: identifier.optional(),

@@ -17,6 +17,7 @@ import * as names from './names.ts';
 import * as outputs from './outputs.ts';
 import * as pipelineSettings from './pipeline-settings.ts';
 import * as pipelines from './pipelines.ts';
+import * as pools from './pools.ts';
 import * as projects from './projects.ts';
 import * as queues from './queues.ts';
 import * as runners from './runners.ts';
@@ -43,6 +44,7 @@ const FILES = [
   schedules,
   runners,
   workers,
+  pools,
   tokens,
   identityProviders,
   identityTokens,

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { workerIdOf } from '../../access/worker-credential.ts';
 import { shortText } from '../../base/fields.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { nodeId } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
@@ -18,7 +19,8 @@ export const admitWorker = endpoint({
   path: '/v1/workers',
   // The handler checks the token, which every other endpoint refuses.
   scope: 'public',
-  summary: 'Register the credential of a new worker, for `quorate worker`; needs the token of a pool as bearer token',
+  summary:
+    'Register the credential of a new worker, for `quorate worker`; needs the token of a pool or machine as bearer token',
   body: jsonBody(
     z
       .strictObject({
@@ -31,6 +33,9 @@ export const admitWorker = endpoint({
           .min(1)
           .regex(/^\P{Cc}*$/u, 'must not contain control characters')
           .describe('Its name for users, such as its host name.'),
+        addresses: z
+          .exactOptional(z.array(z.union([z.ipv4(), z.ipv6()])).max(LIMITS.machineAddresses))
+          .describe('The IP addresses of its machine, by which a managed pool recognises that.'),
       })
       .refine(({ id, hash }) => id === workerIdOf(hash), { path: ['id'], error: 'must follow from the hash' }),
     { limit: 'publicBodyBytes' },

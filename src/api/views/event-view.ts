@@ -1,11 +1,12 @@
 import type { JobState } from '../../jobs/job.ts';
 import type { TestRunView } from './test-run-view.ts';
 import type { PipelineView } from './pipeline-view.ts';
+import type { MachineStatusView, PoolStatusView } from './pool-view.ts';
 import type { GroupView, MemberView, QueueView, RunnerView } from './views.ts';
 
 /** Further kinds are sent only on request, because programs rely on getting no others. */
 export const DEFAULT_EVENT_KINDS = ['job', 'group', 'queue', 'runner', 'member'] as const;
-export const EVENT_KINDS = [...DEFAULT_EVENT_KINDS, 'pipeline', 'testRun'] as const;
+export const EVENT_KINDS = [...DEFAULT_EVENT_KINDS, 'pipeline', 'testRun', 'pool', 'machine'] as const;
 export type EventKind = (typeof EVENT_KINDS)[number];
 
 /** The new state of a job, without its spec and its earlier attempts. */
@@ -43,6 +44,8 @@ export type EventView = {
   | { readonly kind: 'group'; readonly group: GroupView | null }
   | { readonly kind: 'testRun'; readonly testRun: TestRunView | null }
   | { readonly kind: 'pipeline'; readonly pipeline: PipelineView | null }
+  | { readonly kind: 'pool'; readonly pool: PoolStatusView | null }
+  | { readonly kind: 'machine'; readonly machine: MachineStatusView | null }
   | { readonly kind: 'queue'; readonly queue: Pick<QueueView, 'name' | 'weight' | 'paused' | 'strategy'> | null }
   | { readonly kind: 'runner'; readonly runner: Pick<RunnerView, 'id' | 'incarnation' | 'state'> | null }
   | {

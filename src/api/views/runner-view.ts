@@ -38,7 +38,8 @@ export const runnerView = z
         name: z.string(),
         pool: z.string(),
         projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs it runs. Absent: all.'),
-        token: z.string().describe('The id of the token of its pool.'),
+        token: z.exactOptional(z.string()).describe('The id of the token of its pool, unless its machine had its own.'),
+        machine: z.exactOptional(z.string()).describe('Its machine, if the cluster manages that.'),
         endsAt: z.exactOptional(time).describe('When its machine ends, if that is known.'),
         jobsLeft: z
           .exactOptional(count)
@@ -73,7 +74,7 @@ export function toRunnerView(state: ClusterState, runner: RunnerRecord, load: Ru
   };
 }
 
-function toWorkerView({ endsAt, lostAt: _, ...rest }: WorkerRunner): RunnerView['worker'] {
+function toWorkerView({ endsAt, lostAt: _, drainedByPool: __, ...rest }: WorkerRunner): RunnerView['worker'] {
   return { ...rest, ...(endsAt !== undefined && { endsAt: toTime(endsAt) }) };
 }
 

@@ -5,6 +5,7 @@ import type { EventKind, EventView, JobEventView } from './event-view.ts';
 import { toGroupView } from './group-view.ts';
 import { toTime } from './job-view.ts';
 import { toPipelineView } from './pipeline-view.ts';
+import { toMachineStatusView, toPoolStatusView } from './pool-view.ts';
 import { toTestRunView } from './test-run-view.ts';
 
 /** The position of an event: the log index of its entry, and its number among the changes of that entry. */
@@ -66,6 +67,15 @@ export function toEventView({ index, ordinal, at, change }: KeptEvent): EventVie
         kind: 'pipeline',
         subject: change.id,
         pipeline: change.pipeline && toPipelineView(change.pipeline),
+      };
+    case 'pool':
+      return { ...common, kind: 'pool', subject: change.name, pool: change.pool && toPoolStatusView(change.pool) };
+    case 'machine':
+      return {
+        ...common,
+        kind: 'machine',
+        subject: change.name,
+        machine: change.machine && toMachineStatusView(change.machine),
       };
     case 'queue': {
       const { name, queue } = change;

@@ -132,6 +132,10 @@ function describeProject(caller: Rights, project: string): string {
   return project === DEFAULT_NAME ? 'the project default, which applies when none is specified' : 'that project';
 }
 
+export function isAdmin(caller: Caller): boolean {
+  return (caller.kind === 'token' || caller.kind === 'local') && caller.scopes.includes('admin');
+}
+
 /** Whether it is a token with rights only in some projects. */
 export function isLimited(caller: Caller): boolean {
   return caller.kind === 'token' && (caller.grants ?? []).length > 0 && !allows(caller.scopes, 'jobs:read');

@@ -43,7 +43,7 @@ const isSecretNames = optional(listOf(LIMITS.jobSecrets, isKeyPart));
 export const isSpec: Check = (value) =>
   isObject(value) && isJson(value, MAX_SPEC_DEPTH) && isSecretNames(value['secrets']);
 
-function isJson(value: unknown, depthLeft: number): boolean {
+export function isJson(value: unknown, depthLeft: number): boolean {
   switch (typeof value) {
     case 'string':
     case 'boolean':

@@ -30,11 +30,14 @@ export function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredR
  * token decides whether it may.
  */
 export function removeMember(changes: ChangeSet, node: NodeId): void {
-  const { runners, workerCredentials } = changes.state;
+  const { runners, workerCredentials, pools } = changes.state;
   const isOutside = runners.get(node)?.hosted !== undefined || workerCredentials.has(node);
   if (isOutside) return removeRunner(changes, node, 'the runner was removed from the cluster');
   removeRunner(changes, node, 'the node was removed from the cluster');
   changes.removeNode(node);
+  const managed = [...pools.values()].filter(({ manager }) => manager?.node === node);
+  for (const pool of managed.sort((a, b) => (a.name < b.name ? -1 : 1)))
+    changes.put(pools, pool.name, { ...pool, manager: null });
 }
 
 /** Removes a runner, if there is one, and ends the attempts that it has. A worker loses its credential. */

@@ -2,6 +2,7 @@ import type { NodeId, TokenId } from '../../base/ids.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { noteLeft } from './machines.ts';
 
 /** Removes the credential of a worker, if there is one. The caller removes its runner. */
 export function removeWorkerCredential(changes: ChangeSet, id: NodeId): void {
@@ -9,7 +10,8 @@ export function removeWorkerCredential(changes: ChangeSet, id: NodeId): void {
   const credential = workerCredentials.get(id);
   if (credential === undefined) return;
   changes.put(workerCredentials, id, null);
-  const token = tokens.get(credential.token);
+  if (credential.machine !== undefined) noteLeft(changes, credential.machine);
+  const token = credential.token && tokens.get(credential.token);
   if (token !== undefined) countWorkers(changes, token, { used: 0, present: -1 });
 }
 
@@ -23,5 +25,7 @@ export function countWorkers(changes: ChangeSet, token: TokenRecord, more: { use
 
 /** The workers that have registered with these tokens, in the same order at every replica. */
 export function workersOf({ workerCredentials }: ClusterState, tokens: ReadonlySet<TokenId>): readonly NodeId[] {
-  return [...workerCredentials].flatMap(([id, { token }]) => (tokens.has(token) ? [id] : [])).toSorted();
+  return [...workerCredentials]
+    .flatMap(([id, { token }]) => (token !== undefined && tokens.has(token) ? [id] : []))
+    .toSorted();
 }

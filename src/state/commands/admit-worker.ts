@@ -3,8 +3,9 @@ import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { WORKERS_LEVEL } from '../../matching/worker.ts';
-import { isId, isName } from '../checks/checks.ts';
+import { isId, isName, listOf, optional } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { awaitsWorker, isOn, machinesOf, tie } from '../cluster/machines.ts';
 import { countWorkers } from '../cluster/workers.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -16,12 +17,19 @@ export interface AdmitWorkerCommand {
   /** Of the worker's own token. Its id follows from this. */
   readonly hash: string;
   readonly name: string;
+  /** Those of its machine, by which that is recognised if the cluster manages the pool. */
+  readonly addresses?: readonly string[];
 }
 
 export const admitWorker: CommandDefinition<AdmitWorkerCommand> = {
   kind: 'admitWorker',
   level: WORKERS_LEVEL,
-  isValid: fieldsOf<AdmitWorkerCommand>({ token: isId, hash: isId, name: isName }),
+  isValid: fieldsOf<AdmitWorkerCommand>({
+    token: isId,
+    hash: isId,
+    name: isName,
+    addresses: optional(listOf(LIMITS.machineAddresses, isName)),
+  }),
   scope: null,
   system: 'may',
   // Pools that grow and shrink all day must not push entries out of the chain of settings.
@@ -36,7 +44,8 @@ export const admitWorker: CommandDefinition<AdmitWorkerCommand> = {
   apply: admit,
 };
 
-function admit(changes: ChangeSet, { token: tokenId, hash, name }: AdmitWorkerCommand): CommandResult {
+function admit(changes: ChangeSet, command: AdmitWorkerCommand): CommandResult {
+  const { token: tokenId, hash, name, addresses } = command;
   const { state, now } = changes;
   const { tokens, workerCredentials, runners } = state;
   const token = tokens.get(tokenId);
@@ -45,7 +54,7 @@ function admit(changes: ChangeSet, { token: tokenId, hash, name }: AdmitWorkerCo
   const id = workerIdOf(hash);
   const known = workerCredentials.get(id);
   if (known !== undefined || runners.has(id)) {
-    const owner = known?.hash === hash ? tokens.get(known.token) : undefined;
+    const owner = known?.hash === hash && known.token !== undefined ? tokens.get(known.token) : undefined;
     if (owner !== undefined && (owner.firstId ?? owner.id) === (token.firstId ?? token.id)) {
       return { ok: true, existed: true };
     }
@@ -59,7 +68,24 @@ function admit(changes: ChangeSet, { token: tokenId, hash, name }: AdmitWorkerCo
   if (workerCredentials.size >= LIMITS.workers) {
     return refuse('tooManyRequests', `the cluster has ${LIMITS.workers} workers (workers)`);
   }
-  changes.put(workerCredentials, id, { hash, name, token: tokenId, expiresAt: now.at + LIMITS.lostWorkerKeptMs });
+  const isManaged = state.pools.has(pool);
+  const matching = isManaged ? machinesOf(state, pool).filter((one) => isOn(one, command)) : [];
+  const machine = matching.find(awaitsWorker);
+  // Its jobs would end with that machine, which would count as idle.
+  if (machine === undefined && matching[0] !== undefined)
+    return refuse(
+      'wrongState',
+      `the machine ${matching[0].name} has this name or address, and admits no further worker`,
+    );
+  const expiresAt = now.at + LIMITS.lostWorkerKeptMs;
+  changes.put(workerCredentials, id, {
+    hash,
+    name,
+    token: tokenId,
+    expiresAt,
+    ...(isManaged && addresses && { addresses }),
+  });
+  if (machine !== undefined) tie(changes, machine, id);
   countWorkers(changes, token, { used: 1, present: 1 });
   return DONE;
 }

@@ -1,7 +1,9 @@
 import type { NodeId } from '../../base/ids.ts';
-import { isId, isName, orNull } from '../checks/checks.ts';
+import { DRIVER_KINDS, POOLS_LEVEL } from '../../pools/pool.ts';
+import { isId, isName, oneOf, optional, orNull, recordOf, shape } from '../checks/checks.ts';
 import { isAddresses } from '../checks/field-checks.ts';
 import { putMember } from '../cluster/members.ts';
+import type { NodeRecord } from '../tables/records.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From a node itself, when it has started or its addresses have changed. */
@@ -11,12 +13,23 @@ export interface AnnounceNodeCommand {
   readonly addresses: readonly string[];
   readonly http: string | null;
   readonly version: string;
+  readonly engines?: NonNullable<NodeRecord['engines']>;
+  readonly platform?: NonNullable<NodeRecord['platform']>;
 }
 
 export const announceNode: CommandDefinition<AnnounceNodeCommand> = {
   kind: 'announceNode',
-  isValid: fieldsOf<AnnounceNodeCommand>({ node: isId, addresses: isAddresses, http: orNull(isName), version: isName }),
+  isValid: fieldsOf<AnnounceNodeCommand>({
+    node: isId,
+    addresses: isAddresses,
+    http: orNull(isName),
+    version: isName,
+    engines: optional(recordOf(oneOf(...DRIVER_KINDS))),
+    platform: optional(shape({ os: isName, arch: isName })),
+  }),
+  levelOfFields: ({ engines, platform }) => ((engines ?? platform) === undefined ? 1 : POOLS_LEVEL),
   scope: null,
   system: 'may',
-  apply: (changes, { node: id, addresses, http, version }) => putMember(changes, { id, addresses, http, version }),
+  apply: (changes, { node: id, addresses, http, version, engines, platform }) =>
+    putMember(changes, { id, addresses, http, version, ...(engines && { engines }), ...(platform && { platform }) }),
 };

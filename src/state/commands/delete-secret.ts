@@ -1,5 +1,6 @@
 import { refuse } from '../../base/refusal.ts';
 import { secretKey } from '../../access/secrets/secret.ts';
+import { isAdmin } from '../access/permissions.ts';
 import { isKeyPart } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { refuseChange } from '../tables/secrets.ts';
@@ -19,13 +20,13 @@ export const deleteSecret: CommandDefinition<DeleteSecretCommand> = {
   system: 'mayNot',
   projectsOf: (_, { project }) => [project],
   audit: ({ name }) => ({ action: 'deleteSecret', kind: 'secret', objects: [name] }),
-  apply(changes, { project, name }) {
+  apply(changes, { project, name }, caller) {
     const { secrets } = changes.state;
     const key = secretKey({ project, name });
     if (!secrets.has(key)) {
       return refuse('notFound', `the project ${project} has no secret ${name}`, 'name');
     }
-    const refusal = refuseChange(secrets.get(key));
+    const refusal = refuseChange(secrets.get(key), isAdmin(caller) ? 'admin' : 'other');
     if (refusal !== null) return refusal;
     changes.put(secrets, key, null);
     return DONE;

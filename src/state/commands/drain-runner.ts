@@ -24,6 +24,13 @@ export const drainRunner: CommandDefinition<DrainRunnerCommand> = {
     if (known.state === 'lost') return refuse('wrongState', 'the runner is lost');
     if (mode === 'undrain' && known.worker?.jobsLeft === 0)
       return refuse('wrongState', 'the worker has run all its jobs');
+    if (known.worker?.machine !== undefined) {
+      if (mode === 'undrain' && changes.state.machines.get(known.worker.machine)?.state === 'draining')
+        return refuse('wrongState', `the pool ${known.worker.pool} is removing the machine of this worker`);
+      // The pool can no longer cancel this drain.
+      const { drainedByPool, ...worker } = known.worker;
+      if (drainedByPool) changes.putRunner({ ...known, worker });
+    }
     const wanted: RunnerRecord['state'] = mode === 'drain' ? 'draining' : 'ready';
     if (known.state !== wanted) changes.putRunner({ ...known, state: wanted });
     return DONE;

@@ -5,6 +5,7 @@ import { isId, oneOf, optional } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { removeIssuer } from '../access/issuer.ts';
 import { removeMember } from '../cluster/members.ts';
+import { abandonMachines } from '../cluster/remove-machines.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**
@@ -41,6 +42,8 @@ function fork(changes: ChangeSet, { clusterId, keep, secrets }: ForkClusterComma
     if (node !== keep) removeMember(changes, node);
   }
   changes.readmitNode(keep);
+  // They belong to the other cluster, which may still run. If it does not, they end by themselves.
+  for (const pool of [...state.pools.keys()].toSorted()) abandonMachines(changes, pool);
   // The text of a join token names the cluster as it was.
   for (const id of state.joinTokens.keys()) changes.put(state.joinTokens, id, null);
   if (secrets === 'forget') {

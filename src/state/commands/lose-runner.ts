@@ -2,6 +2,7 @@ import type { Incarnation, NodeId } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { isId, isTime, optional } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { noteLost } from '../cluster/machines.ts';
 import { loseAttempts, releaseStaleAttempts } from '../jobs/lost-attempts.ts';
 import { staleRunner, unknownRunner } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -32,6 +33,7 @@ export const loseRunner: CommandDefinition<LoseRunnerCommand> = {
     const hosted = known.hosted && { hosted: { ...known.hosted, lostAt: changes.now.at } };
     const worker = known.worker && { worker: { ...known.worker, lostAt: changes.now.at } };
     changes.putRunner({ ...known, state: 'lost', ...hosted, ...worker });
+    if (known.worker?.machine !== undefined) noteLost(changes, known.worker.machine);
     if (known.stopped !== undefined) releaseStaleAttempts(changes, id);
     loseAttempts(changes, id, 'the runner was lost: it did not renew its lease');
     return DONE;

@@ -7,6 +7,7 @@ import type { Resources } from '../../resources/resources.ts';
 import { isCount, isId, isPositive, listOf, optional } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { isLabels, isResources } from '../checks/field-checks.ts';
+import { noteJoined, termsOf } from '../cluster/machines.ts';
 import { refuseOffer } from '../cluster/worker-offer.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -58,7 +59,7 @@ function register(changes: ChangeSet, command: RegisterWorkerCommand): CommandRe
   const { state, now } = changes;
   const { runner: id, incarnation, remainingMs, maxJobs } = command;
   const credential = state.workerCredentials.get(id);
-  const terms = credential && state.tokens.get(credential.token)?.workers;
+  const terms = credential && termsOf(state, credential);
   if (credential === undefined || terms === undefined) {
     return refuse('unauthenticated', `the worker ${id} has left, was lost for too long, or its token was revoked`);
   }
@@ -73,7 +74,9 @@ function register(changes: ChangeSet, command: RegisterWorkerCommand): CommandRe
     name: credential.name,
     pool,
     ...(projects && { projects }),
-    token: credential.token,
+    ...(credential.token !== undefined && { token: credential.token }),
+    ...(credential.machine !== undefined && { machine: credential.machine }),
+    ...(known?.state === 'draining' && known.worker?.drainedByPool && { drainedByPool: true }),
     ...(remainingMs !== undefined && { endsAt: now.at + Math.min(remainingMs, LONGEST_MS) }),
     ...(jobsLeft !== Infinity && { jobsLeft }),
   };
@@ -85,6 +88,7 @@ function register(changes: ChangeSet, command: RegisterWorkerCommand): CommandRe
     { ...command, labels: { ...command.labels, ...given } },
     { worker, ...(stopped && { stopped }), ...(jobsLeft === 0 && { state: 'draining' }) },
   );
+  if (credential.machine !== undefined) noteJoined(changes, credential.machine);
   return DONE;
 }
 

@@ -1,8 +1,11 @@
 import { LIMITS } from '../../base/limits.ts';
 import { secretKey } from '../../access/secrets/secret.ts';
+import { POOL_SECRETS_PROJECT, POOLS_LEVEL } from '../../pools/pool.ts';
+import { isAdmin } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import { refuseChange } from '../tables/secrets.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -25,15 +28,19 @@ export const setSecret: CommandDefinition<SetSecretCommand> = {
   system: 'mayNot',
   projectsOf: (_, { project }) => [project],
   audit: ({ name }) => ({ action: 'setSecret', kind: 'secret', objects: [name] }),
-  apply(changes, { project, name, sealed }) {
+  apply(changes, { project, name, sealed }, caller) {
+    const by = isAdmin(caller) ? 'admin' : 'other';
     const { now } = changes;
     const { secrets } = changes.state;
     const key = secretKey({ project, name });
     const known = secrets.get(key);
-    const refusal = known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : refuseChange(known);
+    const refusal =
+      known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : refuseChange(known, by);
     if (refusal !== null) return refusal;
     const createdAt = known?.createdAt ?? now.at;
-    changes.put(secrets, key, { project, name, sealed, createdAt, changedAt: now.at });
+    const mayBeForPools = project === POOL_SECRETS_PROJECT && by === 'admin' && levelOf(changes.state) >= POOLS_LEVEL;
+    const forPools = known === undefined ? mayBeForPools : known.forPools;
+    changes.put(secrets, key, { project, name, sealed, ...(forPools && { forPools }), createdAt, changedAt: now.at });
     return known === undefined ? DONE : { ok: true, existed: true };
   },
 };

@@ -3,6 +3,8 @@ import type { Group } from '../../jobs/group.ts';
 import type { Job, JobState } from '../../jobs/job.ts';
 import type { ContentName } from '../../content/names/content-name.ts';
 import type { Pipeline } from '../../pipelines/pipeline.ts';
+import type { Machine } from '../../pools/machine.ts';
+import type { Pool } from '../../pools/pool.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import type { TestRunRecord } from '../../test-runs/test-run.ts';
 import type { NodeRecord, ProjectRecord, QueueRecord, RunnerRecord, TokenRecord } from './records.ts';
@@ -29,6 +31,10 @@ export type ChangeEvent =
   | { readonly kind: 'schedule'; readonly name: string; readonly schedule: Schedule | null }
   | { readonly kind: 'contentName'; readonly key: string; readonly name: ContentName | null }
   | { readonly kind: 'testRun'; readonly id: string; readonly run: TestRunRecord | null }
+  /** Once per entry, with the record as it is at its end. */
+  | { readonly kind: 'pool'; readonly name: string; readonly pool: Pool | null }
+  /** Not for the end of an attempt. */
+  | { readonly kind: 'machine'; readonly name: string; readonly pool: string; readonly machine: Machine | null }
   | { readonly kind: 'runner'; readonly id: NodeId; readonly runner: RunnerRecord | null }
   | { readonly kind: 'node'; readonly id: NodeId; readonly node: NodeRecord | null }
   | { readonly kind: 'token'; readonly id: TokenId; readonly token: TokenRecord | null };

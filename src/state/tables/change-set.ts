@@ -22,6 +22,7 @@ import { levelOf } from './cluster-level.ts';
 import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
 import { keyOfFollowUp } from './follow-up-key.ts';
 import { JobTally, NO_TOTALS } from './job-totals.ts';
+import { countAtMachine } from './machine-use.ts';
 import type { ClusterRecord, FollowUpRecord, ProjectRecord, QueueRecord, RunnerRecord } from './records.ts';
 import { type ClusterState, isLive } from './state.ts';
 import { StorageTally } from './storage-tally.ts';
@@ -95,15 +96,17 @@ export class ChangeSet extends TableChanges {
     if (before !== null && isLive(before) && !isLive(after)) this.closeTestRunsOf(after.id, this.now.at);
     this.#letThrough(after.plan);
     if (before !== null && isLive(before) && !isLive(after)) {
-      this.#countAtWorker(before.current.runner);
+      this.#countAtWorker(before, after);
       this.#passOn(before);
     }
   }
 
   /** An attempt has ended there. Also one that never started counts, because the worker has seen its secrets. */
-  #countAtWorker(id: NodeId): void {
-    const runner = this.state.runners.get(id);
-    if (runner?.worker?.jobsLeft === undefined) return;
+  #countAtWorker(before: LiveJob, after: Job): void {
+    const runner = this.state.runners.get(before.current.runner);
+    if (runner?.worker === undefined) return;
+    if (runner.worker.machine !== undefined) countAtMachine(this, runner.worker.machine, runner.total, before, after);
+    if (runner.worker.jobsLeft === undefined) return;
     const jobsLeft = Math.max(0, runner.worker.jobsLeft - 1);
     const state = jobsLeft === 0 && runner.state === 'ready' ? 'draining' : runner.state;
     this.putRunner({ ...runner, state, worker: { ...runner.worker, jobsLeft } });

@@ -7,6 +7,7 @@ import type { FinalState } from '../../jobs/job.ts';
 import type { QueueSettings } from '../../jobs/queue-settings.ts';
 import type { HostedRunner, RunnerTerms } from '../../matching/hosted-runner.ts';
 import type { WorkerRunner, WorkerTerms } from '../../matching/worker.ts';
+import type { DriverKind } from '../../pools/pool.ts';
 import type { ProjectSettings } from '../../projects/project-settings.ts';
 import type { Resources } from '../../resources/resources.ts';
 import type { JobTotals } from './job-totals.ts';
@@ -43,8 +44,12 @@ export interface WorkerCredentialRecord {
   /** SHA-256 of the worker's token, hex. */
   readonly hash: string;
   readonly name: string;
-  /** The token of its pool. */
-  readonly token: TokenId;
+  /** The token of its pool. Absent: it came with the token of its machine. */
+  readonly token?: TokenId;
+  /** Absent: the cluster does not manage its machine. */
+  readonly machine?: string;
+  /** By which its machine may be recognised later. */
+  readonly addresses?: readonly string[];
   /** When it is removed unless the worker has connected. Null: it has a runner. */
   readonly expiresAt: Timestamp | null;
 }
@@ -54,6 +59,10 @@ export interface NodeRecord {
   readonly addresses: readonly string[];
   readonly http: string | null;
   readonly version: string;
+  /** The kinds of the engines that its configuration enables, by name. Absent: none. */
+  readonly engines?: Readonly<Record<string, DriverKind>>;
+  /** The labels that workers on its machine have. Only a member with engines announces them. */
+  readonly platform?: { readonly os: string; readonly arch: string };
   /** What a user wants it to be; the leader changes the membership accordingly. Absent: the leader decides. */
   readonly desiredRole?: DesiredRole;
 }

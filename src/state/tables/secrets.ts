@@ -48,7 +48,9 @@ export function refusePrivateSecrets({ secrets = [], inCi }: Parent, child: JobS
 }
 
 /** Refuses to set or delete a secret that belongs to something else. */
-export function refuseChange(secret: Secret | undefined): Refusal | null {
+export function refuseChange(secret: Secret | undefined, by: 'admin' | 'other'): Refusal | null {
+  if (secret?.forPools && by !== 'admin')
+    return refuse('forbidden', `the secret ${secret.name} is for pools, so this needs the scope admin`, 'name');
   if (secret?.partOf === undefined) return null;
   const whose =
     secret.partOf === 'pipeline' ? 'a pipeline, and is removed with it' : 'the pipeline settings: change those';
@@ -65,6 +67,8 @@ const REMEDIES = {
 export function checkSecrets({ secrets }: ClusterState, project: string, spec: JobSpec): Refusal | null {
   for (const { name, field } of secretsOf(spec)) {
     const secret = secrets.get(secretKey({ project, name }));
+    if (secret?.forPools)
+      return refuse('forbidden', `secrets: ${name} is for the engines of pools, not for jobs`, field);
     if (typeof secret?.sealed === 'string') continue;
     const why = secret === undefined ? 'has no secret' : 'has no value any more, since a backup was restored, for';
     const next = REMEDIES[secret?.partOf ?? 'project'];

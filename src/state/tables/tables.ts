@@ -13,6 +13,8 @@ import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type PipelineSettings, sizeOfSettings } from '../../pipelines/pipeline-settings.ts';
 import { expiryOfPipeline, type Pipeline } from '../../pipelines/pipeline.ts';
+import type { Machine } from '../../pools/machine.ts';
+import { type Pool, POOLS_LEVEL, type PoolUse } from '../../pools/pool.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import type { Secret } from '../../access/secrets/secret.ts';
@@ -65,6 +67,16 @@ export class Tables {
     level: 3,
     expiresAt: ({ expiresAt }) => expiresAt,
   });
+  /** Key: the name. */
+  readonly pools = new Table<'pool', string, Pool>('pool', {
+    level: POOLS_LEVEL,
+    event: (name, pool) => ({ kind: 'pool', name, pool }),
+    eventPer: 'entry',
+  });
+  /** Key: the name. Its events come from `putMachine`, because the end of each attempt must not cause one. */
+  readonly machines = new Table<'machine', string, Machine>('machine', { level: POOLS_LEVEL });
+  /** Key: the pool, a blank and the project. */
+  readonly poolUse = new Table<'poolUse', string, PoolUse>('poolUse', { level: POOLS_LEVEL });
   readonly nodes = new Table<'node', NodeId, NodeRecord>('node', {
     letter: 'n',
     event: (id, node) => ({ kind: 'node', id, node }),

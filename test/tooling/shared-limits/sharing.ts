@@ -81,6 +81,7 @@ const SEPARATE = [
   'identityKeysLength', 'identityKeysKeptMs', 'identityTokenLength', 'clockDifferenceMs', 'identityTtlMs',
   'loginWaitMs', 'loginRequestMs', 'loginResponseBytes',
   'exchangedTokensEach', 'exchangedTokenTtlMaxMs', 'joinTokenUses', 'joinTokenTtlMaxMs', 'tokenRunners',
+  'poolSettingsLength', 'poolPeriods', 'machineChanges', 'machineAddresses', 'engineMessageLength',
   'lostWorkerKeptMs', 'workerUnits', 'workerMemoryBytes', 'workerDiskBytes', 'workerCustomUnits', 'workerOfferLength',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
   'drainWaitMs', 'execSilentMs', 'keptAttemptsMs', 'workerOverdueMs',
@@ -93,6 +94,8 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
     ['queues', 'projects', 'gitlabConnections', 'identityProviders', 'signingKeys', 'members', 'auditFollowers'],
     'Only a token with `cluster:write` or `admin` can use it.',
   ),
+  ...explained(['pools', 'machines'], 'Only administrators set pools and their sizes.'),
+  ...explained(['poolUseRecords'], 'It refuses nothing: the hours of further projects are counted together.'),
   ...explained(
     ['hostedRunners', 'workers'],
     'Only runners use it, whose tokens need `cluster:write` to be created. They serve all projects.',

@@ -53,6 +53,14 @@ function describeEvent(event: EventView): string {
       return event.runner === null ? 'was removed' : event.runner.state;
     case 'testRun':
       return event.testRun === null ? 'was purged' : `${event.testRun.state} ${event.testRun.suite}`;
+    case 'pool':
+      return event.pool === null
+        ? 'was removed'
+        : [event.pool.state, event.pool.problem?.message ?? []].flat().join(': ');
+    case 'machine':
+      return event.machine === null
+        ? 'was removed'
+        : [event.machine.state, event.machine.message ?? []].flat().join(': ');
     case 'member':
       return event.member === null ? 'was removed' : `${event.member.http ?? 'no HTTP'} ${event.member.version}`;
   }

@@ -21,6 +21,8 @@ const NEEDED: Readonly<Record<EventKind, Scope>> = {
   pipeline: 'jobs:read',
   queue: 'jobs:read',
   runner: 'runners:read',
+  pool: 'runners:read',
+  machine: 'runners:read',
   member: 'cluster:read',
 };
 
@@ -58,7 +60,7 @@ function ownPart({ job, parent, group }: Query): Named | null {
   return group === undefined ? null : { kind: 'jobsOfGroup', id: group };
 }
 
-/** Queues, runners and members belong to no project. */
+/** Queues, runners, pools and members belong to no project. */
 function mayFollow(identity: Identity, kind: EventKind): boolean {
   const isInProject = kind === 'job' || kind === 'group' || kind === 'pipeline' || kind === 'testRun';
   return isInProject ? allowsSomewhere(identity, NEEDED[kind]) : allows(identity.scopes, NEEDED[kind]);

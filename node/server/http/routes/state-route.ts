@@ -16,7 +16,7 @@ export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpo
       const { scope } = endpoint;
       const sees = (project: string): boolean =>
         scope === 'public' || scope === 'anyToken' || allowsIn(identity, scope, project);
-      const caller = { sees, isAdmin: allows(identity.scopes, 'admin') };
+      const caller = { sees, isAdmin: allows(identity.scopes, 'admin'), rights: identity, now: Date.now() };
       const input = { params, query, body };
       if (endpoint.command === undefined) {
         const { consistency = 'linearizable' } = (query ?? {}) as { readonly consistency?: Consistency };

@@ -1,9 +1,11 @@
+import { networkInterfaces } from 'node:os';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import type { WorkerCredential } from '../../../../src/access/worker-credential.ts';
 import { retry } from '../../../../src/async/retry.ts';
 import { Backoff } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { ANSWER_BYTES_MAX, answerError } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 import { RECONNECT } from './member-session.ts';
@@ -52,7 +54,7 @@ async function ask(address: MemberAddress, { poolToken, credential, name, signal
   const answer = await address.send('/v1/workers', {
     method: 'POST',
     headers: { authorization: `Bearer ${poolToken}`, 'content-type': 'application/json' },
-    body: Buffer.from(JSON.stringify({ id: credential.id, hash: credential.hash, name })),
+    body: Buffer.from(JSON.stringify({ id: credential.id, hash: credential.hash, name, addresses: ownAddresses() })),
     signal: AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]),
   });
   if (answer.status !== 200) {
@@ -65,5 +67,17 @@ async function ask(address: MemberAddress, { poolToken, credential, name, signal
     return admitted.parse(JSON.parse(text)).pool;
   } catch {
     throw new Fault('peerUnreachable', `${answer.summary}, which is not the answer of a member`);
+  }
+}
+
+/** A pool whose engine stores no names recognises the machine by them. */
+function ownAddresses(): readonly string[] {
+  try {
+    const all = Object.values(networkInterfaces()).flatMap((ofInterface) => ofInterface ?? []);
+    const routed = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
+    return routed.slice(0, LIMITS.machineAddresses).map(({ address }) => address);
+  } catch {
+    // Some sandboxes forbid the question.
+    return [];
   }
 }

@@ -29,7 +29,7 @@ async function setUp() {
     return (await tokens.create({ principal: LOCAL, scopes: ['admin'] }, request)).token;
   };
   const pool = await create({ workers: { pool: 'ci', projects: ['a'] } });
-  return { replica, tokens, create, pool, workers: new WorkerCredentials(replica as never) };
+  return { replica, tokens, create, pool, workers: new WorkerCredentials(replica as never, { parse: () => null }) };
 }
 
 test('each kind of token is valid only for its own purpose', async () => {

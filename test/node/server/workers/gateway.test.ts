@@ -58,7 +58,7 @@ function setUp() {
       replica,
       registry,
       jobTokens,
-      credentials: new WorkerCredentials(replica),
+      credentials: new WorkerCredentials(replica, { parse: () => null }),
       renewals: { renew: async () => 'renewed' },
       sealer: { open: (_, sealed) => `opened ${sealed}` },
       logger: pino({ level: 'silent' }),

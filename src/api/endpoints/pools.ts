@@ -1,0 +1,159 @@
+import { z } from 'zod';
+import type { Rights } from '../../access/grants.ts';
+import { Rejection } from '../../base/errors.ts';
+import type { Pool } from '../../pools/pool.ts';
+import { checkPoolFile, poolFileSchema, poolName, toPoolSettings } from '../../pools/settings.ts';
+import { machinesOf } from '../../state/cluster/machines.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { namesQuery, pageOf, pageOfNames, readQuery } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
+import {
+  busyMachineView,
+  poolView,
+  type PoolView,
+  projectHoursOf,
+  seesPool,
+  toMachineView,
+  toPoolView,
+} from '../views/pool-view.ts';
+import { endpoint, jsonBody, type StateMoment } from './endpoint.ts';
+
+const params = z.strictObject({ name: poolName });
+const body = jsonBody(poolFileSchema, { limit: 'specBytes', check: checkPoolFile });
+const pool = { 200: { description: 'The pool.', schema: poolView } };
+const NO_RIGHTS: Rights = { scopes: [] };
+
+export const listPools = endpoint({
+  method: 'GET',
+  path: '/v1/pools',
+  scope: 'jobs:read',
+  own: 'project',
+  summary: 'List the pools that serve the projects of the caller, by name',
+  query: namesQuery,
+  responses: { 200: { description: 'The pools.', schema: pageOf(poolView) } },
+  answer(state, { query }, moment) {
+    const { rights = NO_RIGHTS, now = 0 } = moment;
+    const names = [...state.pools.values()].filter((one) => seesPool(rights, one)).map(({ name }) => name);
+    const machines = Map.groupBy(state.machines.values(), (machine) => machine.pool);
+    return pageOfNames(names.sort(), query, (name) =>
+      toPoolView(find(state, name, rights), machines.get(name) ?? [], rights, now),
+    );
+  },
+});
+
+export const getPool = endpoint({
+  method: 'GET',
+  path: '/v1/pools/:name',
+  scope: 'jobs:read',
+  own: 'project',
+  summary: 'Get a pool with its settings, its problem and its machine hours',
+  params,
+  query: readQuery,
+  responses: pool,
+  answer: (state, { params: { name } }, moment) => viewOf(state, find(state, name, moment.rights), moment),
+});
+
+export const listMachines = endpoint({
+  method: 'GET',
+  path: '/v1/pools/:name/machines',
+  scope: 'jobs:read',
+  own: 'project',
+  summary: 'List the machines of a pool, by name',
+  params,
+  query: namesQuery,
+  responses: { 200: { description: 'The machines.', schema: pageOf(busyMachineView) } },
+  answer(state, { params: { name }, query }, { rights }) {
+    const names = machinesOf(state, find(state, name, rights).name).map((machine) => machine.name);
+    const { items, nextCursor } = pageOfNames(names, query, (one) => state.machines.get(one));
+    return { items: items.flatMap((machine) => (machine ? [toMachineView(state, machine)] : [])), nextCursor };
+  },
+});
+
+export const setPool = endpoint({
+  method: 'PUT',
+  path: '/v1/pools/:name',
+  scope: 'admin',
+  summary: 'Create a pool, or replace all its settings',
+  params,
+  body,
+  responses: { ...pool, 201: { description: 'The new pool.', schema: poolView } },
+  command: ({ params: { name }, body: file }) => ({ kind: 'setPool', name, settings: toPoolSettings(file) }),
+  answer: changed,
+});
+
+export const poolCheck = z.object({
+  member: z.string().describe('The member that has asked the engine.'),
+  message: z.string().describe('What was checked.'),
+});
+export type PoolCheck = Wire<typeof poolCheck>;
+
+export const checkPool = endpoint({
+  method: 'POST',
+  path: '/v1/pools/:name/check',
+  scope: 'admin',
+  summary: 'Ask the engine whether it would accept a machine with these settings; nothing is changed or started',
+  params,
+  body,
+  responses: { 200: { description: 'It would. Otherwise the error has its message.', schema: poolCheck } },
+});
+
+export const pausePool = endpoint({
+  method: 'POST',
+  path: '/v1/pools/:name/pause',
+  scope: 'runners:write',
+  summary: 'Pause a pool: start no machines',
+  params,
+  responses: pool,
+  command: ({ params: { name } }) => ({ kind: 'pausePool', name, mode: 'pause' }),
+  answer: changed,
+});
+
+export const resumePool = endpoint({
+  method: 'POST',
+  path: '/v1/pools/:name/resume',
+  scope: 'runners:write',
+  summary: 'Let a pool start machines again, after a pause or at once after a problem',
+  params,
+  responses: pool,
+  command: ({ params: { name } }) => ({ kind: 'pausePool', name, mode: 'resume' }),
+  answer: changed,
+});
+
+export const deletePool = endpoint({
+  method: 'DELETE',
+  path: '/v1/pools/:name',
+  scope: 'admin',
+  summary: 'Delete a pool: its machines finish their jobs and are removed, and then the pool is',
+  params,
+  query: z.strictObject({
+    force: z
+      .union([z.boolean(), z.stringbool()])
+      .default(false)
+      .describe(
+        'For an engine that is gone: forget the machines at once, without stopping them. Their attempts are lost.',
+      ),
+  }),
+  responses: { 204: { description: 'The pool is gone, or in the state `deleting`.' } },
+  command: ({ params: { name }, query: { force } }) => ({ kind: 'deletePool', name, ...(force && { force }) }),
+});
+
+/** @throws Rejection `notFound`, also for a pool of other projects */
+function find({ pools }: ClusterState, name: string, rights = NO_RIGHTS): Pool {
+  const found = pools.get(name);
+  if (found === undefined || !seesPool(rights, found)) throw new Rejection('notFound', `there is no pool ${name}`);
+  return found;
+}
+
+/** The scope to change a pool is one of the whole cluster, and need not come with `jobs:read`. */
+function changed(
+  state: ClusterState,
+  { params: { name } }: { readonly params: { readonly name: string } },
+  moment: StateMoment,
+): PoolView {
+  return viewOf(state, find(state, name, { scopes: ['jobs:read'] }), moment);
+}
+
+function viewOf(state: ClusterState, found: Pool, { rights = NO_RIGHTS, now = 0 }: StateMoment): PoolView {
+  const view = toPoolView(found, machinesOf(state, found.name), rights, now);
+  return { ...view, projectHours: projectHoursOf(state, found.name, rights) };
+}

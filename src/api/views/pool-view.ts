@@ -1,0 +1,157 @@
+import { z } from 'zod';
+import { allows } from '../../access/auth.ts';
+import { allowsIn, isAmong, type Rights } from '../../access/grants.ts';
+import { type Machine, MACHINE_STATES } from '../../pools/machine.ts';
+import { DRIVER_KINDS, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
+import { poolFileSchema, toPoolFile } from '../../pools/settings.ts';
+import { ageOf } from '../../state/tables/machine-use.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { count, time } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
+import { toTime } from './job-view.ts';
+
+const HOUR_MS = 60 * 60 * 1000;
+
+const poolStatus = z.object({
+  name: z.string(),
+  state: z.enum(['active', 'paused', 'deleting']),
+  revision: count.describe('Grows with each change of the settings.'),
+  manager: z.string().nullable().describe('The member that manages it. Null: no live member has its engine.'),
+  problem: z
+    .object({
+      kind: z.enum(PROBLEM_KINDS),
+      message: z.string(),
+      since: time,
+      failures: count,
+      retryAt: time.describe('Until then it requests no machine.'),
+    })
+    .nullable(),
+});
+/** What an event says about a pool. */
+export type PoolStatusView = Wire<typeof poolStatus>;
+
+export const poolView = z
+  .object({
+    ...poolStatus.shape,
+    settings: z
+      .object({
+        ...poolFileSchema.shape,
+        driver: z.looseObject({ kind: z.enum(DRIVER_KINDS), engine: z.string().optional() }),
+      })
+      .describe(
+        'As `PUT` accepts them. Only administrators get the options of the driver, `url` and `ca`; a token that is limited to projects gets only its own in `projects`.',
+      ),
+    machines: z.record(z.enum(MACHINE_STATES), count).describe('Their numbers by state.'),
+    startMs: count.nullable().describe('The recent time from a request until the machine runs.'),
+    machineHours: z.number().describe('Of all its machines ever, from their acceptance by the engine, busy or not.'),
+    projectHours: z
+      .array(z.object({ project: z.string().nullable(), hours: z.number() }))
+      .describe(
+        'The time of ended attempts, each multiplied by the largest share that it requested of a resource of its machine. Null stands for further projects. Lists of pools have none.',
+      ),
+  })
+  .meta({ id: 'Pool' });
+export type PoolView = Wire<typeof poolView>;
+
+export const machineView = z
+  .object({
+    name: z.string(),
+    pool: z.string(),
+    state: z.enum(MACHINE_STATES),
+    revision: count.describe("The last revision of the pool's settings that gives such a machine."),
+    id: z.string().nullable().describe('Its id in the engine.'),
+    worker: z.string().nullable().describe('The id of its worker, also after that has ended.'),
+    requestedAt: time,
+    changedAt: time.describe('When it entered its state.'),
+    joinedAt: time.nullable(),
+    lostAt: time.nullable().describe('Since when its worker is lost.'),
+    attempts: count.describe('Those that have ended on it.'),
+    message: z.string().nullable().describe('What the engine says about it, why it is removed, or what it lacks.'),
+  })
+  .meta({ id: 'Machine' });
+/** What an event says about a machine. */
+export type MachineStatusView = Wire<typeof machineView>;
+
+export const busyMachineView = z.object({ ...machineView.shape, jobs: count.describe('The jobs that it has now.') });
+export type MachineView = Wire<typeof busyMachineView>;
+
+/** A token that is limited to projects sees only the pools that serve one of them. */
+export function seesPool(rights: Rights, { settings: { projects } }: Pool): boolean {
+  return projects === undefined || visibleOf(rights, projects).length > 0;
+}
+
+function visibleOf(rights: Rights, projects: readonly string[]): string[] {
+  if (allows(rights.scopes, 'jobs:read')) return [...projects];
+  const own = (rights.grants ?? []).flatMap((grant) => (grant.scopes.includes('jobs:read') ? grant.projects : []));
+  return [
+    ...new Set([...projects.filter((name) => isAmong(own, name)), ...own.filter((name) => isAmong(projects, name))]),
+  ];
+}
+
+export function toPoolStatusView({ name, state, revision, manager, problem }: Pool): PoolStatusView {
+  const shown = problem && { ...problem, since: toTime(problem.since), retryAt: toTime(problem.retryAt) };
+  return { name, state, revision, manager: manager?.node ?? null, problem: shown };
+}
+
+/** @param machines all that the pool has */
+export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rights, now: number): PoolView {
+  const file = toPoolFile(pool.settings);
+  const { driver: _, url: __, ca: ___, projects, ...open } = file;
+  const { kind, engine } = pool.settings.driver;
+  const counts = { requested: 0, starting: 0, running: 0, draining: 0, stopping: 0 };
+  for (const { state } of machines) counts[state] += 1;
+  return {
+    ...toPoolStatusView(pool),
+    settings: allows(rights.scopes, 'admin')
+      ? file
+      : { driver: { kind, engine }, ...open, ...(projects && { projects: visibleOf(rights, projects) }) },
+    machines: counts,
+    startMs: pool.startMs,
+    machineHours: machines.reduce((sum, one) => sum + ageOf(one, now), pool.endedMachineMs ?? 0) / HOUR_MS,
+    projectHours: [],
+  };
+}
+
+export function projectHoursOf({ poolUse }: ClusterState, name: string, rights: Rights): PoolView['projectHours'] {
+  const maySee = (project: string | null): boolean =>
+    project === null ? allows(rights.scopes, 'jobs:read') : allowsIn(rights, 'jobs:read', project);
+  return [...poolUse.values()]
+    .filter(({ pool, project }) => pool === name && maySee(project))
+    .sort((a, b) => b.machineMs - a.machineMs)
+    .map(({ project, machineMs }) => ({ project, hours: machineMs / HOUR_MS }));
+}
+
+export function toMachineStatusView(machine: Machine): MachineStatusView {
+  const {
+    name,
+    pool,
+    state,
+    revision,
+    id = null,
+    worker = null,
+    joinedAt,
+    lostAt,
+    attempts = 0,
+    message,
+    lacks,
+  } = machine;
+  return {
+    name,
+    pool,
+    state,
+    revision,
+    id,
+    worker,
+    requestedAt: toTime(machine.requestedAt),
+    changedAt: toTime(machine.changedAt),
+    joinedAt: joinedAt === undefined ? null : toTime(joinedAt),
+    lostAt: lostAt === undefined ? null : toTime(lostAt),
+    attempts,
+    message: message ?? (lacks === undefined ? null : `its worker does not offer ${lacks}`),
+  };
+}
+
+export function toMachineView({ allocations }: ClusterState, machine: Machine): MachineView {
+  const held = machine.worker && allocations.get(machine.worker)?.jobs.size;
+  return { ...toMachineStatusView(machine), jobs: held ?? 0 };
+}

@@ -1,0 +1,134 @@
+import { isAmong } from '../../access/grants.ts';
+import type { NodeId } from '../../base/ids.ts';
+import type { WorkerTerms } from '../../matching/worker.ts';
+import type { Machine } from '../../pools/machine.ts';
+import type { MachineSettings } from '../../pools/pool.ts';
+import { demandsOf } from '../../matching/demands.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import type { RunnerRecord, WorkerCredentialRecord } from '../tables/records.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** Keeps the record of a machine and the records of its worker in agreement (ADR 83). */
+
+/** In the same order at every replica. */
+export function machinesOf({ machines }: Pick<ClusterState, 'machines'>, pool: string): Machine[] {
+  return [...machines.values()].filter((machine) => machine.pool === pool).sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+export function putMachine(changes: ChangeSet, machine: Machine): void {
+  const { name, pool } = machine;
+  changes.put(changes.state.machines, name, machine);
+  changes.events.push({ kind: 'machine', name, pool, machine });
+}
+
+/** The pool and the projects of a worker. On a managed machine, both its token and its pool must allow a project. */
+export function termsOf(
+  { tokens, machines, pools }: Pick<ClusterState, 'tokens' | 'machines' | 'pools'>,
+  { token, machine }: WorkerCredentialRecord,
+): Pick<WorkerTerms, 'pool' | 'projects'> | undefined {
+  const shared = token === undefined ? undefined : tokens.get(token)?.workers;
+  if (machine === undefined) return shared;
+  const pool = pools.get(machines.get(machine)?.pool ?? '');
+  if (pool === undefined) return undefined;
+  const projects = intersect(pool.settings.projects, shared?.projects);
+  return { pool: pool.name, ...(projects && { projects }) };
+}
+
+function intersect(a: readonly string[] | undefined, b: readonly string[] | undefined): readonly string[] | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  return [...new Set([...a.filter((name) => isAmong(b, name)), ...b.filter((name) => isAmong(a, name))])];
+}
+
+/** Gives the runner of a machine, if there is one, the projects of its pool, and begins or cancels its drain. */
+export function updateRunnerOf(changes: ChangeSet, { name, worker: id, state: wanted }: Machine): void {
+  const { state } = changes;
+  const credential = id && state.workerCredentials.get(id);
+  const runner = id && state.runners.get(id);
+  if (credential?.machine !== name || runner?.worker === undefined) return;
+  const { projects: _, drainedByPool, ...rest } = runner.worker;
+  const projects = termsOf(state, credential)?.projects;
+  const wasDrained = drainedByPool === true && runner.state === 'draining';
+  const isOpen = (runner.state === 'ready' || wasDrained) && rest.jobsLeft !== 0;
+  const isDrained = isOpen && wanted === 'draining';
+  changes.putRunner({
+    ...runner,
+    ...(isOpen && { state: isDrained ? 'draining' : 'ready' }),
+    worker: { ...rest, machine: name, ...(projects && { projects }), ...(isDrained && { drainedByPool: true }) },
+  });
+}
+
+/** Must be called when a worker has registered, and when one with a runner was tied to its machine. */
+export function noteJoined(changes: ChangeSet, name: string): void {
+  const { state, now } = changes;
+  const known = state.machines.get(name);
+  const runner = known?.worker && state.runners.get(known.worker);
+  const pool = known && state.pools.get(known.pool);
+  if (known === undefined || runner === undefined || pool === undefined) return;
+  const { lostAt: _, lacks: __, ...rest } = known;
+  const { message: ___, ...silent } = rest;
+  const isNew = known.joinedAt === undefined;
+  const lacks = known.revision === pool.revision ? lackOf(pool.settings.machine, runner) : undefined;
+  const machine: Machine = {
+    ...(isNew ? { ...silent, state: 'running', changedAt: now.at, joinedAt: now.at } : rest),
+    ...(runner.worker?.lostAt !== undefined && { lostAt: runner.worker.lostAt }),
+    ...(lacks !== undefined && { lacks }),
+  };
+  putMachine(changes, machine);
+  updateRunnerOf(changes, machine);
+  if (!isNew) return;
+  const tookMs = Math.max(0, now.at - known.requestedAt);
+  changes.put(state.pools, pool.name, { ...pool, startMs: Math.round((3 * (pool.startMs ?? tookMs) + tookMs) / 4) });
+}
+
+/** Free disk space varies, so it is not compared. */
+function lackOf({ total, labels }: MachineSettings, runner: RunnerRecord): string | undefined {
+  const [label] = Object.keys(labels)
+    .filter((name) => runner.labels[name] !== labels[name])
+    .sort();
+  if (label !== undefined) return `the label ${label}=${labels[label]}`;
+  const short = demandsOf({ demand: { ...total, diskBytes: 0 } }).find(({ of, wanted }) => of(runner.total) < wanted);
+  return short && `the declared amount of ${short.resource}`;
+}
+
+export function noteLost(changes: ChangeSet, name: string): void {
+  const machine = changes.state.machines.get(name);
+  if (machine !== undefined) putMachine(changes, { ...machine, lostAt: changes.now.at });
+}
+
+/** Must be called when the credential of its worker has ended. No other worker can take its place. */
+export function noteLeft(changes: ChangeSet, name: string): void {
+  const machine = changes.state.machines.get(name);
+  if (machine === undefined || machine.state === 'stopping') return;
+  const { at } = changes.now;
+  putMachine(changes, { ...machine, state: 'stopping', changedAt: at, leftAt: at, message: whyLeft(machine) });
+}
+
+function whyLeft({ joinedAt, lostAt }: Machine): string {
+  if (joinedAt === undefined) return 'its worker ended before it could run jobs';
+  return lostAt === undefined ? 'its worker has left' : 'its worker was lost';
+}
+
+/** Whether a worker with a shared token runs on this machine. */
+export function isOn({ id, addresses }: Machine, worker: Pick<WorkerCredentialRecord, 'name' | 'addresses'>): boolean {
+  if (addresses === undefined) return false;
+  return worker.name === id || (worker.addresses ?? []).some((address) => addresses.includes(address));
+}
+
+export function awaitsWorker({ state, worker }: Machine): boolean {
+  return worker === undefined && (state === 'requested' || state === 'starting');
+}
+
+/** Makes a worker that has a credential the one of a machine that awaits its worker. */
+export function tie(changes: ChangeSet, machine: Machine, worker: NodeId): void {
+  const { workerCredentials } = changes.state;
+  const credential = workerCredentials.get(worker);
+  if (credential === undefined) return;
+  const { addresses: _, ...rest } = credential;
+  changes.put(workerCredentials, worker, { ...rest, machine: machine.name });
+  putMachine(changes, { ...asAccepted(machine, changes.now.at), worker });
+  noteJoined(changes, machine.name);
+}
+
+export function asAccepted(machine: Machine, at: number): Machine {
+  return { acceptedAt: at, ...machine, ...(machine.state === 'requested' && { state: 'starting', changedAt: at }) };
+}

@@ -1,0 +1,221 @@
+import { unreachable } from '../../base/errors.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { type Machine, MACHINE_NAME } from '../../pools/machine.ts';
+import { type Pool, type PoolProblem, POOLS_LEVEL, PROBLEM_KINDS } from '../../pools/pool.ts';
+import {
+  type Check,
+  type ChecksOf,
+  isCount,
+  isId,
+  isName,
+  isObject,
+  isString,
+  isTime,
+  listOf,
+  oneOf,
+  optional,
+  orNull,
+  shape,
+} from '../checks/checks.ts';
+import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { asAccepted, awaitsWorker, isOn, machinesOf, putMachine, tie, updateRunnerOf } from '../cluster/machines.ts';
+import { removeIfDone, removeMachine, removeWorkerOf } from '../cluster/remove-machines.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { type CommandDefinition, fieldsOf } from './definition.ts';
+
+/**
+ * Each change may be repeated. One that came too late, such as the drain of a machine whose worker has left, or that
+ * concerns a forgotten machine, does nothing. Messages are cut to `engineMessageLength`.
+ */
+export type MachineChange =
+  /** Refused unless the pool is active. The name comes from `machineName`. */
+  | { readonly kind: 'request'; readonly name: string }
+  /** The engine has the machine. */
+  | { readonly kind: 'accept'; readonly name: string; readonly id?: string }
+  /**
+   * As `accept`, for an anonymous machine; again when its addresses change. Refused if the machine has another id, or
+   * another machine this one.
+   */
+  | { readonly kind: 'bind'; readonly name: string; readonly id: string; readonly addresses: readonly string[] }
+  | { readonly kind: 'message'; readonly name: string; readonly message: string | null }
+  /** Only a running machine drains. Its worker gets no jobs, but stays. */
+  | { readonly kind: 'drain'; readonly name: string; readonly message?: string }
+  | { readonly kind: 'cancelDrain'; readonly name: string }
+  /** From any state. Refused if the machine has a job. Its worker and its token end at once. */
+  | { readonly kind: 'stop'; readonly name: string; readonly message?: string }
+  /** Refused unless the machine is `requested` or `stopping`. A deleted pool goes with its last machine. */
+  | { readonly kind: 'forget'; readonly name: string }
+  | { readonly kind: 'problem'; readonly problem: PoolProblem | null };
+
+/**
+ * From the manager of a pool. If one change is refused, none is made, so changes that must not hold each other up belong
+ * in separate commands of one proposal. A former manager gets `conflict`.
+ */
+export interface ChangeMachinesCommand {
+  readonly kind: 'changeMachines';
+  readonly pool: string;
+  readonly manager: NonNullable<Pool['manager']>;
+  readonly changes: readonly MachineChange[];
+}
+
+const name: Check = (value) => typeof value === 'string' && MACHINE_NAME.test(value);
+const isProblem = shape({
+  kind: oneOf(...PROBLEM_KINDS),
+  message: isString,
+  since: isTime,
+  failures: isCount,
+  retryAt: isTime,
+} satisfies ChecksOf<PoolProblem>);
+const CHANGES: ReadonlyMap<unknown, Check> = new Map(
+  Object.entries({
+    request: shape({ name }),
+    accept: shape({ name, id: optional(isName) }),
+    bind: shape({ name, id: isName, addresses: listOf(LIMITS.machineAddresses, isName) }),
+    message: shape({ name, message: orNull(isString) }),
+    drain: shape({ name, message: optional(isString) }),
+    cancelDrain: shape({ name }),
+    stop: shape({ name, message: optional(isString) }),
+    forget: shape({ name }),
+    problem: shape({ problem: orNull(isProblem) }),
+  } satisfies Record<MachineChange['kind'], Check>),
+);
+
+export const changeMachines: CommandDefinition<ChangeMachinesCommand> = {
+  kind: 'changeMachines',
+  level: POOLS_LEVEL,
+  isValid: fieldsOf<ChangeMachinesCommand>({
+    pool: isId,
+    manager: shape({ node: isId, epoch: isCount }),
+    changes: listOf(LIMITS.machineChanges, (one) => isObject(one) && CHANGES.get(one['kind'])?.(one) === true),
+  }),
+  scope: null,
+  system: 'may',
+  apply: change,
+};
+
+/** The machines as they will be. Null: forgotten. */
+type Plan = Map<string, Machine | null>;
+
+function change(changes: ChangeSet, command: ChangeMachinesCommand): CommandResult {
+  const { state, now } = changes;
+  const pool = state.pools.get(command.pool);
+  if (pool === undefined) return refuse('notFound', `there is no pool ${command.pool}`);
+  const { node, epoch } = command.manager;
+  if (pool.manager?.node !== node || pool.manager.epoch !== epoch)
+    return refuse('conflict', `${node} no longer manages the pool ${pool.name}`);
+  const plan = planOf(state, pool, command, now.at);
+  if ('code' in plan) return plan;
+  const last = command.changes.findLast((one) => one.kind === 'problem');
+  if (last !== undefined)
+    changes.put(state.pools, pool.name, { ...pool, problem: last.problem && copyOf(last.problem) });
+  for (const [key, after] of plan) carryOut(changes, state.machines.get(key), after);
+  if (command.changes.some(({ kind }) => kind === 'bind')) tieEarlyWorkers(changes, pool.name, plan);
+  removeIfDone(changes, pool.name);
+  return DONE;
+}
+
+function planOf(state: ClusterState, pool: Pool, command: ChangeMachinesCommand, at: Timestamp): Plan | Refusal {
+  const plan: Plan = new Map();
+  let count = state.machines.size;
+  for (const one of command.changes) {
+    if (one.kind === 'problem') continue;
+    const before = (plan.has(one.name) ? plan.get(one.name) : state.machines.get(one.name)) ?? null;
+    if (before !== null && before.pool !== pool.name) return refuse('forbidden', `${one.name} belongs to another pool`);
+    if (before === null && (one.kind !== 'request' || plan.has(one.name))) continue;
+    if (before === null && ++count > LIMITS.machines)
+      return refuse('tooManyRequests', `the cluster has ${LIMITS.machines} machines (machines)`);
+    const after = before === null ? requested(pool, one.name, command.manager.node, at) : step(state, before, one, at);
+    if (after !== null && 'code' in after) return after;
+    if (after !== before) plan.set(one.name, after);
+  }
+  return (command.changes.some(({ kind }) => kind === 'bind') ? refuseSharedId(state, pool.name, plan) : null) ?? plan;
+}
+
+function requested(pool: Pool, machine: string, requestedBy: NodeId, at: Timestamp): Machine | Refusal {
+  const { name: of, state, revision } = pool;
+  if (state !== 'active') return refuse('wrongState', `the pool ${of} is ${state}`);
+  return { name: machine, pool: of, revision, state: 'requested', requestedBy, requestedAt: at, changedAt: at };
+}
+
+function step(
+  state: ClusterState,
+  machine: Machine,
+  one: Exclude<MachineChange, { kind: 'problem' }>,
+  at: Timestamp,
+): Machine | null | Refusal {
+  const enter = (next: Machine['state'], message?: string): Machine =>
+    withMessage({ ...machine, state: next, changedAt: at }, message);
+  switch (one.kind) {
+    case 'request':
+      return machine;
+    case 'accept':
+      return { ...asAccepted(machine, at), ...(one.id !== undefined && { id: one.id }) };
+    case 'bind':
+      if ((machine.id ?? one.id) !== one.id) return refuse('wrongState', `the machine ${machine.name} has another id`);
+      return { ...asAccepted(machine, at), id: one.id, addresses: one.addresses };
+    case 'message':
+      return withMessage(machine, one.message ?? undefined);
+    case 'drain':
+      return machine.state === 'running' ? enter('draining', one.message) : machine;
+    case 'cancelDrain':
+      return machine.state === 'draining' ? enter('running') : machine;
+    case 'stop':
+      if (machine.state === 'stopping') return machine;
+      if (machine.worker !== undefined && (state.allocations.get(machine.worker)?.jobs.size ?? 0) > 0)
+        return refuse('wrongState', `the machine ${machine.name} has a job`);
+      return enter('stopping', one.message ?? machine.message);
+    case 'forget':
+      if (machine.state === 'requested' || machine.state === 'stopping') return null;
+      return refuse('wrongState', `the machine ${machine.name} is ${machine.state}, and must be stopped first`);
+    default:
+      return unreachable(one);
+  }
+}
+
+function refuseSharedId(state: ClusterState, pool: string, plan: Plan): Refusal | null {
+  const all = [...machinesOf(state, pool).filter((machine) => !plan.has(machine.name)), ...plan.values()];
+  const ids = all.flatMap((machine) => (machine?.addresses === undefined ? [] : [machine.id]));
+  return new Set(ids).size === ids.length ? null : refuse('wrongState', 'two machines cannot have the same id');
+}
+
+function carryOut(changes: ChangeSet, before: Machine | undefined, after: Machine | null): void {
+  if (after === null) {
+    if (before !== undefined) removeMachine(changes, before);
+    return;
+  }
+  putMachine(changes, after);
+  if (after.state === 'stopping') removeWorkerOf(changes, after);
+  else if (after.state !== before?.state) updateRunnerOf(changes, after);
+}
+
+/** A worker with a shared token may come before the engine lists its machine. */
+function tieEarlyWorkers(changes: ChangeSet, pool: string, plan: Plan): void {
+  const { workerCredentials, tokens } = changes.state;
+  const waiting = new Set([...plan.values()].filter((machine) => machine !== null).filter(awaitsWorker));
+  const early = [...workerCredentials].filter(
+    ([, { token, machine }]) =>
+      machine === undefined && token !== undefined && tokens.get(token)?.workers?.pool === pool,
+  );
+  for (const [id, credential] of early.sort(([a], [b]) => (a < b ? -1 : 1))) {
+    const machine = waiting.values().find((one) => isOn(one, credential));
+    if (machine === undefined) continue;
+    waiting.delete(machine);
+    tie(changes, machine, id);
+  }
+}
+
+function withMessage({ message: _, ...machine }: Machine, message: string | undefined): Machine {
+  return message === undefined ? machine : { ...machine, message: cut(message) };
+}
+
+function copyOf({ kind, message, since, failures, retryAt }: PoolProblem): PoolProblem {
+  return { kind, message: cut(message), since, failures, retryAt };
+}
+
+function cut(message: string): string {
+  return message.slice(0, LIMITS.engineMessageLength).toWellFormed();
+}
