@@ -1,0 +1,168 @@
+import { z } from 'zod';
+import { KeyedLock } from '../../../src/async/keyed-lock.ts';
+import type { NomadOptions } from '../../../src/pools/drivers/nomad.ts';
+import { lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
+import { workerScript } from '../common/worker-script.ts';
+import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
+import type { NomadEngine } from './engine.ts';
+import { NomadApi } from './nomad-api.ts';
+import { failedAllocations, placementFailure } from './placement-failure.ts';
+import { MACHINE_KEY, missingInJob, registeredJob, workerJob } from './worker-job.ts';
+
+type Context = DriverContext<NomadOptions, NomadEngine>;
+
+/** Nomad's own limit. */
+const PAYLOAD_BYTES = 16 * 1024;
+/** For all requests of one `list` that only add messages. */
+const MESSAGES_MS = 3_000;
+
+const jobs = z.array(
+  z.object({ ID: z.string(), Status: z.string(), Stop: z.boolean(), Meta: z.record(z.string(), z.string()).nullish() }),
+);
+const plan = z.object({ FailedTGAllocs: failedAllocations });
+const evaluations = z.array(plan.extend({ JobID: z.string() }));
+const dispatched = z.object({ DispatchedJobID: z.string().min(1) });
+const task = z.object({
+  Failed: z.boolean(),
+  Events: z.array(z.object({ Type: z.string(), DisplayMessage: z.string() })).nullish(),
+});
+const allocations = z.array(
+  z.object({ ID: z.string(), ClientStatus: z.string(), TaskStates: z.record(z.string(), task).nullish() }),
+);
+
+export function openDriver(context: Context): Driver {
+  return new NomadDriver(context);
+}
+
+/** Each machine is a job that was dispatched from a parameterized one. Its payload is the worker's script. */
+class NomadDriver implements Driver {
+  readonly #context: Context;
+  readonly #api: NomadApi;
+  /** The id of the parameterized job. */
+  readonly #parent: string;
+  /** Of the values of `MACHINE_KEY`. */
+  readonly #prefix: string;
+  /** The parent must not be purged between its registration and a dispatch. */
+  readonly #lock = new KeyedLock<string>((job) => job);
+
+  constructor(context: Context) {
+    const { clusterId, pool, options } = context;
+    this.#context = context;
+    this.#api = new NomadApi(context);
+    this.#parent = options.job ?? `quorate-${pool}-${clusterId}`;
+    this.#prefix = `${clusterId}:${pool}:`;
+  }
+
+  async check(request: MachineRequest, signal: AbortSignal): Promise<string> {
+    this.#payload(request);
+    const { options, settings } = this.#context;
+    if (options.job !== undefined) {
+      await this.#checkOwnJob(signal);
+      return `The job ${options.job} of Nomad is suitable for workers.`;
+    }
+    const id = `${this.#parent}-plan`;
+    const body = { Job: workerJob(id, settings.machine.total, options, 'plain') };
+    const { FailedTGAllocs } = await this.#api.json({ method: 'POST', path: `${pathOf(id)}/plan`, body }, plan, signal);
+    const failure = placementFailure(FailedTGAllocs);
+    return `Nomad would accept the job, ${failure === null ? 'and has room for it' : `but cannot place it now: ${failure}`}.`;
+  }
+
+  async start(request: MachineRequest, signal: AbortSignal): Promise<{ readonly id: string }> {
+    const { options, settings } = this.#context;
+    const body = { Payload: this.#payload(request), Meta: { [MACHINE_KEY]: this.#prefix + request.name } };
+    const path = pathOf(this.#parent);
+    return this.#lock.run(this.#parent, async () => {
+      if (options.job === undefined) {
+        const Job = workerJob(this.#parent, settings.machine.total, options, 'parameterized');
+        await this.#api.text({ method: 'POST', path, body: { Job } }, signal);
+      } else {
+        await this.#checkOwnJob(signal);
+      }
+      const query = { idempotency_token: request.name };
+      const answer = await this.#api.json(
+        { method: 'POST', path: `${path}/dispatch`, query, body },
+        dispatched,
+        signal,
+      );
+      return { id: answer.DispatchedJobID };
+    });
+  }
+
+  async list(signal: AbortSignal): Promise<readonly EngineMachine[]> {
+    const machines = await this.#machines(signal);
+    const soon = AbortSignal.any([signal, AbortSignal.timeout(MESSAGES_MS)]);
+    const isWaiting = machines.some(({ state }) => state === 'pending');
+    const blocked = isWaiting ? await this.#blocked(soon).catch(() => null) : null;
+    const explained: EngineMachine[] = [];
+    for (const machine of machines) {
+      const { id, state } = machine;
+      const message = state === 'ended' ? await this.#whyEnded(id, soon).catch(() => undefined) : blocked?.get(id);
+      explained.push(message === undefined ? machine : { ...machine, message });
+    }
+    return explained;
+  }
+
+  /** Nomad ends the task of a purged job like that of a stopped one, and then removes its folder. */
+  async stop({ name }: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
+    await this.#lock.run(this.#parent, async () => {
+      const machines = await this.#machines(signal);
+      const ids = machines.filter((machine) => machine.name === name).map(({ id }) => id);
+      // The parent goes first, so that a failure leaves a machine for which `stop` is repeated.
+      if (ids.length === machines.length && this.#context.options.job === undefined) ids.unshift(this.#parent);
+      for (const id of ids)
+        await this.#api.text({ method: 'DELETE', path: pathOf(id), query: { purge: 'true' } }, signal);
+    });
+  }
+
+  /** By their metadata and not by their parent, which changes with the option `job`. */
+  async #machines(signal: AbortSignal): Promise<EngineMachine[]> {
+    const filter = `"${MACHINE_KEY}" in Meta`;
+    const found = await this.#api.json({ path: 'jobs', query: { meta: 'true', filter } }, jobs, signal);
+    return found.flatMap(({ ID, Status, Stop, Meta }): EngineMachine[] => {
+      const owner = Meta?.[MACHINE_KEY] ?? '';
+      if (!owner.startsWith(this.#prefix)) return [];
+      const live = Status === 'pending' ? 'pending' : 'running';
+      const state = Status === 'dead' ? 'ended' : Stop ? 'stopping' : live;
+      return [{ id: ID, name: owner.slice(this.#prefix.length), state }];
+    });
+  }
+
+  async #blocked(signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
+    const found = await this.#api.json({ path: 'evaluations', query: { status: 'blocked' } }, evaluations, signal);
+    const reasonOf = (failed: z.output<typeof failedAllocations>): string =>
+      `Nomad cannot place the job: ${placementFailure(failed) ?? 'no node fits'}`;
+    return new Map(found.map(({ JobID, FailedTGAllocs }) => [JobID, reasonOf(FailedTGAllocs)]));
+  }
+
+  async #whyEnded(id: string, signal: AbortSignal): Promise<string | undefined> {
+    const [allocation] = await this.#api.json({ path: `${pathOf(id)}/allocations` }, allocations, signal);
+    if (allocation === undefined) return undefined;
+    const summary = `the allocation ${allocation.ID.slice(0, 8)} of Nomad is ${allocation.ClientStatus}`;
+    const [name, failed] = Object.entries(allocation.TaskStates ?? {}).find(([, { Failed }]) => Failed) ?? [];
+    if (name === undefined) return summary;
+    const event = failed?.Events?.findLast(({ Type }) => /Fail|Terminated/.test(Type));
+    const query = { task: name, type: 'stderr', origin: 'end', offset: String(OUTPUT_END_BYTES), plain: 'true' };
+    const output = await this.#api.text({ path: `client/fs/logs/${allocation.ID}`, query }, signal).catch(() => '');
+    return [summary, lastLines(event?.DisplayMessage ?? ''), lastLines(output)]
+      .filter((part) => part !== '')
+      .join(': ');
+  }
+
+  async #checkOwnJob(signal: AbortSignal): Promise<void> {
+    const missing = missingInJob(await this.#api.json({ path: pathOf(this.#parent) }, registeredJob, signal));
+    if (missing.length > 0) throw new EngineError('refused', `the job ${this.#parent} needs ${missing.join('; ')}`);
+  }
+
+  /** Unlike metadata, it is in no list of jobs and in no variable of the task. */
+  #payload(request: MachineRequest): string {
+    const { program, setup = '' } = this.#context.engine;
+    const options = { program, setup: `${setup}\ncd "$NOMAD_TASK_DIR"`, dataFolder: 'quorate' };
+    const script = Buffer.from(workerScript(request, options));
+    if (script.length <= PAYLOAD_BYTES) return script.toString('base64');
+    throw new EngineError('refused', `the worker's script exceeds Nomad's ${PAYLOAD_BYTES} bytes; shorten ca or setup`);
+  }
+}
+
+function pathOf(job: string): string {
+  return `job/${encodeURIComponent(job)}`;
+}

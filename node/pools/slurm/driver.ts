@@ -1,0 +1,179 @@
+import { constants } from 'node:fs';
+import { mkdir, open, rm } from 'node:fs/promises';
+import { homedir, userInfo } from 'node:os';
+import { join } from 'node:path';
+import { quote } from '../../../src/base/quote.ts';
+import { parseDuration } from '../../../src/base/units.ts';
+import type { SlurmOptions } from '../../../src/pools/drivers/slurm.ts';
+import { lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
+import { programEnvironment, type ProgramResult, runProgram } from '../common/run-program.ts';
+import { workerScript } from '../common/worker-script.ts';
+import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
+import type { SlurmEngine } from './engine.ts';
+import { sbatchArguments } from './sbatch-arguments.ts';
+
+type Context = DriverContext<SlurmOptions, SlurmEngine>;
+type NamedMachine = EngineMachine & { readonly name: string };
+
+/** They would change a request, or hide jobs from the list. */
+const OPTION_VARIABLES = /^(?:SBATCH|SQUEUE|SCANCEL)_/;
+/** Slurm has looked at the job and created none. After any other failure it may have. */
+const SHORTAGE = /MaxSubmit|job submit limit|queue full|temporarily unable to accept/i;
+const REFUSAL =
+  /invalid|denied|not permitted|not available|can ?not be satisfied|violates|unrecognized option|not specified|no partition|more processors/i;
+const UNKNOWN_OUTCOME = /unable to contact|timed out|zero bytes|connection/i;
+
+const STATES: ReadonlyMap<string, EngineMachine['state']> = new Map([
+  ...['PENDING', 'CONFIGURING', 'RESV_DEL_HOLD'].map((state) => [state, 'pending'] as const),
+  ...['COMPLETING', 'STAGE_OUT'].map((state) => [state, 'stopping'] as const),
+  ...'BOOT_FAIL CANCELLED COMPLETED DEADLINE FAILED NODE_FAIL OUT_OF_MEMORY PREEMPTED TIMEOUT'
+    .split(' ')
+    .map((state) => [state, 'ended'] as const),
+]);
+/** A repeated request can leave two jobs of one name. The first of these states stands for the machine. */
+const PRECEDENCE: readonly EngineMachine['state'][] = ['running', 'pending', 'stopping', 'ended'];
+
+export function openDriver(context: Context): Driver {
+  return new SlurmDriver(context);
+}
+
+/** Each machine is a batch job of the member's user, named `quorate:CLUSTER:POOL:MACHINE`. */
+class SlurmDriver implements Driver {
+  readonly listIntervalMs: number;
+  readonly #context: Context;
+  readonly #prefix: string;
+  readonly #outputFolder: string | null;
+  /** Slurm lists ended jobs for minutes and cannot be told to forget them, so `list` leaves these out. */
+  readonly #stopped = new Set<string>();
+  #ended: ReadonlySet<string> = new Set();
+
+  constructor(context: Context) {
+    const { listInterval, outputFolder = join(homedir(), '.local/state/quorate-slurm') } = context.engine;
+    this.listIntervalMs = parseDuration(listInterval);
+    this.#context = context;
+    this.#prefix = `quorate:${context.clusterId}:${context.pool}:`;
+    this.#outputFolder = outputFolder;
+  }
+
+  async check(request: MachineRequest, signal: AbortSignal): Promise<string> {
+    const { stderr } = await this.#submit('--test-only', request, signal);
+    const estimate = /to start at .*/.exec(stderr)?.[0];
+    return `Slurm would accept the job${estimate === undefined ? '' : `, and expects it ${estimate}`}.`;
+  }
+
+  async start(request: MachineRequest, signal: AbortSignal): Promise<{ readonly id: string }> {
+    const { stdout } = await this.#submit('--parsable', request, signal);
+    const id = /^(\d+)(?:;\S+)?$/m.exec(stdout)?.[1];
+    if (id === undefined) throw new EngineError('unreachable', `sbatch printed no job id: ${lastLines(stdout)}`);
+    return { id };
+  }
+
+  async list(signal: AbortSignal): Promise<readonly EngineMachine[]> {
+    const command = ['squeue', '--noheader', '--all', '--states=all', userArgument(), '--format=%i|%T|%j|%r'];
+    const { stdout } = await this.#run(command, signal);
+    const jobs = stdout.split('\n').flatMap((line) => machineIn(line, this.#prefix) ?? []);
+    jobs.sort((a, b) => PRECEDENCE.indexOf(b.state) - PRECEDENCE.indexOf(a.state));
+    const byName = new Map(jobs.map((job) => [job.name, job]));
+    const machines: EngineMachine[] = [];
+    for (const job of byName.values()) {
+      if (job.state !== 'ended') machines.push(job);
+      else if (!this.#stopped.has(job.name)) machines.push(await this.#withOutput(job));
+      // A job that was cancelled while it started may have created the file after `stop`.
+      else if (!this.#ended.has(job.name)) await this.#removeOutput(job.name);
+    }
+    for (const name of this.#stopped) if (!byName.has(name)) this.#stopped.delete(name);
+    this.#ended = new Set(byName.values().flatMap(({ name, state }) => (state === 'ended' ? [name] : [])));
+    return machines;
+  }
+
+  async stop({ name }: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
+    if (name === null) throw new EngineError('refused', 'a job of Slurm is stopped by its name');
+    // By name, because Slurm uses ids again.
+    if (!this.#ended.has(name)) await this.#run(['scancel', userArgument(), `--name=${this.#prefix}${name}`], signal);
+    this.#stopped.add(name);
+    await this.#removeOutput(name);
+  }
+
+  async #submit(mode: string, request: MachineRequest, signal: AbortSignal): Promise<ProgramResult> {
+    const { engine, options, settings } = this.#context;
+    if (this.#outputFolder !== null) {
+      await mkdir(this.#outputFolder, { recursive: true, mode: 0o700 }).catch((cause: unknown) => {
+        throw new EngineError('refused', `cannot create the outputFolder: ${String(cause)}`, { cause });
+      });
+    }
+    const command = [
+      'sbatch',
+      ...engine.sbatchArguments,
+      mode,
+      `--job-name=${this.#prefix}${request.name}`,
+      `--output=${this.#outputFile(request.name) ?? '/dev/null'}`,
+      '--chdir=/',
+      ...sbatchArguments(settings, options),
+    ];
+    // The job starts without these variables. The worker needs the path to find `squeue`.
+    const variables = `export HOME=${quote(homedir())} PATH=${quote(process.env['PATH'] ?? '/usr/bin:/bin')}`;
+    const setup = `${variables}\n${engine.setup ?? ''}`;
+    return this.#run(command, signal, workerScript(request, { program: engine.program, setup }));
+  }
+
+  async #run(command: readonly string[], signal: AbortSignal, input = ''): Promise<ProgramResult> {
+    const inherited = Object.entries(programEnvironment()).filter(([name]) => !OPTION_VARIABLES.test(name));
+    const env = { ...Object.fromEntries(inherited), ...this.#context.engine.env };
+    const result = await runProgram(command, { signal, input, env });
+    if (result.exitCode === 0) return result;
+    const message = lastLines(result.stderr) || `${command[0]} exited with ${result.exitCode}`;
+    throw new EngineError(kindOf(result.stderr), message);
+  }
+
+  #outputFile(name: string): string | null {
+    return this.#outputFolder === null ? null : join(this.#outputFolder, `${name}.log`);
+  }
+
+  async #withOutput(job: NamedMachine): Promise<EngineMachine> {
+    const file = this.#outputFile(job.name);
+    if (file === null) return job;
+    const output = await endOf(file).catch(() => `no output in ${file}; do the compute nodes have that folder?`);
+    return output === '' ? job : { ...job, message: `${job.message}: ${output}` };
+  }
+
+  async #removeOutput(name: string): Promise<void> {
+    const file = this.#outputFile(name);
+    if (file === null) return;
+    await rm(file, { force: true }).catch((err: unknown) =>
+      this.#context.logger.warn({ err }, 'the output of a Slurm job could not be removed'),
+    );
+  }
+}
+
+/** The user's name may be unknown on this machine. */
+function userArgument(): string {
+  return `--user=${process.getuid?.() ?? userInfo().username}`;
+}
+
+function kindOf(errors: string): EngineError['kind'] {
+  if (UNKNOWN_OUTCOME.test(errors)) return 'unreachable';
+  if (SHORTAGE.test(errors)) return 'shortage';
+  return REFUSAL.test(errors) ? 'refused' : 'unreachable';
+}
+
+function machineIn(line: string, prefix: string): NamedMachine | null {
+  const [id = '', state = '', jobName = '', ...rest] = line.trim().split('|');
+  const name = jobName.slice(prefix.length);
+  if (!jobName.startsWith(prefix) || !/^[a-z0-9-]+$/.test(name)) return null;
+  const machine = { id, name, state: STATES.get(state) ?? 'running' };
+  if (state === 'RUNNING') return machine;
+  const reason = rest.join('|');
+  return {
+    ...machine,
+    message: `Slurm job ${id} is ${state}${reason === 'None' || reason === '' ? '' : ` (${reason})`}`,
+  };
+}
+
+/** Jobs can write to the folder, so a link or a pipe in it is not read. */
+async function endOf(path: string): Promise<string> {
+  await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  const { size } = await file.stat();
+  const position = Math.max(0, size - OUTPUT_END_BYTES);
+  const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(OUTPUT_END_BYTES), position });
+  return lastLines(buffer.toString('utf8', 0, bytesRead));
+}

@@ -1,0 +1,29 @@
+import type { SlurmOptions } from '../../../src/pools/drivers/slurm.ts';
+import type { PoolSettings } from '../../../src/pools/pool.ts';
+
+const MIB = 1024 * 1024;
+
+/** The allocation of one machine. Slurm counts whole processors, mebibytes and minutes. */
+export function sbatchArguments(
+  { machine: { total }, lifetimeMs }: Pick<PoolSettings, 'machine' | 'lifetimeMs'>,
+  { partition, account, qos, constraint, gres }: SlurmOptions,
+): string[] {
+  const values = {
+    // The member's variables include tokens.
+    export: 'NIL',
+    nodes: 1,
+    ntasks: 1,
+    'cpus-per-task': Math.max(1, Math.ceil(total.cpuMilli / 1000)),
+    // Zero would mean all memory of the node.
+    mem: total.memoryBytes > 0 ? `${Math.ceil(total.memoryBytes / MIB)}M` : undefined,
+    time: lifetimeMs === undefined ? undefined : Math.ceil(lifetimeMs / 60_000),
+    gres: gres ?? (total.gpu > 0 ? `gpu:${Math.ceil(total.gpu)}` : undefined),
+    partition,
+    account,
+    qos,
+    constraint,
+  };
+  const given = Object.entries(values).filter(([, value]) => value !== undefined);
+  // The token of a machine admits one worker, so a second run could not join.
+  return ['--no-requeue', ...given.map(([name, value]) => `--${name}=${value}`)];
+}
