@@ -79,7 +79,8 @@ function workerOf(name: string): number | null {
 }
 
 const request = (await json(process.stdin)) as Request;
-const verb = { start, list, stop }[process.argv.at(-1) ?? ''];
+const verbs: Record<string, (request: Request) => object | Promise<object>> = { start, list, stop };
+const verb = verbs[process.argv.at(-1) ?? ''];
 if (verb === undefined || request.version !== 1) throw new Error('unknown verb or version');
 mkdirSync(MACHINES, { recursive: true });
 process.stdout.write(JSON.stringify(await verb(request)));
