@@ -77,7 +77,7 @@ it('grows, lists and shrinks a group, and starts the plugin again after a crash'
 
 it('starts one worker over SSH, however often it is asked', async () => {
   const folder = await programFolder();
-  const command = ['sh', '-c', 'cd "$0"; echo "$@" >ssh; XDG_STATE_HOME=$0 exec sh -s', folder];
+  const command = ['sh', '-c', 'cd "$0"; echo "$@" >ssh; { cat; echo wait; } | XDG_STATE_HOME=$0 sh -s', folder];
   const quorate = ['sh', '-c', 'echo "$(cat)" "$@" >>"$0/workers"', folder];
   const { driver, answer, read } = open(folder, STAND_IN, { start: 'ssh' }, { ssh: { command, quorate } });
   const login = { user: 'ci', privateKey: 'a2V5', port: 2222 };
@@ -85,9 +85,7 @@ it('starts one worker over SSH, however often it is asked', async () => {
   answer({ ConnectInfo: [{ login, internalAddress: '192.0.2.1' }] });
   await start();
   await start();
-  expect(await waitUntil('the worker', () => read('workers') || null)).toMatch(
-    /^token-of-the-machine worker --name it's \$HOME --data data .*\n$/,
-  );
+  expect(read('workers')).toMatch(/^token-of-the-machine worker --name it's \$HOME --data data .*\n$/);
   expect(read('ssh')).toMatch(/ -l ci -p 2222 -- 192.0.2.1 sh -s\n$/);
 
   answer({ ConnectInfo: [{ login, internalAddress: '-v' }] });
