@@ -34,6 +34,8 @@ export interface MachineRequest {
   readonly workerArguments: readonly string[];
   /** The certificates for `--ca`, as PEM. */
   readonly ca?: string;
+  /** This or another member may already have asked the engine for this machine. */
+  readonly isRepeated?: true;
 }
 
 export interface EngineMachine {

@@ -1,0 +1,59 @@
+import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import { type DriverContext, EngineError } from '../driver.ts';
+import type { Ec2Engine } from './engine.ts';
+
+export interface Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+/** @throws EngineError `refused` */
+export type FindCredentials = (signal: AbortSignal) => Promise<Credentials>;
+
+type Context = Pick<DriverContext<Ec2Options, Ec2Engine>, 'options' | 'engine' | 'secret'>;
+
+/** The secrets that the pool names, or else what AWS's own tools would find on this member. */
+export function credentialsOf(context: Context): FindCredentials {
+  const find = fromSecrets(context) ?? fromMember(context);
+  return async (signal) => {
+    // The library accepts no signal.
+    const aborted = Promise.withResolvers<never>();
+    const onAbort = (): void => aborted.reject(new Error('their source did not answer in time'));
+    signal.addEventListener('abort', onAbort);
+    try {
+      return await Promise.race([find(), aborted.promise]);
+    } catch (cause) {
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new EngineError('refused', `found no credentials for AWS: ${reason}`, { cause });
+    } finally {
+      signal.removeEventListener('abort', onAbort);
+    }
+  };
+}
+
+function fromSecrets(context: Context): (() => Promise<Credentials>) | null {
+  const { accessKeyIdSecret, secretAccessKeySecret, sessionTokenSecret } = context.options;
+  if (accessKeyIdSecret === undefined || secretAccessKeySecret === undefined) return null;
+  const read = async (name: string): Promise<string> => {
+    const value = (await context.secret(name)).trim();
+    // The error for an invalid header would contain the value.
+    if (!/^[!-~]+$/.test(value)) throw new Error(`the secret ${name} must be one word of ASCII`);
+    return value;
+  };
+  return async () => ({
+    accessKeyId: await read(accessKeyIdSecret),
+    secretAccessKey: await read(secretAccessKeySecret),
+    ...(sessionTokenSecret !== undefined && { sessionToken: await read(sessionTokenSecret) }),
+  });
+}
+
+/** The provider keeps credentials, and renews them before they expire. */
+function fromMember({ options: { region }, engine: { profile } }: Context): () => Promise<Credentials> {
+  let provider: (() => Promise<Credentials>) | undefined;
+  return async () => {
+    const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+    provider ??= defaultProvider({ clientConfig: { region }, ...(profile !== undefined && { profile }) });
+    return provider();
+  };
+}

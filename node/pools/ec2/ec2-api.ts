@@ -1,0 +1,113 @@
+import { AwsV4Signer } from 'aws4fetch';
+import { SAXParser } from 'sax';
+import { HttpClient } from '../../platform/http/http-client.ts';
+import { hideSecrets } from '../common/hide-secrets.ts';
+import { EngineError } from '../driver.ts';
+import type { FindCredentials } from './credentials.ts';
+import { Ec2Error } from './errors.ts';
+
+const API_VERSION = '2016-11-15';
+const STALL_MS = 20_000;
+const ANSWER_BYTES = 16 * 1024 * 1024;
+const MESSAGE_LENGTH = 500;
+
+export type Ec2Parameters = Readonly<Record<string, string | undefined>>;
+
+export interface XmlElement {
+  readonly name: string;
+  text: string;
+  readonly children: XmlElement[];
+}
+
+/** The Query API of EC2 in one region. It repeats nothing. */
+export class Ec2Api {
+  readonly #http = new HttpClient({ trusts: () => true, stallMs: STALL_MS });
+  readonly #findCredentials: FindCredentials;
+  readonly #region: string;
+  readonly #url: URL;
+
+  constructor(
+    findCredentials: FindCredentials,
+    { region, endpoint }: { region: string; endpoint: string | undefined },
+  ) {
+    this.#findCredentials = findCredentials;
+    this.#region = region;
+    this.#url = new URL(endpoint ?? `https://ec2.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
+  }
+
+  /** @throws EngineError, which is an `Ec2Error` if EC2 has named a code */
+  async call(action: string, parameters: Ec2Parameters, signal: AbortSignal): Promise<XmlElement> {
+    const credentials = await this.#findCredentials(signal);
+    const form = new URLSearchParams({ Action: action, Version: API_VERSION });
+    for (const [name, value] of Object.entries(parameters)) if (value !== undefined) form.set(name, value);
+    const body = form.toString();
+    const { headers } = await new AwsV4Signer({
+      accessKeyId: credentials.accessKeyId,
+      secretAccessKey: credentials.secretAccessKey,
+      ...(credentials.sessionToken !== undefined && { sessionToken: credentials.sessionToken }),
+      service: 'ec2',
+      region: this.#region,
+      method: 'POST',
+      url: this.#url.href,
+      headers: { 'content-type': 'application/x-www-form-urlencoded; charset=utf-8' },
+      body,
+    }).sign();
+    const { status, text } = await this.#post(Object.fromEntries(headers), body, signal);
+
+    const root = rootOf(text);
+    if (status === 200 && root?.name === `${action}Response`) return root;
+    const error = elementAt(root, 'Errors', 'Error') ?? elementAt(root, 'Error');
+    const code = textAt(error, 'Code');
+    if (code === undefined || !/^[\w.]{1,100}$/.test(code)) {
+      throw new EngineError('unreachable', `${this.#url.host} answered ${action} with ${status}, but not as EC2 does`);
+    }
+    // Messages may quote the request.
+    const secrets = [credentials.sessionToken, parameters['UserData']].filter((secret) => secret !== undefined);
+    throw new Ec2Error(status, code, hideSecrets(textAt(error, 'Message') ?? '', secrets).slice(0, MESSAGE_LENGTH));
+  }
+
+  async #post(
+    headers: Readonly<Record<string, string>>,
+    body: string,
+    signal: AbortSignal,
+  ): Promise<{ status: number; text: string }> {
+    try {
+      const answer = await this.#http.send(this.#url, { method: 'POST', headers, body: Buffer.from(body), signal });
+      return { status: answer.status, text: (await answer.bytes(ANSWER_BYTES)).toString() };
+    } catch (cause) {
+      throw new EngineError('unreachable', cause instanceof Error ? cause.message : String(cause), { cause });
+    }
+  }
+}
+
+export function elementAt(from: XmlElement | undefined, ...path: readonly string[]): XmlElement | undefined {
+  return path.reduce((element, name) => element?.children.find((child) => child.name === name), from);
+}
+
+/** Undefined also for an empty element. */
+export function textAt(from: XmlElement | undefined, ...path: readonly string[]): string | undefined {
+  return elementAt(from, ...path)?.text.trim() || undefined;
+}
+
+/** Undefined unless the text is a complete document. */
+function rootOf(text: string): XmlElement | undefined {
+  const document: XmlElement = { name: '', text: '', children: [] };
+  const open = [document];
+  const parser = new SAXParser(true);
+  parser.onopentag = ({ name }) => {
+    const element = { name, text: '', children: [] };
+    open.at(-1)?.children.push(element);
+    open.push(element);
+  };
+  parser.onclosetag = () => void open.pop();
+  parser.ontext = parser.oncdata = (piece) => void ((open.at(-1) ?? document).text += piece);
+  parser.onerror = (error) => {
+    throw error;
+  };
+  try {
+    parser.write(text.trim());
+  } catch {
+    return undefined;
+  }
+  return open.length === 1 ? document.children[0] : undefined;
+}

@@ -1,0 +1,170 @@
+import { createHash } from 'node:crypto';
+import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import { type EngineMachine, EngineError, type MachineRequest } from '../driver.ts';
+import { type Ec2Api, type Ec2Parameters, elementAt, textAt, type XmlElement } from './ec2-api.ts';
+import { hasCode } from './errors.ts';
+import { userData } from './user-data.ts';
+
+const PAGE_LENGTH = 500;
+const PAGES_MAX = 200;
+const MACHINE_TAG = 'quorate:machine';
+
+/** Undefined leaves the choice to the launch template or to EC2. */
+export interface Placement {
+  readonly type: string | undefined;
+  readonly subnet: string | undefined;
+}
+
+export interface Instance extends EngineMachine {
+  readonly isTerminated: boolean;
+}
+
+interface Owner {
+  readonly clusterId: string;
+  readonly pool: string;
+  readonly options: Ec2Options;
+}
+
+/** The instances of one pool, which are recognised by their tags. */
+export class Instances {
+  readonly #api: Ec2Api;
+  readonly #owner: Owner;
+  readonly #tags: Readonly<Record<string, string>>;
+
+  constructor(api: Ec2Api, owner: Owner) {
+    this.#api = api;
+    this.#owner = owner;
+    this.#tags = { 'quorate:cluster': owner.clusterId, 'quorate:pool': owner.pool };
+  }
+
+  /** @returns the id. Undefined: this zone already has an instance for the machine, from a different request. */
+  async run(request: MachineRequest, placement: Placement, signal: AbortSignal): Promise<string | undefined> {
+    const ClientToken = createHash('sha256').update(`${this.#owner.clusterId}/${request.name}`).digest('hex');
+    try {
+      const answer = await this.#api.call('RunInstances', { ...this.#launch(request, placement), ClientToken }, signal);
+      return idOf(elementAt(answer, 'instancesSet', 'item'));
+    } catch (error) {
+      if (hasCode(error, 'IdempotentParameterMismatch')) return undefined;
+      throw error;
+    }
+  }
+
+  async dryRun(request: MachineRequest, placement: Placement, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#api.call('RunInstances', { ...this.#launch(request, placement), DryRun: 'true' }, signal);
+    } catch (error) {
+      if (hasCode(error, 'DryRunOperation')) return;
+      throw error;
+    }
+    throw new EngineError('unreachable', 'the endpoint ignored DryRun, and may have started an instance');
+  }
+
+  /** Those of one machine, or all. EC2 lists terminated ones for about an hour. */
+  async describe(name: string | null, signal: AbortSignal): Promise<Instance[]> {
+    const tags = Object.entries({ ...this.#tags, ...(name !== null && { [MACHINE_TAG]: name }) });
+    const filters = numbered('Filter', tags, ([key, value]) => ({ '.Name': `tag:${key}`, '.Value.1': value }));
+    const found = new Map<string, Instance>();
+    let NextToken: string | undefined;
+    for (let pages = 0; pages < PAGES_MAX; pages += 1) {
+      const parameters = { ...filters, MaxResults: String(PAGE_LENGTH), NextToken };
+      const page = await this.#api.call('DescribeInstances', parameters, signal);
+      for (const item of itemsOf(page, 'reservationSet').flatMap((each) => itemsOf(each, 'instancesSet'))) {
+        // Whatever is listed may be terminated, so the filter alone is not trusted.
+        if (tags.every(([key, value]) => tagOf(item, key) === value)) found.set(idOf(item), instanceOf(item));
+      }
+      NextToken = textAt(page, 'nextToken');
+      if (NextToken === undefined) return [...found.values()];
+    }
+    throw new EngineError('unreachable', `the list of instances has more than ${PAGES_MAX} pages`);
+  }
+
+  async terminate(id: string, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#api.call('TerminateInstances', { 'InstanceId.1': id }, signal);
+    } catch (error) {
+      // If the instance is only too new to be known, a later list shows it, and it is stopped again.
+      if (!hasCode(error, 'InvalidInstanceID.NotFound')) throw error;
+    }
+  }
+
+  #launch(request: MachineRequest, { type, subnet }: Placement): Ec2Parameters {
+    const { options } = this.#owner;
+    const { launchTemplate, securityGroups = [], spot = false } = options;
+    const templateField = /^lt-[0-9a-f]{8,17}$/.test(launchTemplate ?? '') ? 'LaunchTemplateId' : 'LaunchTemplateName';
+    const tags = Object.entries({ Name: request.name, ...options.tags, ...this.#tags, [MACHINE_TAG]: request.name });
+    return {
+      MinCount: '1',
+      MaxCount: '1',
+      [`LaunchTemplate.${templateField}`]: launchTemplate,
+      'LaunchTemplate.Version': options.launchTemplateVersion?.toString(),
+      ImageId: options.image,
+      InstanceType: type,
+      SubnetId: subnet,
+      ...numbered('SecurityGroupId', securityGroups, (id) => ({ '': id })),
+      'IamInstanceProfile.Name': options.instanceProfile,
+      ...(spot && {
+        'InstanceMarketOptions.MarketType': 'spot',
+        'InstanceMarketOptions.SpotOptions.SpotInstanceType': 'one-time',
+        'InstanceMarketOptions.SpotOptions.InstanceInterruptionBehavior': 'terminate',
+      }),
+      'MetadataOptions.HttpEndpoint': 'enabled',
+      'MetadataOptions.HttpTokens': 'required',
+      InstanceInitiatedShutdownBehavior: 'terminate',
+      UserData: Buffer.from(userData(request, options)).toString('base64'),
+      ...numbered('TagSpecification', ['instance', 'volume'], (resource) => ({
+        '.ResourceType': resource,
+        ...numbered('.Tag', tags, ([key, value]) => ({ '.Key': key, '.Value': value })),
+      })),
+    };
+  }
+}
+
+/** A list as the Query API writes it: `Filter.1.Name`, `Filter.2.Name`. */
+function numbered<T>(prefix: string, items: readonly T[], fieldsOf: (item: T) => Ec2Parameters): Ec2Parameters {
+  return Object.fromEntries(
+    items.flatMap((item, index) =>
+      Object.entries(fieldsOf(item)).map(([field, value]) => [`${prefix}.${index + 1}${field}`, value]),
+    ),
+  );
+}
+
+/** A missing list is not an empty one: that would declare all machines gone. */
+function itemsOf(parent: XmlElement, list: string): readonly XmlElement[] {
+  const items = elementAt(parent, list)?.children;
+  if (items === undefined) throw new EngineError('unreachable', `the answer of EC2 has no ${list}`);
+  return items;
+}
+
+function idOf(item: XmlElement | undefined): string {
+  const id = textAt(item, 'instanceId') ?? '';
+  if (!/^i-[0-9a-f]{1,32}$/.test(id))
+    throw new EngineError('unreachable', 'the answer of EC2 has no id of an instance');
+  return id;
+}
+
+function tagOf(item: XmlElement, key: string): string | undefined {
+  const tag = elementAt(item, 'tagSet')?.children.find((each) => textAt(each, 'key') === key);
+  return textAt(tag, 'value');
+}
+
+const STATES = new Map<string | undefined, EngineMachine['state']>([
+  ['pending', 'pending'],
+  ['shutting-down', 'stopping'],
+  // A stopped instance keeps its volumes, so it must still be terminated.
+  ['stopping', 'ended'],
+  ['stopped', 'ended'],
+  ['terminated', 'ended'],
+]);
+
+function instanceOf(item: XmlElement): Instance {
+  const id = idOf(item);
+  const state = textAt(item, 'instanceState', 'name');
+  const message = textAt(item, 'stateReason', 'message');
+  return {
+    id,
+    name: tagOf(item, MACHINE_TAG) ?? id,
+    state: STATES.get(state) ?? 'running',
+    ...(message !== undefined && { message }),
+    isTerminated: state === 'terminated',
+  };
+}

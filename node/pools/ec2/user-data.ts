@@ -1,0 +1,37 @@
+import { quote } from '../../../src/base/quote.ts';
+import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import { workerScript } from '../common/worker-script.ts';
+import { EngineError, type MachineRequest } from '../driver.ts';
+
+/** The limit of EC2, before the encoding. */
+const USER_DATA_BYTES = 16 * 1024;
+
+/**
+ * Runs the set-up and the worker, and then powers off, which terminates the instance. Both run in a subshell, so that
+ * no syntax error, `exit`, `exec` or `trap` of the set-up can prevent that.
+ */
+export function userData(request: MachineRequest, { setup, program = ['quorate'] }: Ec2Options): string {
+  // Also without `spot`, because a launch template may ask for a spot instance.
+  const workerArguments = [...request.workerArguments, '--spot', 'aws'];
+  // Not in /tmp, which some images keep in memory.
+  const worker = workerScript(
+    { ...request, workerArguments },
+    { program, setup, dataFolder: '/var/lib/quorate-worker' },
+  );
+  const script = [
+    '#!/bin/sh',
+    "trap 'poweroff || poweroff -f' EXIT",
+    `trap 'kill "$!"; wait; exit' HUP INT TERM`,
+    // cloud-init sets none.
+    'export HOME="${HOME:-/root}"',
+    `(eval ${quote(worker)}) &`,
+    'wait',
+    '',
+  ].join('\n');
+  const bytes = Buffer.byteLength(script);
+  if (bytes <= USER_DATA_BYTES) return script;
+  throw new EngineError(
+    'refused',
+    `the user data has ${bytes} bytes, and EC2 accepts ${USER_DATA_BYTES}: shorten setup or ca`,
+  );
+}
