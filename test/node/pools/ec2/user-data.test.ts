@@ -1,0 +1,44 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { userData } from '../../../../node/pools/ec2/user-data.ts';
+
+const request = { name: 'm1', token: "it's-secret", workerArguments: ['--name', 'm 1'] };
+const region = 'eu-west-1';
+
+/** The PATH has one folder, so the real `poweroff` cannot be found. */
+function boot(setup: string): string[] {
+  const folder = mkdtempSync(join(tmpdir(), 'user-data-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const script = (name: string, text: string): void => writeFileSync(join(folder, name), text, { mode: 0o700 });
+  for (const name of ['mktemp', 'rm']) {
+    symlinkSync(execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim(), join(folder, name));
+  }
+  script('poweroff', '#!/bin/sh\necho off\n');
+  script('quorate', '#!/bin/sh\nread -r token; echo "$token $*"; exit 3\n');
+  script('user-data', userData(request, { region, setup }));
+  const env = { PATH: folder, TMPDIR: folder };
+  return spawnSync('/bin/sh', [join(folder, 'user-data')], { env, encoding: 'utf8' })
+    .stdout.trim()
+    .split('\n');
+}
+
+describe('the user data of an instance', () => {
+  it('runs the set-up and the worker, and then powers off', () => {
+    expect(boot("echo 'set up'")).toEqual([
+      'set up',
+      expect.stringMatching(/^it's-secret worker --name m 1 --spot aws /),
+      'off',
+    ]);
+  });
+
+  it.for(['false', 'exit 0', 'if (', 'echo "', 'trap - EXIT; PATH=; exec missing'])('powers off after %j', (setup) => {
+    expect(boot(setup)).toEqual(['off']);
+  });
+
+  it('is refused if EC2 would not accept its size', () => {
+    expect(() => userData({ ...request, ca: 'x'.repeat(16_384) }, { region })).toThrow('shorten setup or ca');
+  });
+});

@@ -1,0 +1,89 @@
+import { once } from 'node:events';
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { onTestFinished } from 'vitest';
+
+export interface Ec2Answer {
+  readonly status: number;
+  readonly body: string;
+}
+
+export type Ec2Backend = (form: URLSearchParams, headers: IncomingHttpHeaders) => Promise<Ec2Answer> | Ec2Answer;
+
+/** `lost` and `hang` carry out the request, and send no answer. An answer replaces the request. */
+export type Ec2Fault = 'lost' | 'hang' | Ec2Answer;
+
+export function ec2Error(status: number, code: string, message = 'as planned'): Ec2Answer {
+  const error = `<Error><Code>${code}</Code><Message>${message}</Message></Error>`;
+  return { status, body: `<?xml version="1.0" encoding="UTF-8"?>\n<Response><Errors>${error}</Errors></Response>` };
+}
+
+/** Adds to a backend what EC2 has and mocks lack: client tokens for each zone, shortages, late lists and failures. */
+export class FaultyEc2 {
+  readonly requests: { readonly form: URLSearchParams; readonly headers: IncomingHttpHeaders }[] = [];
+  readonly launched: { readonly id: string; readonly form: URLSearchParams }[] = [];
+  /** For the next requests of each action. */
+  readonly faults = {
+    RunInstances: [] as Ec2Fault[],
+    DescribeInstances: [] as Ec2Fault[],
+    TerminateInstances: [] as Ec2Fault[],
+  };
+  isShort: (type: string | null, subnet: string | null) => boolean = () => false;
+  isListed: (id: string) => boolean = () => true;
+  onLaunch: (id: string, form: URLSearchParams) => void = () => {};
+  readonly #backend: Ec2Backend;
+  readonly #tokens = new Map<string, { readonly request: string; readonly answer: Promise<Ec2Answer> }>();
+
+  constructor(backend: Ec2Backend) {
+    this.#backend = backend;
+  }
+
+  /** @returns its URL, until the test ends */
+  async listen(): Promise<string> {
+    const server = createServer(
+      (request, response) => void this.#serve(request, response).catch(() => response.destroy()),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close().closeAllConnections());
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const form = new URLSearchParams(await text(request));
+    this.requests.push({ form, headers: request.headers });
+    const fault = this.faults[form.get('Action') as keyof FaultyEc2['faults']].shift();
+    const { status, body } = typeof fault === 'object' ? fault : await this.#answer(form, request.headers);
+    if (fault === 'lost') response.destroy();
+    else if (fault !== 'hang') response.writeHead(status).end(body);
+  }
+
+  async #answer(form: URLSearchParams, headers: IncomingHttpHeaders): Promise<Ec2Answer> {
+    if (form.get('Action') === 'RunInstances' && !form.has('DryRun')) return this.#run(form, headers);
+    const { status, body } = await this.#backend(form, headers);
+    // With other tags, an instance is no longer one of the pool.
+    const hide = (item: string, id: string): string =>
+      this.isListed(id) ? item : item.replaceAll('quorate:', 'late:');
+    return { status, body: body.replaceAll(/<instanceId>(i-\w+)(?:(?!<instanceId>).)*/gs, hide) };
+  }
+
+  async #run(form: URLSearchParams, headers: IncomingHttpHeaders): Promise<Ec2Answer> {
+    const key = `${form.get('SubnetId')} ${form.get('ClientToken')}`;
+    const earlier = this.#tokens.get(key);
+    if (earlier !== undefined) {
+      return earlier.request === form.toString() ? earlier.answer : ec2Error(400, 'IdempotentParameterMismatch');
+    }
+    if (this.isShort(form.get('InstanceType'), form.get('SubnetId')))
+      return ec2Error(500, 'InsufficientInstanceCapacity');
+    const answer = Promise.resolve(this.#backend(form, headers));
+    this.#tokens.set(key, { request: form.toString(), answer });
+    const id = /<instanceId>(i-\w+)/.exec((await answer).body)?.[1];
+    if (id === undefined) {
+      this.#tokens.delete(key);
+    } else {
+      this.launched.push({ id, form });
+      this.onLaunch(id, form);
+    }
+    return answer;
+  }
+}
