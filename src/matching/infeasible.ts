@@ -1,23 +1,41 @@
 import { ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
+import type { Pool } from '../pools/pool.ts';
 import { formatConstraint, matches } from '../resources/constraint.ts';
 import { demandsOf } from './demands.ts';
-import { boundsOf, type Capacity, couldHold, isOpenTo, type Wanted } from './feasibility.ts';
+import { boundsOf, type Capacity, couldHold, isOpenTo } from './feasibility.ts';
 import { EXECUTOR_LABEL } from './hosted-runner.ts';
+import { declaredBy, poolsFor, poolsServing, type WantedOfPool } from './pool-fit.ts';
 import { servesProject } from './worker.ts';
 
-/** The reason why no known runner could run a job, even an idle one. */
+/** The reason why no known runner could run a job, even an idle one, and no machine that a pool could add. */
 export interface Infeasible {
   readonly message: string;
   /** The field of the spec; null if several fields cause it together. */
   readonly field: string | null;
 }
 
-/** @returns null if some runner could run the job */
-export function whyInfeasible(known: Iterable<Capacity>, wanted: Wanted): Infeasible | null {
+/**
+ * The message says nothing about pools that do not serve the job's project.
+ * @returns null if some runner or pool could run the job
+ */
+export function whyInfeasible(
+  known: Iterable<Capacity>,
+  wanted: WantedOfPool,
+  allPools: Iterable<Pool> = [],
+): Infeasible | null {
   const ofAnyProject = [...known];
   if (ofAnyProject.some((runner) => couldHold(runner, wanted))) return null;
   const { project } = wanted;
-  const all = ofAnyProject.filter((runner) => project === undefined || servesProject(runner, project));
+  const pools = poolsServing(allPools, project);
+  if (poolsFor(pools, wanted).length > 0) return null;
+  const tooShort = pools.find((pool) => couldHold(declaredBy(pool), wanted));
+  if (tooShort !== undefined) {
+    const seconds = (tooShort.settings.lifetimeMs ?? 0) / 1000;
+    const message = `the machines of the pool ${tooShort.name} have a lifetime of ${seconds}s, and the job's timeout must be shorter`;
+    return { message, field: 'timeout' };
+  }
+  const serving = ofAnyProject.filter((runner) => project === undefined || servesProject(runner, project));
+  const all = [...serving, ...pools.map(declaredBy)];
   if (all.length === 0 && ofAnyProject.length > 0) {
     return { message: `each of the ${ofAnyProject.length} runners is a worker for other projects`, field: 'project' };
   }
@@ -26,7 +44,8 @@ export function whyInfeasible(known: Iterable<Capacity>, wanted: Wanted): Infeas
     const message = `each of the ${all.length} runners runs only jobs with a constraint on "${EXECUTOR_LABEL}"`;
     return { message, field: 'constraints' };
   }
-  const none = `none of the ${runners.length} runners${all.length < ofAnyProject.length ? ' for this project' : ''}`;
+  const whose = serving.length < ofAnyProject.length ? ' for this project' : '';
+  const none = noneOf(runners.length - pools.length, pools.length) + whose;
   for (const [i, constraint] of wanted.constraints.entries()) {
     if (runners.some(({ labels }) => matches(constraint, labels))) continue;
     const isolation = ISOLATIONS.find((offered) => isolationLabel(offered) === constraint.label);
@@ -45,4 +64,10 @@ export function whyInfeasible(known: Iterable<Capacity>, wanted: Wanted): Infeas
     };
   }
   return { message: `${none} meets all requirements of the job together`, field: null };
+}
+
+function noneOf(runners: number, pools: number): string {
+  if (pools === 0) return `none of the ${runners} runners`;
+  const machines = `no machine of the ${pools === 1 ? 'pool' : `${pools} pools`}`;
+  return runners === 0 ? machines : `none of the ${runners} runners and ${machines}`;
 }

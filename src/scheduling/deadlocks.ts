@@ -7,6 +7,7 @@ import { couldHold } from '../matching/feasibility.ts';
 import { classKey } from '../queue/lane.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
+import { roomInPools } from '../state/admission/pool-room.ts';
 import { findLimit, fitsWithLoan, lendersAmong, lends, withoutLent } from '../state/placement/lending.ts';
 import { type ClusterState, isLive, settingsOf } from '../state/tables/state.ts';
 
@@ -148,8 +149,9 @@ export class Deadlocks {
     return { needs, by: coveredBy(limit.covers) };
   }
 
-  /** Lost and draining runners count, because they may come back. */
+  /** Lost and draining runners count, because they may come back, and so do the machines that pools can add. */
   #onRunners(plan: JobPlan, depth: number): Obstacle | null {
+    if (roomInPools(this.#state, plan).length > 0) return null;
     const by: LiveJob[] = [];
     const needs = new Set<string>();
     for (const allocation of this.#state.allocations.values()) {

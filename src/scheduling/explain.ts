@@ -13,6 +13,7 @@ import { demandsOf } from '../matching/demands.ts';
 import { boundsOf, couldHold, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { Deadlocks } from './deadlocks.ts';
+import { explainPools, type PoolOutlook } from './explain-pools.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import { lends } from '../state/placement/lending.ts';
 import { type LowerPriority, lowerPriority } from './lower-priority.ts';
@@ -54,6 +55,8 @@ type OfState =
       readonly reasons: readonly Reason[];
       /** Workers that are excluded as such. Absent: none. Programs of 0.2.0 fail on kinds of reasons that they do not know. */
       readonly workers?: { readonly otherProjects: number; readonly endingSoon: number };
+      /** Absent: no pool serves its project. */
+      readonly pools?: readonly PoolOutlook[];
       readonly turn: TurnOfJob;
       /**
        * The runner whose resources it claims, and the number of attempts there that are still stopping for it. Null: it
@@ -214,6 +217,7 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
       demandsOf(plan).every(({ of, wanted }) => wanted <= of(allocation.free)),
   ).length;
   const ahead = state.queue.ahead(job);
+  const pools = explainPools(state, plan, held.length > 0 ? 'holds' : 'admits', now);
   return {
     state: 'queued',
     ahead,
@@ -222,6 +226,7 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
     fitting,
     reasons,
     ...(ready.length < open.length && { workers }),
+    ...(pools.length > 0 && { pools }),
     turn: turnOf(state, plan),
     claim: claimOf(state, job),
     lower: lowerPriority(state, plan),
@@ -255,7 +260,7 @@ function turnOf(state: ClusterState, plan: JobPlan): TurnOfJob {
 }
 
 /** Reasons that exclude every runner. */
-function queueReasons(state: ClusterState, plan: JobPlan, runners: number): Reason[] {
+export function queueReasons(state: ClusterState, plan: JobPlan, runners: number): Reason[] {
   const { queue, project, demand } = plan;
   const settings = settingsOf(state, queue);
   const reasons: Reason[] = settings.state === 'paused' ? [{ kind: 'paused', queue, runners }] : [];

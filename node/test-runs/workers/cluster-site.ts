@@ -1,4 +1,5 @@
-import { isFinalView, type JobView } from '../../../src/api/views/views.ts';
+import type { PlatformView } from '../../../src/api/views/platform-view.ts';
+import { isFinalView, type JobView, type RunnerView } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
@@ -12,7 +13,15 @@ import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
 import { jobWorkspace, type Naming, outputIn } from './job-workspace.ts';
-import { layOut, layOutUnlisted, type Platform, machineNames, poolOf, processorsOf, type WorkerSet } from './pools.ts';
+import {
+  addableMachines,
+  layOut,
+  layOutUnlisted,
+  machineNames,
+  poolOf,
+  processorsOf,
+  type WorkerSet,
+} from './lay-out.ts';
 import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
 import { lossOfAccess, type Site, type Slot, WorkerLost } from './workspace.ts';
@@ -31,15 +40,20 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const runners = await client.runners.list({ signal }).catch(nullIfForbidden);
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
-  const known = runners && layOut(runners, request);
-  const platform = await mainPlatformFor(client, { ...common, resources }, request);
-  const { pools, sets } = known ?? layOutUnlisted(platform, request);
+  const platforms = await platformsFor(client, { ...common, resources }, request);
+  const { pools, sets } =
+    runners === null
+      ? layOutUnlisted(platforms[0] ?? null, request)
+      : layOut([...runners, ...addableMachines(platforms)], request);
   const compare = comparerOf(client, request);
   const inputs = await ClusterInputs.upload(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   cleanup.defer(() => endGroup(client, group));
   cleanup.use(explainWaits(client, group, request));
   onEvent({ kind: 'groupCreated', group });
+  // A machine that was added for this run is not in the list.
+  const runnerOf = async (id: string): Promise<RunnerView | undefined> =>
+    runners?.find((one) => one.id === id) ?? (await client.runners.page({ id }, { signal })).items[0];
   const slotsOf = async ({ pool, constraints, workers: length }: WorkerSet, set: number): Promise<readonly Slot[]> => {
     const envOf = (at: number): JobTemplate['env'] => ({ ...common.env, ...workerVariables(at, workersIn(sets)) });
     const template = { ...common, group, env: envOf(0), constraints: [...(common.constraints ?? []), ...constraints] };
@@ -50,9 +64,9 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       // `--setup` may install packages, which writes into their files. An image gets copies in any case.
       inputs: { rootDigest: await inputs.readyFor(template), writable: (workers.setup ?? common.image) !== undefined },
     };
-    const naming: Naming = (runner, device) => ({
+    const naming: Naming = async (runner, device) => ({
       machine: machineNames(runners ?? [])(runner),
-      pool: pool ?? poolOf({ ...runners?.find(({ id }) => id === runner)?.labels, ...device }, poolBy),
+      pool: pool ?? poolOf({ ...(await runnerOf(runner))?.labels, ...device }, poolBy),
     });
     const first = workersIn(sets.slice(0, set));
     return Array.from({ length }, (_, at) => ({
@@ -65,19 +79,19 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
 
 /**
  * Asks before the upload whether the cluster accepts such workers, and how many it holds.
- * @returns null if the node is too old for that, or if no runner is ready
+ * @returns none if the node is too old for that, or if no runner is ready and no pool can add one
  */
-async function mainPlatformFor(
+async function platformsFor(
   client: QuorateClient,
   worker: JobTemplate,
   { signal }: SiteRequest,
-): Promise<Platform | null> {
+): Promise<readonly PlatformView[]> {
   try {
     const { platforms } = await client.call('POST /v1/capacity', { body: holderOf(worker), repeat: 'always', signal });
-    return platforms[0] ?? null;
+    return platforms;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.code === 'notFound') return null;
+    if (error.code === 'notFound') return [];
     if (error.code !== 'infeasible' || error.problem.field !== 'isolation' || worker.isolation !== undefined)
       throw error;
     throw new Rejection(

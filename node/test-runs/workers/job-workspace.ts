@@ -11,7 +11,10 @@ import type { SiteRequest } from './site-request.ts';
 import { lossOfAccess, WorkerLost, type Workspace } from './workspace.ts';
 
 /** @param device the labels of the device of the job */
-export type Naming = (runner: string, device: Readonly<Record<string, string>>) => Pick<Workspace, 'machine' | 'pool'>;
+export type Naming = (
+  runner: string,
+  device: Readonly<Record<string, string>>,
+) => Promise<Pick<Workspace, 'machine' | 'pool'>>;
 
 /** Prints the work folder and the variables that its arguments name, then keeps the job alive until its input ends. */
 const ATTACH = `${HOLD}
@@ -38,7 +41,10 @@ export async function jobWorkspace(
     // printenv adds a newline.
     secrets.add(values.map((value) => value.slice(0, -1)));
     const host: WorkerHost = {
-      ...naming(job.attempts.at(-1)?.runner ?? '', JSON.parse(device?.trim() || '{}') as Record<string, string>),
+      ...(await naming(
+        job.attempts.at(-1)?.runner ?? '',
+        JSON.parse(device?.trim() || '{}') as Record<string, string>,
+      )),
       work,
       mask: (text) => secrets.mask(text),
       scriptOf: (step, number) =>

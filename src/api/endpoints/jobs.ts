@@ -7,6 +7,7 @@ import { jobSpecSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { explanationView } from '../views/explanation-view.ts';
+import { platformView } from '../views/platform-view.ts';
 import {
   consistency,
   groupId,
@@ -57,22 +58,13 @@ export const measureCapacity = endpoint({
   path: '/v1/capacity',
   scope: 'jobs:write',
   own: 'project',
-  summary: "Count how many such jobs the members' runners hold at once; nothing is submitted",
+  summary: 'Count how many such jobs the runners and pools hold at once; nothing is submitted',
   body: submission.body,
   responses: {
     200: {
       description:
-        'The largest platform comes first. It is refused like a submission if the token or the queue forbids such a job, or if no runner could run it.',
-      schema: z.object({
-        platforms: z.array(
-          z.object({
-            os: z.string(),
-            arch: z.string(),
-            runners: z.int().describe('The ready runners that could run it.'),
-            jobs: z.int().describe('How many such jobs they hold together when they are idle.'),
-          }),
-        ),
-      }),
+        'The largest platform comes first. It is refused like a submission if the token or the queue forbids such a job, or if no runner or pool could run it.',
+      schema: z.object({ platforms: z.array(platformView) }),
     },
   },
 });

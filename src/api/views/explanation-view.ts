@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import type { Timestamp } from '../../base/time.ts';
 import { FINAL_STATES, isFinal, type Job, JOB_STATES } from '../../jobs/job.ts';
+import { PROBLEM_KINDS } from '../../pools/pool.ts';
+import { POOL_OUTLOOKS, type PoolOutlook } from '../../scheduling/explain-pools.ts';
 import { explain } from '../../scheduling/explain.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { count, time } from '../fields/fields.ts';
@@ -51,6 +53,20 @@ const deadlock = z
   .exactOptional(z.string())
   .describe('Why it cannot start as long as jobs wait for their nested jobs: they hold something that cannot be lent.');
 
+const poolOutlook = z.object({
+  name: z.string(),
+  outlook: z
+    .enum(POOL_OUTLOOKS)
+    .describe(
+      'Why it requests no further machine for the job. `held`: a pause or a limit holds the job back. `unmanaged`: no live member has its engine. `full`: it has its `max`. `notNeeded`: there is or will be room elsewhere. `open`: it grows as far as such jobs need.',
+    ),
+  reason: z.exactOptional(z.string()).describe('Why its machines are unsuitable.'),
+  starting: z
+    .exactOptional(z.object({ machines: count, since: time, message: z.exactOptional(z.string()) }))
+    .describe("Its machines that have not joined yet, with the time and the engine's message of the oldest."),
+  problem: z.exactOptional(z.object({ kind: z.enum(PROBLEM_KINDS), message: z.string(), since: time, retryAt: time })),
+});
+
 const queued = z.object({
   state: z.literal('queued'),
   deadlock,
@@ -69,6 +85,9 @@ const queued = z.object({
       }),
     )
     .describe('Ready workers that are excluded for further reasons. Absent: none.'),
+  pools: z
+    .exactOptional(z.array(poolOutlook))
+    .describe('The pools that serve its project, the cheapest first. Absent: none.'),
   turn: z
     .object({
       queue: z.string(),
@@ -154,12 +173,29 @@ export function toExplanationView(state: ClusterState, job: Job, now?: Timestamp
       return null;
     case 'waiting':
       return 'until' in explanation ? { ...explanation, until: toTime(explanation.until) } : explanation;
-    case 'queued':
-      return { ...explanation, claim: withSinceTime(explanation.claim) };
+    case 'queued': {
+      const { pools, claim, ...rest } = explanation;
+      return { ...rest, claim: withSinceTime(claim), ...(pools && { pools: pools.map(toOutlookView) }) };
+    }
     case 'assigned':
     case 'running':
       return { ...explanation, makesRoomFor: withSinceTime(explanation.makesRoomFor) };
   }
+}
+
+function toOutlookView({ starting, problem, ...rest }: PoolOutlook): Wire<typeof poolOutlook> {
+  return {
+    ...rest,
+    ...(starting && { starting: { ...starting, since: toTime(starting.since) } }),
+    ...(problem && {
+      problem: {
+        kind: problem.kind,
+        message: problem.message,
+        since: toTime(problem.since),
+        retryAt: toTime(problem.retryAt),
+      },
+    }),
+  };
 }
 
 function withSinceTime<Part extends { readonly since: number }>(part: Part | null) {

@@ -144,8 +144,9 @@ export function submitAs(
   if (unknown !== null) return unknown;
   const infeasible =
     isolated.infeasible === 'refuse'
-      ? ((someRunnerCouldHold(state, plan) ? null : whyInfeasible(state.runners.values(), plan)) ??
-        demandOverLimit(state, plan))
+      ? ((someRunnerCouldHold(state, plan)
+          ? null
+          : whyInfeasible(state.runners.values(), plan, state.pools.values())) ?? demandOverLimit(state, plan))
       : null;
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   const spec = compactSpec(isolated);

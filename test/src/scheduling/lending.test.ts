@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { DeadlockWatch, PATIENCE_MS } from '../../../src/scheduling/deadlock-watch.ts';
+import { checkPoolFile, toPoolSettings } from '../../../src/pools/settings.ts';
 import { explain } from '../../../src/scheduling/explain.ts';
 import { jobsForHosted } from '../../../src/scheduling/jobs-for-hosted.ts';
 import { isAllHeldByParents } from '../../../src/scheduling/parents.ts';
@@ -226,6 +227,25 @@ describe('what cannot be lent', () => {
     play(replica, job(1, large), job(2, large));
     play(replica, nested(3, 1, large));
     expect(explain(replica.state, jobId(3))).not.toHaveProperty('deadlock');
+  });
+
+  it('is no deadlock while a pool could add a machine for the job', () => {
+    const replica = clusterOf(1);
+    play(replica, job(1, large));
+    play(replica, nested(2, 1, large));
+    const settings = toPoolSettings(
+      checkPoolFile({ driver: { kind: 'slurm' }, machine: { cpu: 1, memory: '8GiB' }, max: 1 }),
+    );
+    replica.state.pools.set('a', {
+      name: 'a',
+      settings,
+      revision: 1,
+      state: 'paused',
+      manager: null,
+      problem: null,
+      startMs: null,
+    });
+    expect(explain(replica.state, jobId(2))).not.toHaveProperty('deadlock');
   });
 
   it('ends the jobs of one lender in a cycle, and none of a lender that only waits behind it', () => {

@@ -14,6 +14,7 @@ import { LinkMetrics } from '../../../node/server/p2p/link-metrics.ts';
 import { registerReplicaMetrics } from '../../../node/server/replica/metrics.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
 import { JobMetrics } from '../../../node/server/service/jobs/job-metrics.ts';
+import { registerPoolMetrics } from '../../../node/server/service/cluster/pool-metrics.ts';
 import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.ts';
 import { registerPipelineMetrics } from '../../../node/server/service/jobs/pipeline-metrics.ts';
 import { registerScheduleMetrics } from '../../../node/server/service/jobs/schedule-metrics.ts';
@@ -62,6 +63,7 @@ export function registeredMetrics(): readonly Metric[] {
   registerLogMetrics(registry, { figures: { waiting: 0, archived: 0 } });
   registerScheduleMetrics(registry, notCollected);
   registerPipelineMetrics(registry, notCollected);
+  registerPoolMetrics(registry, notCollected);
   registerWarningMetrics(registry, { list: notCollected });
   createSupervisorMetrics(registry);
   createHttpMetrics(registry, {

@@ -76,12 +76,16 @@ function describeTurn({ inside, ahead }: { readonly inside?: number; readonly ah
 
 function describeQueued({ ahead, runners, able, fitting, reasons, turn, ...rest }: Queued): readonly string[] {
   const head = `queued: ${formatCount(ahead, 'job')} ahead of it; ${fitting} of ${formatCount(runners, 'runner')} could run it now`;
-  const infeasible = able > 0 || runners === 0 ? [] : ['  no runner of the cluster could ever run it'];
+  const { pools = [] } = rest;
+  const hasPool = pools.some(({ outlook }) => outlook !== 'unsuitable');
+  const infeasible =
+    able > 0 || hasPool || runners + pools.length === 0 ? [] : ['  no runner of the cluster could ever run it'];
   return [
     head,
     ...infeasible,
     ...reasons.map((reason) => `  ${describeReason(reason)}`),
     ...describeWorkers(rest.workers),
+    ...pools.flatMap(describePool),
     ...describeClaim(rest.claim),
     ...describeLower(rest.lower),
     ...describePreempted(rest.preempted),
@@ -94,6 +98,32 @@ function describeWorkers({ otherProjects, endingSoon }: Queued['workers'] = { ot
     ...(otherProjects === 0 ? [] : [`  ${formatCount(otherProjects, 'worker')} only for other projects`]),
     ...(endingSoon === 0 ? [] : [`  ${formatCount(endingSoon, 'worker')} with less time left than the job's timeout`]),
   ];
+}
+
+type PoolOutlook = NonNullable<Queued['pools']>[number];
+
+const OUTLOOKS: Readonly<Record<PoolOutlook['outlook'], string>> = {
+  unsuitable: 'does not suit it',
+  held: 'starts no machine for a job that is held back',
+  paused: 'is paused',
+  unmanaged: 'has no manager: no live member has its engine',
+  backingOff: 'requests no machines',
+  full: 'has its maximum of machines',
+  notNeeded: 'is not needed: there is or will be room elsewhere',
+  open: 'grows as far as such jobs need',
+};
+
+function describePool({ name, outlook, reason, starting, problem }: PoolOutlook): readonly string[] {
+  const until = outlook === 'backingOff' ? ` until ${problem?.retryAt}` : '';
+  const lines = [`  pool ${name} ${OUTLOOKS[outlook]}${until}${reason === undefined ? '' : `: ${reason}`}`];
+  if (starting !== undefined) {
+    const { machines, since, message } = starting;
+    lines.push(
+      `    ${formatCount(machines, 'machine')} starting since ${since}${message === undefined ? '' : `: ${message}`}`,
+    );
+  }
+  if (problem !== undefined) lines.push(`    problem since ${problem.since} (${problem.kind}): ${problem.message}`);
+  return lines;
 }
 
 function describeClaim(claim: Queued['claim']): readonly string[] {

@@ -18,6 +18,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { whyInfeasible } from '../../../../src/matching/infeasible.ts';
 import { placeOne } from '../../../../src/scheduling/place.ts';
 import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/receive-gitlab-job.ts';
+import { mayGrow, roomInPools } from '../../../../src/state/admission/pool-room.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import { VERSION } from '../../../platform/version.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
@@ -182,13 +183,17 @@ export class GitlabRunner {
     }
     const own = state.gitlab.jobsOf(name);
     // One that is not submitted yet may need hours to get the artifacts of others.
-    const waits = own.some(({ job }) => {
+    const waiting = own.filter(({ job }) => {
       const known = state.jobs.get(job);
       return known?.state === 'queued' || known?.state === 'waiting';
-    });
-    if (waits || own.length >= maxJobs) return 'full';
+    }).length;
+    if (own.length >= maxJobs) return 'full';
     const plan = planOf({ ...template, isolation: template.isolation ?? 'sandbox', command: ['true'] });
-    const infeasible = whyInfeasible(state.runners.values(), plan);
+    // A pool grows only for jobs that wait, so as many may wait as its further machines hold.
+    const growing = roomInPools(state, plan).filter(({ pool }) => mayGrow(pool, Date.now()));
+    if (waiting < growing.reduce((sum, { jobs }) => sum + jobs, 0)) return 'free';
+    if (waiting > 0) return 'full';
+    const infeasible = whyInfeasible(state.runners.values(), plan, state.pools.values());
     if (infeasible !== null) throw new GitlabUnavailable(`no runner could run its jobs: ${infeasible.message}`);
     return placeOne(state, plan, Math.random) === null ? 'full' : 'free';
   }

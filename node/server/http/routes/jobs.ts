@@ -18,6 +18,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { withDefaultProject } from '../../../../src/projects/default-project.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
+import { toPlatformView } from '../../../../src/api/views/platform-view.ts';
 import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
@@ -39,10 +40,10 @@ export function jobRoutes(core: Core): readonly Route[] {
     handle(measureCapacity, async ({ body, identity }) => {
       const platforms = await core.state.read('linearizable', (state) => {
         const caller = identify(state, identity.principal, state.cluster?.clock ?? 0);
-        return 'code' in caller ? caller : capacityFor(state, caller, withDefaultProject(identity, body));
+        return 'code' in caller ? caller : capacityFor(state, caller, withDefaultProject(identity, body), Date.now());
       });
       if ('code' in platforms) throw toRejection(platforms);
-      return json({ platforms });
+      return json({ platforms: platforms.map(toPlatformView) });
     }),
     handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),
     handle(waitForJob, async ({ params, query, signal }) => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { layOut } from '../../../../node/test-runs/workers/pools.ts';
+import { addableMachines, layOut } from '../../../../node/test-runs/workers/lay-out.ts';
 import type { RunnerView } from '../../../../src/api/views/views.ts';
 
 const runner = (cpu: number, labels: object, state = 'ready') =>
@@ -49,6 +49,12 @@ it('keeps the workers of a pool on its runners and on one platform', () => {
     'arch == amd64',
     'db == 16',
   ]);
+});
+
+it('plans workers for the machines that the cluster can add, whose platform may be unknown', () => {
+  const pools = [{ name: 'ci', machines: 3, labels: { pool: 'ci' }, total: runner(2, {}).total }];
+  const machines = addableMachines([{ os: '', arch: '', runners: 0, jobs: 6, pools }]);
+  expect(layOut(machines, { poolBy: [], workers: {} }).sets).toEqual([{ pool: '', constraints: [], workers: 6 }]);
 });
 
 it('refuses a number of workers for pools of devices', () => {

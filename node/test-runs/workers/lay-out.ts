@@ -1,3 +1,4 @@
+import type { PlatformView } from '../../../src/api/views/platform-view.ts';
 import type { RunnerView } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -26,20 +27,29 @@ export interface Layout {
   readonly sets: readonly WorkerSet[];
 }
 
-/** How many workers the runners of one platform hold. */
-export interface Platform {
-  readonly os: string;
-  readonly arch: string;
-  readonly jobs: number;
-}
+/** A runner, or a machine that the cluster can add. */
+type Host = Pick<RunnerView, 'state' | 'paused' | 'hosted' | 'worker' | 'labels' | 'total'>;
 
 /** If the cluster does not say how many it holds. */
 const FALLBACK_WORKERS = 8;
 const PLATFORM = ['os', 'arch'];
 
-/** Decides which pools there are, and how many workers each gets. */
+/** The machines that the cluster starts when workers wait for them. */
+export function addableMachines(platforms: readonly PlatformView[]): readonly Host[] {
+  return platforms
+    .flatMap(({ pools = [] }) => pools)
+    .flatMap(({ machines, labels, total }) =>
+      Array.from({ length: Math.min(machines, LIMITS.testWorkers) }, () => ({
+        state: 'ready' as const,
+        labels,
+        total,
+      })),
+    );
+}
+
+/** Decides which pools of tests there are (`--pool-by`), and how many workers each gets. */
 export function layOut(
-  known: readonly RunnerView[],
+  known: readonly Host[],
   {
     poolBy,
     workers: settings,
@@ -76,7 +86,7 @@ export function layOut(
 
 /** For a token that may not list the runners. */
 export function layOutUnlisted(
-  platform: Platform | null,
+  platform: PlatformView | null,
   { poolBy, workers }: Pick<SiteRequest, 'poolBy' | 'workers'>,
 ): Layout {
   if (poolBy.length > 0) throw new UsageError('pools need a token with the scope runners:read');
@@ -86,7 +96,7 @@ export function layOutUnlisted(
 }
 
 /** A job cannot choose among the devices of a machine, so each device gets a worker. */
-function layOutDevices(runners: readonly RunnerView[], kind: string, poolBy: readonly string[]): Layout {
+function layOutDevices(runners: readonly Host[], kind: string, poolBy: readonly string[]): Layout {
   const devices = runners.flatMap(({ labels }) => devicesOf(labels, kind).map((own) => ({ ...labels, ...own })));
   if (devices.length === 0) throw noRunner([]);
   const pools = new Set(devices.map((labels) => poolOf(labels, poolBy)));
@@ -106,19 +116,20 @@ export function processorsOf({ cpu, device }: WorkerSettings): number {
 }
 
 /** What is installed or compiled on one platform does not run on another. */
-function mainPlatform(runners: readonly RunnerView[], settings: WorkerSettings): readonly RunnerView[] {
+function mainPlatform(runners: readonly Host[], settings: WorkerSettings): readonly Host[] {
   const platforms = [...Map.groupBy(runners, ({ labels }) => poolOf(labels, PLATFORM)).values()];
   return platforms.sort((a, b) => capacityOf(b, settings) - capacityOf(a, settings))[0] ?? [];
 }
 
 function sameAs([first]: readonly Pick<RunnerView, 'labels'>[], labels: readonly string[]): readonly string[] {
-  return [...PLATFORM, ...labels].map((label) =>
+  // A pool need not declare the platform of its machines.
+  return [...PLATFORM.filter((label) => (first?.labels[label] ?? '') !== ''), ...labels].map((label) =>
     formatConstraint({ label, operator: 'in', values: [first?.labels[label] ?? ''] }),
   );
 }
 
 /** The number of workers that these runners hold when they are idle. */
-function capacityOf(runners: readonly RunnerView[], settings: WorkerSettings): number {
+function capacityOf(runners: readonly Host[], settings: WorkerSettings): number {
   const { constraints: written = [], memory, device } = settings;
   const isolation = isolationOf(settings);
   const constraints = [
@@ -141,7 +152,7 @@ function noRunner(labels: readonly string[]): Rejection {
   const more = labels.length === 0 ? '' : `, and the labels ${labels.join(', ')}`;
   return new Rejection(
     'infeasible',
-    `no ready runner has the resources, devices and constraints that a worker needs${more}`,
+    `no ready runner or pool has the resources, devices and constraints that a worker needs${more}`,
   );
 }
 

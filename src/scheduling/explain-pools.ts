@@ -1,0 +1,84 @@
+import type { Timestamp } from '../base/time.ts';
+import type { JobPlan } from '../jobs/plan.ts';
+import { whyInfeasible } from '../matching/infeasible.ts';
+import { poolsServing } from '../matching/pool-fit.ts';
+import { decide } from '../pools/decide.ts';
+import type { Outlook } from '../pools/decision.ts';
+import type { Machine } from '../pools/machine.ts';
+import type { Pool, PoolProblem } from '../pools/pool.ts';
+import type { ClusterState } from '../state/tables/state.ts';
+import { poolInputOf, waitingKeyOf } from './pool-demand.ts';
+
+export const POOL_OUTLOOKS = [
+  'unsuitable',
+  'held',
+  'paused',
+  'unmanaged',
+  'backingOff',
+  'full',
+  'notNeeded',
+  'open',
+] as const;
+
+/** What one pool does for a queued job. */
+export interface PoolOutlook {
+  readonly name: string;
+  /** Why it requests no further machine for the job. `open`: nothing prevents that. */
+  readonly outlook: (typeof POOL_OUTLOOKS)[number];
+  /** Why its machines are unsuitable. */
+  readonly reason?: string;
+  /** Its machines that have not joined yet, with the time and the engine's message of the oldest. */
+  readonly starting?: { readonly machines: number; readonly since: Timestamp; readonly message?: string };
+  readonly problem?: PoolProblem;
+}
+
+/**
+ * Only the pools that serve the job's project.
+ * @param queue `holds`: a pause or a limit keeps the job from starting anywhere
+ */
+export function explainPools(
+  state: ClusterState,
+  plan: JobPlan,
+  queue: 'holds' | 'admits',
+  now: Timestamp,
+): PoolOutlook[] {
+  const pools = poolsServing(state.pools.values(), plan.project);
+  if (pools.length === 0) return [];
+  const machinesOf = Map.groupBy(state.machines.values(), ({ pool }) => pool);
+  const decided = decide(poolInputOf(state, now)).waiting.get(waitingKeyOf(state, plan));
+  return pools
+    .sort((a, b) => a.settings.cost - b.settings.cost || (a.name < b.name ? -1 : 1))
+    .map((pool) => {
+      const { name, problem } = pool;
+      const unsuitable = whyInfeasible([], plan, [pool]);
+      if (unsuitable !== null) return { name, outlook: 'unsuitable', reason: unsuitable.message };
+      const obstacle = decided?.obstacles.find((one) => one.pool === name);
+      if (obstacle?.kind === 'mismatch') return { name, outlook: 'unsuitable', reason: obstacle.message };
+      const machines = machinesOf.get(name) ?? [];
+      const outlook = queue === 'holds' || decided?.kind === 'held' ? 'held' : outlookOf(pool, machines, decided, now);
+      return { name, outlook, ...startingOf(machines), ...(problem !== null && { problem }) };
+    });
+}
+
+/** @param decided may be missing for a job far back in its class */
+function outlookOf(
+  { name, state, manager, problem, settings }: Pool,
+  machines: readonly Machine[],
+  decided: Outlook | undefined,
+  now: Timestamp,
+): PoolOutlook['outlook'] {
+  if (state === 'paused') return 'paused';
+  if (manager === null) return 'unmanaged';
+  if (problem !== null && problem.retryAt > now) return 'backingOff';
+  if (machines.filter((one) => one.state !== 'stopping').length >= settings.max) return 'full';
+  if (decided === undefined || decided.coming.some(({ pool }) => pool === name)) return 'open';
+  return decided.obstacles.some(({ pool }) => pool === name) ? 'full' : 'notNeeded';
+}
+
+function startingOf(machines: readonly Machine[]): Pick<PoolOutlook, 'starting'> {
+  const starting = machines.filter(({ state }) => state === 'requested' || state === 'starting');
+  const [oldest] = starting.sort((a, b) => a.requestedAt - b.requestedAt);
+  if (oldest === undefined) return {};
+  const { requestedAt: since, message } = oldest;
+  return { starting: { machines: starting.length, since, ...(message !== undefined && { message }) } };
+}
