@@ -27,6 +27,7 @@ import { DEV, UP, WORKER } from './commands/node/node-commands.ts';
 import { RECOVER, REJOIN, RESTORE } from './commands/node/recovery-commands.ts';
 import { PIPELINE } from './commands/pipelines/pipeline-commands.ts';
 import { COMPLETION, SHOW_VERSION } from './commands/program/program-commands.ts';
+import { POOL } from './commands/pools/pool-commands.ts';
 import { PROJECT } from './commands/projects/project-commands.ts';
 import { QUEUES } from './commands/queues/queue-commands.ts';
 import { SCHEDULE } from './commands/schedules/schedule-commands.ts';
@@ -78,6 +79,7 @@ export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
     withAction(RUNNERS, () => import('./commands/cluster/runners.ts')),
     withAction(DRAIN, () => import('./commands/cluster/runners.ts')),
     withAction(UNDRAIN, () => import('./commands/cluster/runners.ts')),
+    withAction(POOL, () => import('./commands/pools/pools.ts')),
     withAction(CLUSTER, () => import('./commands/cluster/cluster.ts')),
   ],
   'More:': [
