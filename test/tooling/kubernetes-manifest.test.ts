@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, it } from 'vitest';
+import { VERSION } from '../../node/platform/version.ts';
 import { readManifest, readStatefulSet } from '../support/packages/kubernetes-manifest.ts';
 
 const SCHEMA = join(import.meta.dirname, '../support/packages/kubernetes-schema.json');
@@ -24,4 +25,9 @@ it('has only objects that are valid in the API of Kubernetes', () => {
 
 it('leaves the number of nodes to `kubectl scale`, so that another apply does not change it', () => {
   expect(readStatefulSet().spec).not.toHaveProperty('replicas');
+});
+
+it('is in a chart that has the version of the program', () => {
+  const chart = readFileSync(join(import.meta.dirname, '../../deploy/helm/quorate/Chart.yaml'), 'utf8');
+  expect(chart).toContain(`\nversion: ${VERSION}\nappVersion: ${VERSION}\n`);
 });
