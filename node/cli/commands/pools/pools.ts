@@ -68,7 +68,7 @@ function poolResult(view: PoolView): Result {
 
 function describePool(view: PoolView): string {
   const { settings, problem, projectHours } = view;
-  const { driver, machine, min, max, spare, periods, jobsPerMachine } = settings;
+  const { driver, machine, min = 0, max, spare = 0, periods = [], jobsPerMachine } = settings;
   const counts = Object.entries(view.machines).flatMap(([state, count]) => (count === 0 ? [] : [`${count} ${state}`]));
   const hours = projectHours.map(({ project, hours: used }) => `${project ?? 'others'} ${used.toFixed(2)}`);
   return fields([
@@ -84,7 +84,7 @@ function describePool(view: PoolView): string {
       'size',
       `${min} to ${max}, ${spare} spare${periods.length === 0 ? '' : ` outside ${formatCount(periods.length, 'period')}`}`,
     ],
-    ['idle time', settings.idleTime],
+    ['idle time', settings.idleTime ?? null],
     ['lifetime', settings.lifetime ?? null],
     ['replaced after', jobsPerMachine === undefined ? null : formatCount(jobsPerMachine, 'job')],
     ['cost', String(settings.cost)],
