@@ -51,10 +51,23 @@ export function placementAt({ record }: Allocation): Placement {
   return { runner: record.id, incarnation: record.incarnation };
 }
 
-/** The cost of placing a job; lower is better. */
+/** More than the cost of any runner that exists anyway. */
+const POOL_MACHINE_COST = 16;
+/** Orders equal machines in the same way each time, by less than their files do. */
+const TIE_BREAKER_COST = 1e-20;
+
+/**
+ * The cost of placing a job; lower is better. The machines of pools come last and are packed, whatever the strategy is:
+ * spreading would give each of them a job now and then, so that none would be idle for long enough to be removed.
+ */
 export function costOf(demand: Resources, strategy: Strategy, warm: ReadonlyMap<NodeId, Warmth>) {
-  return (offer: RunnerOffer): number =>
-    costAt(offer, demand, strategy) + offer.load - savingOf(warm.get(offer.allocation.record.id), strategy);
+  return (offer: RunnerOffer): number => {
+    const { record, tieBreaker } = offer.allocation;
+    const warmth = warm.get(record.id);
+    if (record.worker?.machine === undefined)
+      return costAt(offer, demand, strategy) + offer.load - savingOf(warmth, strategy);
+    return POOL_MACHINE_COST + costAt(offer, demand, 'pack') - savingOf(warmth, 'pack') + tieBreaker * TIE_BREAKER_COST;
+  };
 }
 
 /** Adds to the drawn runners those that have files of the job and room for it. */

@@ -26,16 +26,14 @@ const PLACING_MS = 1000;
 
 /**
  * The input of `decide`. Its cost depends on the machines and on the classes of queued jobs, not on their number.
- * @param history a manager passes the same one in each round, and this call updates it. Without one, no machine has been
- *   idle for long and no duration is known.
+ * @param history a manager passes the same one in each round, and this call updates it. Without one, no
+ *   duration is known, and nothing about machines that have ended.
  */
 export function poolInputOf(state: ClusterState, now: Timestamp, history = new PoolHistory()): PoolInput {
   history.observe(state, now);
   const pools = [...state.pools.values()];
   if (pools.length === 0) return { now, pools, machines: [], runners: [], waiting: [] };
-  const machines = [...state.machines.values()].map((machine) =>
-    inputOf(state, machine, history.idleSince(machine.name, now)),
-  );
+  const machines = [...state.machines.values()].map((machine) => inputOf(state, machine, now));
   const inPools = new Set(machines.map(({ runner }) => runner?.id));
   const runners = state.allocationList.filter(({ record }) => takesJobs(record) && !inPools.has(record.id)).map(roomOf);
   const limits = new LimitsInRound(state);
@@ -81,11 +79,12 @@ function roomOf({ record, free, jobs }: Allocation): RunnerRoom {
   return { id: record.id, free: room, attemptsLeft: maxAttemptsOf(record) - jobs.size };
 }
 
-function inputOf({ allocations }: ClusterState, machine: Machine, idleSince: Timestamp): MachineInput {
+function inputOf({ allocations }: ClusterState, machine: Machine, now: Timestamp): MachineInput {
   const allocation = machine.worker === undefined ? undefined : allocations.get(machine.worker);
   if (allocation === undefined) return machine;
   const { record, jobs } = allocation;
-  const isOwnDrain = machine.state === 'draining' && record.state === 'draining';
+  const idleSince = machine.lastEndedAt ?? machine.joinedAt ?? now;
+  const isOwnDrain = record.state === 'draining' && record.worker?.drainedByPool === true;
   const isUsable = takesJobs(isOwnDrain ? { ...record, state: 'ready' } : record);
   const condition = record.worker?.jobsLeft === 0 ? 'usedUp' : isUsable ? 'usable' : 'unusable';
   return { ...machine, runner: { ...roomOf(allocation), jobs: jobs.size, idleSince, condition } };

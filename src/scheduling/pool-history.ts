@@ -14,11 +14,10 @@ const LEAST_SAMPLES = 5;
 const NEWEST_WEIGHT = 0.1;
 
 /**
- * What a member has seen of the pools' machines, and the state does not record. Losing it is harmless: machines stay for
- * one more idle time, and unsuitable ones are tried once more.
+ * What a member has seen of the pools' machines, and the state does not record. Losing it is harmless: durations are
+ * measured again, and unsuitable machines are tried once more.
  */
 export class PoolHistory {
-  #idleSince = new Map<string, Timestamp | null>();
   #running = new Map<JobId, { readonly key: string; readonly since: Timestamp }>();
   #runningByClass = new Map<string, number>();
   readonly #durations = new Map<string, { readonly meanMs: number; readonly samples: number }>();
@@ -29,18 +28,8 @@ export class PoolHistory {
       const allocation = machine.worker === undefined ? undefined : state.allocations.get(machine.worker);
       return allocation === undefined ? [] : [{ machine, allocation }];
     });
-    this.#idleSince = new Map(
-      joined.map(({ machine: { name }, allocation }) => [
-        name,
-        allocation.jobs.size > 0 ? null : this.idleSince(name, now),
-      ]),
-    );
     this.#observeOffers(state, joined);
     this.#observeJobs(state, joined, now);
-  }
-
-  idleSince(machine: string, now: Timestamp): Timestamp {
-    return this.#idleSince.get(machine) ?? now;
   }
 
   /** The runners of the pool's machines with its present settings, or the last ones that it had. */

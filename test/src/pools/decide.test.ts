@@ -1,0 +1,149 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { decide } from '../../../src/pools/decide.ts';
+import type { PoolInput } from '../../../src/pools/decision.ts';
+import { MACHINE_STATES } from '../../../src/pools/machine.ts';
+import { spareAt } from '../../../src/pools/spare-at.ts';
+import { randomRuns, SEED } from '../../support/random-runs.ts';
+import { cpus, machineOf, poolOf, waitingOf } from './decide-builders.ts';
+
+const NOW = 400_000;
+const PROBLEM = { kind: 'shortage', message: 'quota', since: 0, failures: 1, retryAt: NOW + 5 } as const;
+
+function decideOn(some: Partial<PoolInput>) {
+  return decide({ now: NOW, pools: [poolOf()], machines: [], runners: [], waiting: [], ...some });
+}
+
+function actionsOf(some: Partial<PoolInput>, pool = 'p'): string {
+  const { request, drain, undrain, stop } = decideOn(some).pools.get(pool)!;
+  return [
+    ...(request > 0 ? [`request ${request}`] : []),
+    ...drain.map(({ machine }) => `drain ${machine}`),
+    ...undrain.map((machine) => `undrain ${machine}`),
+    ...stop.map(({ machine }) => `stop ${machine}`),
+  ].join(', ');
+}
+
+describe('decide', () => {
+  const [idle, busy] = [machineOf('idle'), machineOf('busy', {}, { jobs: 4 })];
+  const starting = machineOf('new', { state: 'starting' });
+  const draining = machineOf('old', { state: 'draining' });
+  const short = { since: NOW, pace: { durationMs: 1000, running: 4 } };
+  const slow = [poolOf({}, { startMs: 60_000 })];
+
+  // prettier-ignore
+  it.each<[string, Partial<PoolInput>, string]>([
+    ['packs small jobs around large ones', { waiting: [waitingOf(2), waitingOf(2, { key: 'l', demand: cpus(3) })] }, 'request 2'],
+    ['uses other runners first', { runners: [{ id: 'r', free: cpus(2), attemptsLeft: 9 }], waiting: [waitingOf(6)] }, 'request 1'],
+    ['counts starting machines', { machines: [starting], waiting: [waitingOf(5)] }, 'request 1'],
+    ['does not count overdue ones', { now: 600_000, machines: [starting], waiting: [waitingOf(4)] }, 'request 1'],
+    ['cancels a drain first', { machines: [draining], waiting: [waitingOf(4)] }, 'undrain old'],
+    ['removes what is not needed', { machines: [idle, busy, draining, starting] }, 'drain idle, stop old, stop new'],
+    ['waits for the idle time', { now: 299_999, machines: [idle, starting] }, ''],
+    ['keeps spare machines beside busy ones', { pools: [poolOf({ spare: 2 })], machines: [idle, busy] }, 'request 1'],
+    ['counts busy machines for the minimum', { pools: [poolOf({ min: 2 })], machines: [idle, busy] }, ''],
+    ['replaces outdated machines', { pools: [poolOf({ min: 1 }, { revision: 2 })], machines: [busy, starting] }, 'request 1, drain busy, stop new'],
+    ['empties a deleted pool', { pools: [poolOf({ min: 1 }, { state: 'deleting' })], machines: [busy] }, 'drain busy'],
+    ['limits the jobs of a machine', { pools: [poolOf({ jobsPerMachine: 1 })], waiting: [waitingOf(3)] }, 'request 3'],
+    ['tries failing machines one at a time', { pools: [poolOf({}, { problem: { ...PROBLEM, kind: 'machine', retryAt: 0 } })], waiting: [waitingOf(9)] }, 'request 1'],
+    ['makes way at the maximum', { pools: [poolOf({ min: 1, max: 1 })], machines: [idle], waiting: [waitingOf(1, { runsOn: () => false })] }, 'drain idle'],
+    ['starts nothing for short jobs', { pools: slow, machines: [busy], waiting: [waitingOf(40, short)] }, ''],
+    ['distrusts durations after a while', { pools: slow, machines: [busy], waiting: [waitingOf(8, { ...short, since: 0 })] }, 'request 2'],
+  ])('%s', (_, input, expected) => {
+    expect(actionsOf(input)).toBe(expected);
+  });
+
+  it.each([
+    [poolOf({ maxStarting: 1 }), ''],
+    [poolOf({ max: 1 }), 'request 1'],
+    [poolOf({}, { state: 'paused' }), 'request 2'],
+    [poolOf({}, { problem: PROBLEM }), 'request 2'],
+  ])('uses an expensive pool only if the cheap one cannot grow (%#)', (cheap, expected) => {
+    const pools = [poolOf({ cost: 2 }, { name: 'a' }), cheap];
+    expect(actionsOf({ pools, waiting: [waitingOf(8, { pools: ['a', 'p'] })] }, 'a')).toBe(expected);
+  });
+
+  it('says why no machine comes, and when to decide again', () => {
+    const decision = decideOn({ pools: [poolOf({}, { problem: PROBLEM })], waiting: [waitingOf(3)] });
+    expect(decision.waiting.get('k')).toMatchObject({ kind: 'blocked', obstacles: [{ problem: PROBLEM }] });
+    expect(decision.pools.get('p')?.queued).toEqual({ jobs: 3, resources: cpus(3) });
+    expect(decision.decideAt).toBe(PROBLEM.retryAt);
+  });
+});
+
+describe('decide on any input', () => {
+  const few = fc.nat(4);
+  const inputs = fc
+    .record({
+      settings: fc.record({ min: few, max: fc.nat(8), spare: few, maxStarting: fc.integer({ min: 1, max: 9 }) }),
+      state: fc.constantFrom('active', 'active', 'paused', 'deleting'),
+      machines: fc.array(fc.tuple(fc.constantFrom(...MACHINE_STATES), fc.constantFrom(1, 1, 0), few, fc.nat(NOW))),
+      waiting: fc.array(fc.tuple(fc.nat(9), few), { maxLength: 3 }),
+    })
+    .map(({ settings, state, machines, waiting }): PoolInput => ({
+      now: NOW,
+      pools: [poolOf(settings, { state })],
+      machines: machines.map(([state, revision, jobs, idleSince], i) =>
+        machineOf(`m${i}`, { state, revision }, { jobs, idleSince }),
+      ),
+      runners: [],
+      waiting: waiting.map(([jobs, size], i) => waitingOf(jobs, { key: `k${i}`, demand: cpus(size) })),
+    }));
+  const forAll = (check: (input: PoolInput) => void) => () =>
+    fc.assert(fc.property(inputs, check), { seed: SEED, numRuns: randomRuns(500) });
+
+  it(
+    'stops no busy machine, and keeps the limits',
+    forAll((input) => {
+      const { request, stop } = decide(input).pools.get('p')!;
+      for (const { machine } of stop)
+        expect(input.machines.find(({ name }) => name === machine)?.runner?.jobs ?? 0).toBe(0);
+      if (request === 0) return;
+      const { settings, state } = input.pools[0]!;
+      const live = input.machines.filter((machine) => machine.state !== 'stopping');
+      expect(state).toBe('active');
+      expect(live.length + request).toBeLessThanOrEqual(settings.max);
+      expect(live.filter(({ runner }) => runner === undefined).length + request).toBeLessThanOrEqual(
+        settings.maxStarting,
+      );
+    }),
+  );
+
+  it(
+    'requests no machine twice',
+    forAll((input) => {
+      const length = decide(input).pools.get('p')!.request;
+      const added = Array.from({ length }, (_, i) => machineOf(`n${i}`, { state: 'requested', requestedAt: NOW }));
+      expect(decide({ ...input, machines: [...input.machines, ...added] }).pools.get('p')!.request).toBe(0);
+    }),
+  );
+
+  it(
+    'does not depend on the order of its input',
+    forAll((input) => {
+      expect(decide({ ...input, machines: input.machines.toReversed(), waiting: input.waiting.toReversed() })).toEqual(
+        decide(input),
+      );
+    }),
+  );
+
+  it(
+    'does the same until the time that it names',
+    forAll((input) => {
+      const { pools, decideAt } = decide(input);
+      expect(decide({ ...input, now: (decideAt ?? 1e12) - 1 }).pools).toEqual(pools);
+    }),
+  );
+});
+
+it.each([
+  ['2026-03-27T20:59Z', 0],
+  ['2026-03-27T21:00Z', 3],
+  ['2026-03-28T04:59Z', 3],
+  ['2026-03-29T03:59Z', 3],
+  ['2026-03-29T04:00Z', 0],
+  ['2026-03-29T21:00Z', 0],
+])('follows a period over midnight and the start of summer time: %s', (time, spare) => {
+  const periods = [{ days: [5, 6], from: 22 * 60, to: 6 * 60, timeZone: 'Europe/Berlin', spare: 3 }];
+  expect(spareAt({ spare: 0, periods }, Date.parse(time))).toBe(spare);
+});
