@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { checkInput } from '../base/check-input.ts';
-import { identifier, labelValue, readBy, shortText } from '../base/fields.ts';
+import { Rejection } from '../base/errors.ts';
+import { fieldPath, identifier, labelValue, readBy, shortText, text } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import { misspeltField } from '../base/misspelt-field.ts';
 import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
@@ -152,10 +153,29 @@ export const poolFileSchema = z
 export type PoolFile = z.output<typeof poolFileSchema>;
 
 const STARTING_MAX = 50;
+/** As deep as `checkInput` looks. */
+const DEPTH_MAX = 16;
 
 /** @throws Rejection `invalidRequest`, `unknownField` */
 export function checkPoolFile(value: unknown): PoolFile {
+  expectStorable(value, []);
   return checkInput(poolFileSchema, value, (issues) => misspeltField(poolFileSchema, issues));
+}
+
+/** Templates are free in form, and all text may become an argument of a program. */
+function expectStorable(value: unknown, path: readonly PropertyKey[]): void {
+  const refuse = (message: string): never => {
+    const field = fieldPath(path).toWellFormed();
+    throw new Rejection('invalidRequest', `${field}: ${message}`, { field });
+  };
+  if (typeof value === 'string' && !text.safeParse(value).success)
+    refuse('must not contain NUL or an unpaired surrogate');
+  if (typeof value !== 'object' || value === null) return;
+  if (path.length >= DEPTH_MAX) refuse('is nested too deeply');
+  for (const [key, part] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+    expectStorable(key, path);
+    expectStorable(part, [...path, key]);
+  }
 }
 
 /** `withPlatform` completes the labels. */

@@ -103,7 +103,7 @@ export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rig
   return {
     ...toPoolStatusView(pool),
     settings: allows(rights.scopes, 'admin')
-      ? file
+      ? (file as PoolView['settings'])
       : { driver: { kind, engine }, ...open, ...(projects && { projects: visibleOf(rights, projects) }) },
     machines: counts,
     startMs: pool.startMs,

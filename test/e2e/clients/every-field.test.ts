@@ -61,6 +61,8 @@ beforeAll(async () => {
     timeout: '1ms',
     'grants.*': { scopes: ['jobs:read'] },
     'rules.*': { role: 'admin' },
+    'machine.*': { memory: '1GiB' },
+    'periods.*': { from: '8:00', to: '9:00' },
     'claims.*': { x: 'x' },
   };
 });

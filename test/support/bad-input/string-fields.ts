@@ -8,6 +8,8 @@ interface JsonSchema {
   readonly properties?: Readonly<Record<string, JsonSchema>>;
   readonly required?: readonly string[];
   readonly additionalProperties?: JsonSchema | boolean;
+  /** Of these only the first is used, because each needs other fields to be valid. */
+  readonly oneOf?: readonly JsonSchema[];
   readonly anyOf?: readonly JsonSchema[];
 }
 
@@ -31,6 +33,7 @@ export function stringFields(schema: z.ZodType, examples: Examples, numbers: 'as
   function fieldsIn(part: JsonSchema, name: string, key: string): StringField[] {
     const { anyOf, type, items, properties = {}, additionalProperties: values } = part;
     if (anyOf) return anyOf.flatMap((one) => fieldsIn(one, name, key));
+    if (part.oneOf?.[0]) return fieldsIn(part.oneOf[0], name, key);
     if (items) return inside(fieldsIn(items, name, key), (item) => [item]);
     if (type !== 'object') {
       if (type !== 'string' && numbers === 'skipped') return [];
@@ -67,7 +70,8 @@ function inside(fields: readonly StringField[], wrap: (value: unknown) => unknow
 }
 
 function exampleOf(schema: JsonSchema, key: string, examples: Examples): unknown {
-  const { anyOf: [first] = [], type, items = {}, properties = {}, required = [] } = schema;
+  const [first] = schema.anyOf ?? schema.oneOf ?? [];
+  const { type, items = {}, properties = {}, required = [] } = schema;
   if (first) return exampleOf(first, key, examples);
   if (type === 'array') return [exampleOf(items, key, examples)];
   if (type === 'object') {

@@ -25,6 +25,7 @@ import {
   submit,
   TestReplica,
 } from '../../../src/builders.ts';
+import { announceEngines, setPool } from '../../../src/machine-builders.ts';
 import { FakeCore, jobView } from './fake-core.ts';
 import { createTestRun, updateTestRun } from '../../../src/test-run-builders.ts';
 
@@ -128,6 +129,12 @@ function filledReplica(access: 'own' | 'project'): TestReplica {
     })),
   );
   replica.system(register(R1, I1, undefined, { 'isolation.sandbox': 'yes' }));
+  replica.system(announceEngines(R1));
+  expectDone(
+    replica,
+    'admin',
+    PROJECTS.map((project) => setPool({ projects: [project] }, project)),
+  );
   // The job of the role `job` has the limits of its submitter.
   expectDone(replica, 'maintainer', ofProject('own'));
   expectDone(replica, 'admin', [...ofProject('another'), createGroup(2, { project: 'another', labels })]);

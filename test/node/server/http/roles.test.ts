@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { httpRoutes } from '../../../../node/layers/registry/http-routes.ts';
 import type { Route } from '../../../../node/server/http/requests/route.ts';
 import { R1 } from '../../../src/builders.ts';
+import { POOL_FILE } from '../../../src/machine-builders.ts';
 import { ALL_ROLES, hasScope, isLimited, JOB_ROLES, type Project, PROJECTS } from '../../../support/roles.ts';
 import { IMAGE, imageOf, NO_MIRROR } from '../../layers/registry/serve-registry.ts';
 import { FakeBlobs } from './fake-blobs.ts';
@@ -31,6 +32,7 @@ const PARAMETERS: Readonly<Record<string, (project: Project) => string>> = {
   'secrets/:name': () => 'TOKEN',
   'sha256/:hash': () => HASH,
   'runners/:id': () => R1,
+  'pools/:name': (project) => project,
   'members/:id': () => 'node-2',
   'queues/:name': () => 'ci',
   'tokens/:id': () => 'none',
@@ -85,6 +87,8 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   }),
   'PUT /v1/blobs/sha256/:hash': () => ({ body: 'x' }),
   'PUT /v2/*': () => ({ headers: { 'content-type': IMAGE }, body: JSON.stringify(imageOf('x')) }),
+  'PUT /v1/pools/:name': () => ({ json: POOL_FILE }),
+  'POST /v1/pools/:name/check': () => ({ json: POOL_FILE }),
   'PUT /v1/queues/:name': () => ({ json: { weight: 2 } }),
   'PUT /v1/identity-providers/:name': () => ({ json: { issuer: 'https://issuer.example', audience: 'x' } }),
   'PUT /v1/gitlab-connections/:name': () => ({ json: { url: 'https://gitlab.example', token: 'glrt-x' } }),

@@ -27,6 +27,7 @@ import {
   submit,
   TestReplica,
 } from '../../builders.ts';
+import { setPool } from '../../machine-builders.ts';
 import { createPipeline, setPipelineSettings } from '../../pipeline-builders.ts';
 import { createTestRun, updateTestRun } from '../../test-run-builders.ts';
 
@@ -96,6 +97,12 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   deleteProject: { kind: 'deleteProject', name: 'team-a' },
   registerRunner: register(R1, I1),
   admitWorker: { kind: 'admitWorker', token: 't' as TokenId, hash: 'h', name: 'host' },
+  admitMachine: { kind: 'admitMachine', machine: 'ci-a', hash: 'h', name: 'host' },
+  setPool: setPool(),
+  pausePool: { kind: 'pausePool', name: 'ci', mode: 'pause' },
+  deletePool: { kind: 'deletePool', name: 'ci' },
+  setPoolManager: { kind: 'setPoolManager', pool: 'ci', node: R1 },
+  changeMachines: { kind: 'changeMachines', pool: 'ci', manager: { node: R1, epoch: 1 }, changes: [] },
   registerWorker: { ...register(R1, I1), kind: 'registerWorker' } as Command,
   leaveRunner: { kind: 'leaveRunner', runner: R1, incarnation: I1 },
   stopRunner: { kind: 'stopRunner', runner: R1, incarnation: I1 },
@@ -394,6 +401,9 @@ describe('the table', () => {
       'ended',
       'registerRunner',
       'admitWorker',
+      'admitMachine',
+      'setPoolManager',
+      'changeMachines',
       'registerWorker',
       'loseRunner',
       'leaveRunner',
