@@ -26,7 +26,7 @@ async function addressesOf(name: string): Promise<readonly string[]> {
   const [, pod, service, namespace] = NAME.exec(name) ?? [];
   if (service === undefined) return [];
   const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices?labelSelector=kubernetes.io/service-name=${service}`;
-  const { items } = (await new Promise((resolve, reject) => {
+  const { items } = (await new Promise<unknown>((resolve, reject) => {
     get({ host, path, ca, headers }, (answer) => resolve(json(answer))).on('error', reject);
   })) as Slices;
   return items
