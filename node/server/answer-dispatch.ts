@@ -7,6 +7,7 @@ import type { DispatchAnswer, DispatchRequest } from './p2p/dispatch-messages.ts
 import type { InputWaits } from '../worker/files/input-waits.ts';
 import type { StateComparison } from './cluster/state-comparison.ts';
 import type { LeaderDuties } from './leader/duties.ts';
+import type { PoolChecks } from './pools/pool-checks.ts';
 import type { Replica } from './replica/replica.ts';
 import type { UpgradeService } from './service/cluster/upgrade-service.ts';
 import type { WorkerAttempts } from './workers/worker-attempts.ts';
@@ -19,6 +20,7 @@ export interface DispatchDependencies {
   readonly workerAttempts: Pick<WorkerAttempts, 'hasSession' | 'waitHere'>;
   readonly upgrades: Pick<UpgradeService, 'prepareHere'>;
   readonly comparison: StateComparison;
+  readonly pools: { readonly checks: Pick<PoolChecks, 'checkHere'> };
   readonly rootJobs: boolean;
   readonly settings: SharedSettings;
   readonly warnings: Pick<NodeWarnings, 'list'>;
@@ -34,6 +36,7 @@ export async function answerDispatch(
     workerAttempts,
     upgrades,
     comparison,
+    pools,
     rootJobs,
     settings,
     warnings,
@@ -75,6 +78,8 @@ export async function answerDispatch(
     }
     case 'hasSession':
       return workerAttempts.hasSession(request.worker);
+    case 'checkPool':
+      return await pools.checks.checkHere(request);
     case 'prepareLevel':
       return { obstacle: await upgrades.prepareHere(request.level, request.mode) };
     case 'raiseLevel':

@@ -23,6 +23,7 @@ import type { Replica } from './replica/replica.ts';
 import { VERSION } from '../platform/version.ts';
 import { type Foundation, openFoundation, storeSettings } from './foundation.ts';
 import { openGateway } from './open-gateway.ts';
+import { enginesOf } from './open-pools.ts';
 import { openReplica } from './open-replica.ts';
 import { openWorkerFiles } from './open-worker-files.ts';
 import { createServices, type Services } from './services.ts';
@@ -103,7 +104,8 @@ async function compose(
       folder: join(config.dataDir, 'layers'),
     }),
   );
-  void services.membership.announce({ http: http.url, version: VERSION });
+  services.pools.manage(http.localUrl, shutdown);
+  void services.membership.announce({ http: http.url, version: VERSION, ...enginesOf(config) });
   const p2p = `${config.p2p.host}:${portOf(foundation.network)}`;
   await foundation.folder.writeNodeFile({
     nodeId: foundation.network.self,

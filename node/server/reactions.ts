@@ -14,6 +14,7 @@ import type { HostedRunners } from './hosted/hosted-runners.ts';
 import type { PipelineLayer } from './layer-port.ts';
 import type { LeaderDuties } from './leader/duties.ts';
 import type { LogArchiver } from './logs/log-archiver.ts';
+import type { PoolManagers } from './pools/pool-managers.ts';
 import type { Replica, ReplicaListener } from './replica/replica.ts';
 import type { AuditLog } from './service/access/audit-log.ts';
 import type { CapacityView } from './service/cluster/capacity.ts';
@@ -58,6 +59,7 @@ export class Reactions implements ReplicaListener {
   #running: RunningParts | null = null;
   #pipelines: PipelineLayer | null = null;
   #gateway: Pick<Gateway, 'changed' | 'restored'> | null = null;
+  #pools: PoolManagers | null = null;
   /** The level of the cluster for which the data folder was last prepared. */
   #level = 0;
 
@@ -76,6 +78,11 @@ export class Reactions implements ReplicaListener {
 
   connectGateway(gateway: Pick<Gateway, 'changed' | 'restored'>): void {
     this.#gateway = gateway;
+  }
+
+  connectPools(managers: PoolManagers): void {
+    this.#pools = managers;
+    managers.wake();
   }
 
   connectPipelines(layer: PipelineLayer): void {
@@ -97,6 +104,8 @@ export class Reactions implements ReplicaListener {
     duties.changed(changes);
     // As the leader: advance pipelines.
     this.#pipelines?.changed(changes, index);
+    // Start and stop the machines of the pools that this node manages.
+    this.#pools?.changed(changes);
     // Publish events to their followers.
     feed.changed(changes, index, replica.state.cluster?.clock ?? 0);
     audit.changed();
@@ -125,6 +134,7 @@ export class Reactions implements ReplicaListener {
     if (level === this.#level) return;
     this.#level = level;
     void this.#parts.folder.prepareLevel(level).catch(this.fatal);
+    this.#parts.membership.levelChanged();
   }
 
   /** The state holds how an attempt on this machine ended. */
@@ -163,6 +173,7 @@ export class Reactions implements ReplicaListener {
     feed.restored(replica.applier.applied);
     audit.changed();
     this.#gateway?.restored();
+    this.#pools?.wake();
     this.#running?.host.reconcile([]);
   }
 }

@@ -71,6 +71,7 @@ import { JobIdentities } from './identity/job-identities.ts';
 import { TokenExchanges } from './identity/token-exchanges.ts';
 import { InputWaits } from '../worker/files/input-waits.ts';
 import { archiveHostedLogs, mirrorLogs } from './open-archivers.ts';
+import { openPools, type Pools } from './open-pools.ts';
 
 /** The parts that serve the requests of clients, other members and jobs. */
 export interface Services {
@@ -92,6 +93,7 @@ export interface Services {
   readonly upgrades: UpgradeService;
   readonly waits: InputWaits;
   readonly comparison: StateComparison;
+  readonly pools: Pools;
   /** Settles when this node finds that it was removed from the cluster. */
   readonly removed: Promise<void>;
   /** Settles when the state of this node differs from that of the majority. */
@@ -188,6 +190,7 @@ export async function createServices(
   const backups = new BackupService({ self, replica, version: VERSION });
   const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
   const administration = { members, backups, upgrade, access, warnings };
+  const pools = openPools(foundation, replica, sealer);
   const core: Core = {
     jobTokenAccess: new JobTokenAccess({ replica, jobs }),
     projectAccess: new ProjectAccess({ replica, jobs }),
@@ -199,6 +202,7 @@ export async function createServices(
     schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
     exec: new ExecService({ self, replica, jobs, network, here: execHere, workers: workerAttempts, access }),
+    pools: pools.checks,
     pipelines: running.pipelines,
     events: feed,
     cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),
@@ -235,7 +239,7 @@ export async function createServices(
   });
   shutdown.defer(() => access.stop());
   const settling = { removed: removed.promise, wrong: wrong.promise };
-  const others = { execHere, reader, membership, duties, renewals, locator, upgrades, waits, comparison };
+  const others = { execHere, reader, membership, duties, renewals, locator, upgrades, waits, comparison, pools };
   return { core, jobs, jobTokens, tokens, sealer, blobs, mirror, workerAttempts, workerLogs, ...others, ...settling };
 }
 

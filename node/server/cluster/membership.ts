@@ -1,12 +1,19 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { POOLS_LEVEL } from '../../../src/pools/pool.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import type { NodeRecord } from '../../../src/state/tables/records.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 
 const RETRY_PAUSE_MS = 500;
+
+const ANNOUNCED = ['http', 'version', 'engines', 'platform'] as const;
+type Announcement = Pick<NodeRecord, (typeof ANNOUNCED)[number]>;
 
 export type KnownMembers = ReadonlyMap<NodeId, readonly string[]>;
 
@@ -26,6 +33,7 @@ export class Membership {
   /** The members from the join response. They are used until the log contains this node as a member. */
   readonly #introduced: KnownMembers;
   #reported: KnownMembers = new Map();
+  #announced: Announcement | null = null;
   #stopped = false;
 
   constructor(dependencies: MembershipDependencies, introduced: KnownMembers) {
@@ -59,15 +67,24 @@ export class Membership {
     );
   }
 
-  /** Writes the addresses of this node to the replicated state, and retries until they are committed. */
-  async announce(node: { readonly http: string; readonly version: string }): Promise<void> {
+  /** Engines can be announced only from the level of pools on. */
+  levelChanged(): void {
+    if (this.#announced?.engines !== undefined) void this.announce(this.#announced);
+  }
+
+  /** Writes the addresses and engines of this node to the replicated state, and retries until they are committed. */
+  async announce(announced: Announcement): Promise<void> {
+    this.#announced = announced;
     const addresses = this.#parts.network.addresses();
     while (!this.#stopped) {
       try {
-        const known = this.#parts.replica.state.nodes.get(this.#parts.self);
         await this.#parts.replica.barrier();
-        const same = known?.http === node.http && known.version === node.version;
-        if (same && sameAddresses(known.addresses, addresses)) return;
+        const { state } = this.#parts.replica;
+        const known = state.nodes.get(this.#parts.self);
+        const node: Announcement =
+          levelOf(state) >= POOLS_LEVEL ? announced : { http: announced.http, version: announced.version };
+        const same = ANNOUNCED.every((field) => isDeepStrictEqual(known?.[field], node[field]));
+        if (known !== undefined && same && sameAddresses(known.addresses, addresses)) return;
         const [result] = await this.#parts.replica.propose(SYSTEM, [
           { kind: 'announceNode', node: this.#parts.self, addresses, ...node },
         ]);

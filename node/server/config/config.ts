@@ -2,6 +2,7 @@ import type { LayerSettings } from '../../blobs/thread-messages.ts';
 import type { Address } from '../../platform/net/address.ts';
 import type { MirroredRegistry } from '../../blobs/api/registry-mirror.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
+import type { Engines } from '../../pools/engines.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';
 
 /** The configuration of a node, merged from flags, environment, file and the last start on the data folder. */
@@ -31,6 +32,8 @@ export interface NodeConfig {
   readonly layers: LayerSettings;
   /** Other registries whose images this node may fetch and keep for the cluster. */
   readonly mirrors: readonly MirroredRegistry[];
+  /** This member manages only pools that name one of these. */
+  readonly engines: Engines;
   readonly runner: RunnerConfig | null;
   /** Whether clients may start commands in the running jobs of this machine. */
   readonly exec: 'allowed' | 'disabled';

@@ -3,6 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
+import { enginesOfKinds } from '../../pools/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
 import { withLastSettings } from './last-settings.ts';
@@ -78,6 +79,7 @@ async function configOf(
       clientEnv: settings.allowClientEnv ?? [],
     },
     mirrors: settings.mirror ?? [],
+    engines: { ...(mode === 'dev' && enginesOfKinds.parse(['local'])), ...settings.engine, ...settings.engines },
     runner: settings.runner === false ? null : runnerOf(settings),
     blobs: { spaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes, copies: settings.blobCopies ?? DEFAULT_COPIES },
     exec: settings.exec === false ? 'disabled' : 'allowed',

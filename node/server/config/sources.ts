@@ -98,6 +98,7 @@ function fromText(name: SettingName, text: string): unknown {
     case 'allowOrigins':
     case 'allowFetch':
     case 'mirror':
+    case 'engine':
     case 'cacheProperty':
     case 'allowClientEnv':
       return splitList(text);

@@ -17,6 +17,7 @@ import type { ClusterClock } from './cluster-clock.ts';
 import { Leases } from './leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 import { LogTime } from './log-time.ts';
+import { ManagerChoice } from './manager-choice.ts';
 import { OverdueAttempts } from './overdue-attempts.ts';
 import { Placer } from './placer.ts';
 import { Purger } from './purger.ts';
@@ -54,6 +55,7 @@ export class LeaderDuties {
   readonly #purger: Purger;
   readonly #overdue: OverdueAttempts;
   readonly #voters: Voters;
+  readonly #managers: ManagerChoice;
   readonly upgrader: Upgrader;
   readonly #comparer: StateComparer;
   #timer: NodeJS.Timeout | null = null;
@@ -73,6 +75,7 @@ export class LeaderDuties {
     );
     this.#overdue = new OverdueAttempts({ replica, clock, logger, now: () => performance.now() });
     this.#voters = new Voters({ self, replica, logger, now: () => performance.now() });
+    this.#managers = new ManagerChoice({ replica, logger, silentMs: (member) => this.#voters.silentMs(member) });
     this.upgrader = new Upgrader({
       replica,
       logger,
@@ -112,6 +115,7 @@ export class LeaderDuties {
     this.leases.changed(events);
     if (events.some(affectsPlacement)) this.#placer.wake();
     if (events.some(({ kind }) => kind === 'node')) void this.#voters.review();
+    if (events.some(({ kind }) => kind === 'pool')) void this.#managers.review();
     this.#deadlines.review();
     this.#schedules.review();
     this.#purger.changed(events);
@@ -151,6 +155,7 @@ export class LeaderDuties {
     void this.#overdue.review();
     void this.#logTime.review();
     void this.#voters.review();
+    void this.#managers.review();
     void this.upgrader.review();
     void this.#comparer.review();
   }

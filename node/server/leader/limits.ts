@@ -28,6 +28,8 @@ export const LEADER_TIMES = {
   renewalTimeoutMs: 2_000,
   /** How long the loss of workers and hosted runners may wait while the leases of further ones are expiring. */
   lossGatherMs: 3_000,
+  /** The silence of a member after which its pools get another manager. */
+  managerSilenceMs: 3_000,
   /** Between two searches for attempts that workers should have stopped. */
   overdueReviewMs: 60_000,
   /** Pause after a proposal of the leader that was not committed. */

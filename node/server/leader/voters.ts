@@ -89,6 +89,11 @@ export class Voters {
     return member === this.#parts.self || this.#watch.isAlive(member);
   }
 
+  /** 0 for a member that is alive. */
+  silentMs(member: NodeId): number {
+    return this.#watch.silentMs(member, this.#parts.now());
+  }
+
   #observe(): void {
     this.#watch.review(this.#parts.replica.consensus.progress(), this.#parts.now());
   }

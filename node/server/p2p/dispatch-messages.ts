@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { poolName } from '../../../src/pools/settings.ts';
 import { count, incarnation, jobId, nodeId, text } from '../../platform/messages/message-shapes.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 import type { PeerNetwork } from './network.ts';
@@ -45,6 +46,8 @@ const request = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('getAttemptWait'), job: text, attempt: count, worker: nodeId.optional() }),
   /** To any member: whether it has the session of a worker. */
   z.object({ kind: z.literal('hasSession'), worker: nodeId }),
+  /** To a member with the engine: the dry run of a pool's file, which is JSON. */
+  z.object({ kind: z.literal('checkPool'), name: poolName, file: z.string() }),
   /** To the leader: it raises the level of the cluster. */
   z.object({ kind: z.literal('raiseLevel') }),
   /** To any member: the digest of its state at a log index. */
@@ -116,6 +119,7 @@ const ANSWERS = {
   prepareLevel: z.object({ obstacle: z.string().nullable() }),
   getAttemptWait: z.object({ reason: z.string().nullable() }),
   hasSession: z.boolean(),
+  checkPool: z.object({ isAccepted: z.boolean(), message: z.string() }),
   raiseLevel: z.null(),
   getStateDigest: z.object({ version: text, digest: z.union([z.enum(['computing', 'none']), tableDigests]) }),
   reportWrongState: z.null(),

@@ -6,6 +6,7 @@ import type { JobIdentities } from '../identity/job-identities.ts';
 import type { TokenExchanges } from '../identity/token-exchanges.ts';
 import type { TokenService } from '../identity/token-service.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
+import type { PoolChecks } from '../pools/pool-checks.ts';
 import type { StateAccess } from '../replica/state-access.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
 import type { AuditLog } from './access/audit-log.ts';
@@ -34,6 +35,7 @@ export interface Core {
   readonly jobs: Methods<JobService>;
   readonly groups: Methods<GroupService>;
   readonly schedules: Methods<ScheduleService>;
+  readonly pools: Pick<PoolChecks, 'check'>;
   /** A layer provides it once the node has started. */
   readonly pipelines: () => PipelineEvaluation;
   readonly logs: Pick<LogService, 'read'>;

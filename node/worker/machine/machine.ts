@@ -52,10 +52,13 @@ export function hasRootJobs(
   return runner.jobUser === null && runner.isolations.includes('process');
 }
 
+export function platformLabels(): { readonly os: string; readonly arch: string } {
+  return { os: platform(), arch: ARCHITECTURES[arch()] ?? arch() };
+}
+
 export function machineLabels(config: RunnerConfig, runner: string): Readonly<Record<string, string>> {
   return {
-    os: platform(),
-    arch: ARCHITECTURES[arch()] ?? arch(),
+    ...platformLabels(),
     host: hostname(),
     ...config.labels,
     ...deviceLabels(config.devices),

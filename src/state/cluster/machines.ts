@@ -109,7 +109,10 @@ function whyLeft({ joinedAt, lostAt }: Machine): string {
 }
 
 /** Whether a worker with a shared token runs on this machine. */
-export function isOn({ id, addresses }: Machine, worker: Pick<WorkerCredentialRecord, 'name' | 'addresses'>): boolean {
+export function isOn(
+  { id, addresses }: Pick<Machine, 'id' | 'addresses'>,
+  worker: Pick<WorkerCredentialRecord, 'name' | 'addresses'>,
+): boolean {
   if (addresses === undefined) return false;
   return worker.name === id || (worker.addresses ?? []).some((address) => addresses.includes(address));
 }

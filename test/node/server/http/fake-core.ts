@@ -208,6 +208,10 @@ export class FakeCore implements Core {
     },
   };
 
+  readonly pools: Mutable<Core['pools']> = {
+    check: async () => ({ member: 'node-1', message: 'The engine accepts the machine.' }),
+  };
+
   readonly schedules: Mutable<Core['schedules']> = {
     create: async (who: Identity, name: string, settings: ScheduleSettings) => {
       this.calls.push({ method: 'schedules.create', arguments: [who, name, settings] });

@@ -1,0 +1,63 @@
+import type { Logger } from 'pino';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { membersWithEngine } from '../../../src/state/cluster/pool-members.ts';
+import type { SetPoolManagerCommand } from '../../../src/state/commands/set-pool-manager.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { Replica } from '../replica/replica.ts';
+import { LEADER_TIMES } from './limits.ts';
+
+export interface ManagerChoiceDependencies {
+  readonly replica: Pick<Replica, 'state' | 'propose'>;
+  readonly logger: Logger;
+  /** For how long this leader has not heard from a member; 0 while it is alive. */
+  readonly silentMs: (member: NodeId) => number;
+}
+
+/** Gives each pool to one live member that has its engine (ADR 85). */
+export class ManagerChoice {
+  readonly #parts: ManagerChoiceDependencies;
+  #isProposing = false;
+
+  constructor(dependencies: ManagerChoiceDependencies) {
+    this.#parts = dependencies;
+  }
+
+  async review(): Promise<void> {
+    const { replica, logger, silentMs } = this.#parts;
+    if (this.#isProposing || replica.state.pools.size === 0) return;
+    const commands = chooseManagers(replica.state, silentMs);
+    if (commands.length === 0) return;
+    this.#isProposing = true;
+    try {
+      await replica.propose(SYSTEM, commands);
+      for (const { pool, node } of commands) logger.info({ pool, manager: node }, 'chose the manager of a pool');
+    } catch (err) {
+      logger.warn({ err }, 'the managers of pools were not recorded; trying again');
+    } finally {
+      this.#isProposing = false;
+    }
+  }
+}
+
+/** A manager stays as long as it can, because a successor knows less. A new one is the member with the fewest pools. */
+export function chooseManagers(
+  state: Pick<ClusterState, 'pools' | 'nodes'>,
+  silentMs: ManagerChoiceDependencies['silentMs'],
+): readonly SetPoolManagerCommand[] {
+  const managers = new Map([...state.pools.values()].map(({ name, manager }) => [name, manager?.node ?? null]));
+  const loadOf = (id: NodeId): number => [...managers.values()].filter((manager) => manager === id).length;
+  const commands: SetPoolManagerCommand[] = [];
+  for (const { name, settings } of state.pools.values()) {
+    const current = managers.get(name) ?? null;
+    const able = membersWithEngine(state, settings.driver)
+      .filter(({ desiredRole }) => desiredRole !== 'leave')
+      .map(({ id }) => id);
+    if (current !== null && able.includes(current) && silentMs(current) < LEADER_TIMES.managerSilenceMs) continue;
+    const [node = null] = able.filter((id) => silentMs(id) === 0).toSorted((a, b) => loadOf(a) - loadOf(b));
+    if (node === current) continue;
+    managers.set(name, node);
+    commands.push({ kind: 'setPoolManager', pool: name, node });
+  }
+  return commands;
+}

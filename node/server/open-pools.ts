@@ -1,0 +1,63 @@
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import type { Pool } from '../../src/pools/pool.ts';
+import { workerUrlsOf } from '../../src/state/cluster/pool-members.ts';
+import type { NodeRecord } from '../../src/state/tables/records.ts';
+import type { MachineRequest } from '../pools/driver.ts';
+import { openDriver } from '../pools/open-driver.ts';
+import { platformLabels } from '../worker/machine/machine.ts';
+import type { NodeConfig } from './config/config.ts';
+import type { Foundation } from './foundation.ts';
+import { MachineTokens } from './identity/machine-tokens.ts';
+import { EngineLink } from './pools/engine-link.ts';
+import { MANAGER_TIMES } from './pools/limits.ts';
+import { machineRequest } from './pools/machine-request.ts';
+import { PoolChecks } from './pools/pool-checks.ts';
+import { PoolManagers } from './pools/pool-managers.ts';
+import type { Replica } from './replica/replica.ts';
+import { revealPoolSecret } from './secrets/reveal-secret.ts';
+import type { SecretSealer } from './secrets/sealer.ts';
+
+type Draft = Pick<Pool, 'name' | 'settings'>;
+
+export interface Pools {
+  readonly checks: PoolChecks;
+  /** @param localUrl how processes of this machine reach the API */
+  manage(localUrl: string, shutdown: AsyncDisposableStack): void;
+}
+
+export function openPools(foundation: Foundation, replica: Replica, sealer: SecretSealer): Pools {
+  const { config, network, founding, logger, reactions, clock } = foundation;
+  const tokens = new MachineTokens(founding);
+  const linkParts = {
+    engines: config.engines,
+    openDriver,
+    secret: (name: string) => revealPoolSecret({ state: replica.state, sealer }, name),
+    logger,
+    folder: join(config.dataDir, 'pools'),
+  };
+  const openLink = ({ name: pool, settings }: Draft, callMs: number = MANAGER_TIMES.callMs): EngineLink =>
+    new EngineLink(linkParts, { clusterId: founding.clusterId, pool, settings, callMs });
+  let ownUrls: readonly string[] = [];
+  const requestOf = ({ settings }: Draft, name: string): MachineRequest => {
+    const urls = workerUrlsOf(replica.state, settings);
+    return machineRequest(settings, { name, token: tokens.format(name), urls: urls.length > 0 ? urls : ownUrls });
+  };
+  const parts = { self: network.self, replica, openLink, requestOf };
+  return {
+    checks: new PoolChecks({ ...parts, network }),
+    manage(localUrl, shutdown) {
+      ownUrls = [localUrl];
+      // Only the clock of a leader follows the time of the log before the clocks were compared.
+      const now = (): number => Math.max(clock.reached(), replica.state.cluster?.clock ?? 0);
+      const managers = new PoolManagers({ ...parts, logger, randomBytes, now });
+      reactions.connectPools(shutdown.adopt(managers, () => managers.stop()));
+    },
+  };
+}
+
+/** What a member announces of its engines. */
+export function enginesOf({ engines }: NodeConfig): Pick<NodeRecord, 'engines' | 'platform'> {
+  const kinds = Object.entries(engines).map(([name, { kind }]) => [name, kind] as const);
+  return kinds.length === 0 ? {} : { engines: Object.fromEntries(kinds), platform: platformLabels() };
+}

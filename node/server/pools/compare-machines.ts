@@ -1,0 +1,239 @@
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import { formatDuration } from '../../../src/base/units.ts';
+import type { Machine } from '../../../src/pools/machine.ts';
+import type { Pool } from '../../../src/pools/pool.ts';
+import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
+import type { RunnerRecord } from '../../../src/state/tables/records.ts';
+import type { Driver, EngineMachine } from '../../pools/driver.ts';
+import { DEADLINE_MARGIN_MS } from '../../worker/remote/process/worker-config.ts';
+import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
+
+/** What a manager has observed of a machine. A successor begins without it, which only makes it wait longer. */
+export interface MachineNotes {
+  /** When the last request for it ended, or when this manager first saw its record. Infinite during a request. */
+  readonly askedAt: Timestamp;
+  /** When the engine last listed it. Absent: never. */
+  readonly listedAt?: Timestamp;
+  /** The engine has confirmed a stop. */
+  readonly isStopped?: true;
+  /** Its failure has been counted against the pool. */
+  readonly isCounted?: true;
+  /** Its worker's latest pauses. */
+  readonly pauses?: readonly NonNullable<RunnerRecord['paused']>[];
+}
+
+export interface WatchedMachine {
+  readonly machine: Machine;
+  /** Absent: it has not joined, or has left. */
+  readonly runner: RunnerRecord | undefined;
+  readonly notes: MachineNotes;
+}
+
+export interface Listing {
+  /** When the engine was asked. The state includes all that was committed before its answer. */
+  readonly at: Timestamp;
+  readonly machines: readonly EngineMachine[];
+}
+
+export interface Comparison {
+  readonly self: NodeId;
+  readonly now: Timestamp;
+  readonly pool: Pool;
+  readonly driver: Pick<Driver, 'isOnMember' | 'isAnonymous'>;
+  /** The oldest first. */
+  readonly machines: readonly WatchedMachine[];
+  /** Null: the engine has not answered yet. */
+  readonly listing: Listing | null;
+  /** The ids for which this manager has asked for a stop. */
+  readonly stopped: Pick<ReadonlySet<string>, 'has'>;
+}
+
+export type Step =
+  /** Repeat a request whose outcome is unknown. */
+  | { readonly kind: 'start'; readonly name: string }
+  /** An anonymous machine runs and has no worker yet. */
+  | { readonly kind: 'startWorker'; readonly name: string; readonly id: string }
+  | { readonly kind: 'record'; readonly change: MachineChange }
+  /** Drain the machine, and stop it once it is idle. `failed`: that counts against the pool. */
+  | { readonly kind: 'remove'; readonly name: string; readonly reason: string; readonly outcome: 'failed' | 'ended' }
+  /** Ask the engine. `machine` is the record that waits for it. */
+  | { readonly kind: 'stop'; readonly target: Pick<EngineMachine, 'id' | 'name'>; readonly machine?: string };
+
+/** Compares the records of a pool with its workers and the engine's list, in both directions (ADR 85). */
+export function compareMachines(input: Comparison): readonly Step[] {
+  const listed = input.listing?.machines ?? [];
+  const isAnonymous = input.driver.isAnonymous === true;
+  const unclaimed = Map.groupBy(listed, ({ id, name }) => (isAnonymous ? id : (name ?? id)));
+  const claim = (key: string | undefined): readonly EngineMachine[] => {
+    const entries = unclaimed.get(key ?? '') ?? [];
+    unclaimed.delete(key ?? '');
+    return entries;
+  };
+  const claimed = input.machines.map(({ machine }) => claim(isAnonymous ? machine.id : machine.name));
+  const fresh = [...unclaimed.values()].flat().filter((entry) => isAlive(entry) && !input.stopped.has(entry.id));
+  const steps = input.machines.flatMap((watched, at) => {
+    const { id, state } = watched.machine;
+    const isUnbound = isAnonymous && id === undefined && state !== 'stopping';
+    return stepsOf(input, watched, isUnbound ? claim(fresh.shift()?.id) : (claimed[at] ?? []));
+  });
+  return [...steps, ...[...unclaimed.values()].flat().map((entry) => stop(entry))];
+}
+
+function stepsOf(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+  const { machine } = watched;
+  if (machine.state === 'stopping') return [...unaskedEnd(input, watched), ...stopping(input, watched, entries)];
+  if (machine.joinedAt === undefined) return starting(input, watched, entries);
+  return [...joined(input, watched, entries), ...surplusCopies(input, watched, entries)];
+}
+
+function starting(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+  const { now, pool } = input;
+  const { machine, notes } = watched;
+  const { name } = machine;
+  const remove = (outcome: 'failed' | 'ended', reason: string): Step[] => [{ kind: 'remove', name, outcome, reason }];
+  const alive = entries.find(({ state }) => state === 'running') ?? entries.find(isAlive);
+  if (alive === undefined && entries.length > 0) return remove('failed', saying('ended before it joined', entries));
+  if (now - machine.requestedAt >= pool.settings.startTimeoutMs) {
+    const reason = `did not join within ${formatDuration(pool.settings.startTimeoutMs)}`;
+    return remove('failed', saying(reason, [...entries, machine]));
+  }
+  if (isForeign(input, machine)) {
+    const isOverdue = now - notes.askedAt >= MANAGER_TIMES.foreignStartMs;
+    return isOverdue ? remove('ended', 'was requested by a member that no longer manages the pool') : [];
+  }
+  if (alive !== undefined) {
+    const { id, state } = alive;
+    const needsWorker = input.driver.isAnonymous === true && state === 'running' && machine.worker === undefined;
+    const start: Step[] = needsWorker && machine.id === id ? [{ kind: 'startWorker', name, id }] : [];
+    return [...newsOf(input, machine, alive).map(record), ...start];
+  }
+  if (machine.state === 'starting' || notes.listedAt !== undefined) {
+    const isGone = missingMs(input, notes) >= MANAGER_TIMES.listLagMs;
+    return isGone ? remove('failed', saying('disappeared before it joined', [machine])) : [];
+  }
+  if (missingMs(input, notes) < MANAGER_TIMES.repeatMs || now < (pool.problem?.retryAt ?? 0)) return [];
+  // Engines recognise a repeated request only if it is the same.
+  if (machine.revision !== pool.revision) return remove('ended', 'was requested with earlier settings');
+  return pool.state === 'active' ? [{ kind: 'start', name }] : remove('ended', 'is no longer needed');
+}
+
+function newsOf({ driver }: Comparison, machine: Machine, entry: EngineMachine): readonly MachineChange[] {
+  const { name } = machine;
+  const { id, message = null } = entry;
+  const news: MachineChange[] = [];
+  if (driver.isAnonymous === true) {
+    const addresses = (entry.addresses ?? []).slice(0, LIMITS.machineAddresses).toSorted();
+    const isKnown = machine.id === id && machine.addresses?.join() === addresses.join();
+    if (!isKnown) news.push({ kind: 'bind', name, id, addresses });
+    // Otherwise this would remove the reason why its worker could not be started.
+    if (message === null) return news;
+  } else if (machine.state === 'requested' || machine.id === undefined) news.push({ kind: 'accept', name, id });
+  return message === (machine.message ?? null) ? news : [...news, { kind: 'message', name, message }];
+}
+
+/** A worker that keeps its lease proves that its machine runs, whatever the engine says. */
+function joined(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+  const { machine, notes } = watched;
+  const { name, lostAt } = machine;
+  if (lostAt !== undefined) {
+    const isListed = !isForeign(input, machine) && (input.listing?.at ?? 0) >= lostAt;
+    const isGone = isListed && (entries.length > 0 || notes.listedAt !== undefined) && !entries.some(isAlive);
+    if (!isGone && input.now - lostAt < MANAGER_TIMES.lostMs) return [];
+    const isFailure = isEarly(input, machine, lostAt);
+    const reason = saying(isFailure ? 'lost its worker in its first minute' : 'lost its worker', entries);
+    return [{ kind: 'remove', name, outcome: isFailure ? 'failed' : 'ended', reason }];
+  }
+  const defect = defectOf(input, watched);
+  if (defect !== null) return [{ kind: 'remove', name, outcome: 'failed', reason: defect }];
+  const [entry] = entries;
+  if (entry === undefined || machine.id !== undefined) return [];
+  return newsOf(input, machine, entry)
+    .filter(({ kind }) => kind !== 'message')
+    .map(record);
+}
+
+function defectOf({ now }: Comparison, { machine, runner, notes: { pauses = [] } }: WatchedMachine): string | null {
+  // Otherwise the pool would grow to its maximum for jobs that none of its machines accepts.
+  if (machine.lacks !== undefined) return `lacks ${machine.lacks}`;
+  const { paused } = runner ?? {};
+  if (paused !== undefined && now - paused.since >= MANAGER_TIMES.pausedMs) return `cannot run jobs: ${paused.reason}`;
+  const recent = pauses.filter(({ since }) => now - since < MANAGER_TIMES.pausesWithinMs);
+  return recent.length >= MANAGER_LIMITS.pauses ? `cannot run jobs: ${recent.at(-1)?.reason}` : null;
+}
+
+/** Its worker has left before the manager stopped it. */
+function unaskedEnd(input: Comparison, { machine, notes }: WatchedMachine): readonly Step[] {
+  const { name, leftAt, lostAt, joinedAt } = machine;
+  if (leftAt === undefined || notes.isCounted === true || !isEarly(input, machine, lostAt ?? leftAt)) return [];
+  const reason = joinedAt === undefined ? 'ended before it joined' : 'ended in its first minute';
+  return [{ kind: 'remove', name, outcome: 'failed', reason }];
+}
+
+/** Whether an end at this time is a failure, and neither a later reclaim nor what the settings ask for. */
+function isEarly({ pool }: Comparison, { joinedAt, attempts = 0 }: Machine, endedAt: Timestamp): boolean {
+  if (joinedAt === undefined) return true;
+  const { jobsPerMachine = Infinity, lifetimeMs = Infinity } = pool.settings;
+  const plannedMs = lifetimeMs - 2 * DEADLINE_MARGIN_MS;
+  return attempts < jobsPerMachine && endedAt - joinedAt < Math.min(MANAGER_TIMES.provenMs, plannedMs);
+}
+
+/**
+ * Of two machines with one name only one can join, and the engine's id does not show which. So a copy is stopped only
+ * if it cannot be that one. Any other copy ends by itself when its token is refused.
+ */
+function surplusCopies(
+  { listing }: Comparison,
+  { machine }: WatchedMachine,
+  entries: readonly EngineMachine[],
+): Step[] {
+  const isAfterJoin = (listing?.at ?? 0) > (machine.joinedAt ?? Infinity);
+  if (!isAfterJoin || !entries.some(({ state }) => state === 'running')) return [];
+  return entries.filter(({ state }) => state === 'ended').map(({ id }) => stop({ id, name: null }));
+}
+
+function stopping(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+  const { machine, notes } = watched;
+  const { name, id } = machine;
+  if (entries.length > 0) return entries.map((entry) => stop(entry, name));
+  // Its worker has lost its credential, and exits.
+  if (isForeign(input, machine)) return [record({ kind: 'forget', name })];
+  if (id !== undefined && notes.isStopped !== true)
+    return [stop({ id, name: input.driver.isAnonymous ? null : name }, name)];
+  const isSettled = notes.listedAt !== undefined || (input.driver.isOnMember === true && id !== undefined);
+  const isGone = missingMs(input, notes) > (isSettled ? 0 : lagLeftMs(watched));
+  return isGone ? [record({ kind: 'forget', name })] : [];
+}
+
+/** The engine has had a machine since its worker joined, so only the rest of the lag is left after the last request. */
+function lagLeftMs({ machine, notes }: WatchedMachine): number {
+  const sinceJoin = notes.askedAt - (machine.joinedAt ?? Infinity);
+  return Math.max(0, MANAGER_TIMES.listLagMs - Math.max(0, sinceJoin));
+}
+
+/** For how long the lists have lacked a machine. Not positive if there is no list since its last request. */
+function missingMs({ listing }: Comparison, { askedAt, listedAt = 0 }: MachineNotes): number {
+  return (listing?.at ?? 0) - Math.max(askedAt, listedAt);
+}
+
+function isForeign({ driver, self }: Comparison, { requestedBy }: Machine): boolean {
+  return driver.isOnMember === true && requestedBy !== self;
+}
+
+function isAlive({ state }: EngineMachine): boolean {
+  return state === 'pending' || state === 'running';
+}
+
+function stop({ id, name }: Pick<EngineMachine, 'id' | 'name'>, machine?: string): Step {
+  return { kind: 'stop', target: { id, name }, ...(machine !== undefined && { machine }) };
+}
+
+function record(change: MachineChange): Step {
+  return { kind: 'record', change };
+}
+
+function saying(reason: string, sources: readonly { readonly message?: string }[]): string {
+  const message = sources.find((source) => source.message !== undefined)?.message;
+  return message === undefined ? reason : `${reason}: ${message}`;
+}

@@ -1,0 +1,209 @@
+import type { Logger } from 'pino';
+import { backoffMs } from '../../../src/base/backoff.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { Machine } from '../../../src/pools/machine.ts';
+import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
+import type { RunnerRecord } from '../../../src/state/tables/records.ts';
+import type { EngineError, EngineMachine, MachineRequest } from '../../pools/driver.ts';
+import type { Comparison, Listing, MachineNotes, Step } from './compare-machines.ts';
+import type { EngineLink } from './engine-link.ts';
+import { MANAGER_LIMITS, MANAGER_TIMES, PAUSES } from './limits.ts';
+import type { Failure } from './pool-problem.ts';
+
+export interface EngineCallsDependencies {
+  readonly link: () => EngineLink;
+  readonly barrier: () => Promise<void>;
+  readonly now: () => Timestamp;
+  readonly logger: Logger;
+  /** A call has ended. */
+  readonly wake: () => void;
+}
+
+/** What calls have found out since the last round. */
+export interface Outcomes {
+  readonly changes: MachineChange[];
+  readonly failures: (Failure & { readonly call: 'list' | 'other' })[];
+}
+
+/** The calls of a manager to its engine. They run in the background, and leave their results for the next round. */
+export class EngineCalls {
+  readonly #parts: EngineCallsDependencies;
+  readonly #notes = new Map<string, MachineNotes>();
+  /** When the last such call for an id has ended. Infinite during the call, and once a worker was started. */
+  readonly #stops = new Map<string, Timestamp>();
+  readonly #workerStarts = new Map<string, Timestamp>();
+  readonly #running = { starts: 0, workerStarts: 0, stops: 0, lists: 0 };
+  #outcomes: Outcomes = { changes: [], failures: [] };
+  #listing: Listing | null = null;
+  #traits: Comparison['driver'] = {};
+  #lastList = { endedAt: -Infinity, failures: 0 };
+
+  constructor(dependencies: EngineCallsDependencies) {
+    this.#parts = dependencies;
+  }
+
+  get listing(): Listing | null {
+    return this.#listing;
+  }
+
+  /** Of the driver that has made the list. */
+  get traits(): Comparison['driver'] {
+    return this.#traits;
+  }
+
+  /** Null if the last list has failed. */
+  get listedAt(): Timestamp | null {
+    return this.#lastList.failures === 0 ? (this.#listing?.at ?? null) : null;
+  }
+
+  get stopped(): Pick<ReadonlySet<string>, 'has'> {
+    return this.#stops;
+  }
+
+  get freeStarts(): number {
+    return MANAGER_LIMITS.starts - this.#running.starts;
+  }
+
+  takeOutcomes(): Outcomes {
+    const outcomes = this.#outcomes;
+    this.#outcomes = { changes: [], failures: [] };
+    return outcomes;
+  }
+
+  notesOf(name: string): MachineNotes {
+    return this.#notes.get(name) ?? this.note(name, {});
+  }
+
+  note(name: string, news: Partial<MachineNotes>): MachineNotes {
+    const notes = { askedAt: this.#parts.now(), ...this.#notes.get(name), ...news };
+    this.#notes.set(name, notes);
+    return notes;
+  }
+
+  notePause(name: string, pause: NonNullable<RunnerRecord['paused']>): void {
+    const { pauses = [] } = this.notesOf(name);
+    if (pauses.at(-1)?.since !== pause.since)
+      this.note(name, { pauses: [...pauses, pause].slice(-MANAGER_LIMITS.pauses) });
+  }
+
+  /** The settings or secrets have changed, so what has failed may work now. */
+  listSoon(): void {
+    this.#lastList = { ...this.#lastList, endedAt: -Infinity };
+  }
+
+  /** @param machines reads the current records */
+  listIfDue(intervalMs: number, machines: () => readonly Machine[]): void {
+    const { link, now } = this.#parts;
+    const { endedAt, failures } = this.#lastList;
+    const pauseMs = failures === 0 ? intervalMs : backoffMs(failures - 1, PAUSES.unreachable);
+    if (this.#running.lists > 0 || now() - endedAt < Math.max(pauseMs, link().traits?.listIntervalMs ?? 0)) return;
+    void this.#run('lists', () => this.#list(machines));
+  }
+
+  /** @param attempt `repeated`: the engine may already have the machine */
+  start(request: MachineRequest, attempt: 'first' | 'repeated'): void {
+    const { link, now, logger } = this.#parts;
+    const { name } = request;
+    this.note(name, { askedAt: Infinity });
+    void this.#run('starts', async () => {
+      try {
+        const id = await link().start(request);
+        logger.info({ machine: name, id }, 'the engine has accepted a machine');
+        this.#outcomes.changes.push({ kind: 'accept', name, ...(id !== undefined && { id }) });
+      } catch (error) {
+        const { kind, message } = error as EngineError;
+        const change =
+          attempt === 'first' ? ({ kind: 'forget', name } as const) : ({ kind: 'stop', name, message } as const);
+        this.#outcomes.changes.push(kind === 'unreachable' ? { kind: 'message', name, message } : change);
+        this.#outcomes.failures.push({ kind, message, call: 'other' });
+      }
+      this.note(name, { askedAt: now() });
+    });
+  }
+
+  startWorker(id: string, request: () => MachineRequest): void {
+    const { link, now } = this.#parts;
+    if (link().traits?.startWorker === undefined || this.#running.workerStarts >= MANAGER_LIMITS.starts) return;
+    if (now() - (this.#workerStarts.get(id) ?? -Infinity) < MANAGER_TIMES.repeatMs) return;
+    this.#workerStarts.set(id, Infinity);
+    const asked = request();
+    void this.#run('workerStarts', async () => {
+      try {
+        await link().startWorker(id, asked);
+      } catch (error) {
+        this.#workerStarts.set(id, now());
+        this.#outcomes.changes.push({ kind: 'message', name: asked.name, message: (error as EngineError).message });
+      }
+    });
+  }
+
+  /** A stop that fails is shown at its machine. It is no problem of the pool, because it must not delay starts. */
+  stop({ target, machine: name }: Extract<Step, { kind: 'stop' }>): void {
+    const { link, now, logger } = this.#parts;
+    const last = this.#stops.get(target.id) ?? -Infinity;
+    const isDue = now() - last >= MANAGER_TIMES.repeatMs && (this.#listing?.at ?? Infinity) > last;
+    if (!isDue || this.#running.stops >= MANAGER_LIMITS.stops) return;
+    this.#stops.set(target.id, Infinity);
+    if (name === undefined && last === -Infinity) logger.warn({ target }, 'stopping a machine that has no record');
+    void this.#run('stops', async () => {
+      try {
+        await link().stop(target);
+        if (name !== undefined) this.note(name, { isStopped: true });
+      } catch (error) {
+        const { message } = error as EngineError;
+        logger.warn({ target, reason: message }, 'a machine could not be stopped; trying again');
+        if (name !== undefined)
+          this.#outcomes.changes.push({ kind: 'message', name, message: `not stopped yet: ${message}` });
+      }
+      this.#stops.set(target.id, now());
+    });
+  }
+
+  async #list(records: () => readonly Machine[]): Promise<void> {
+    const { barrier, now } = this.#parts;
+    const link = this.#parts.link();
+    const at = now();
+    let machines: readonly EngineMachine[];
+    try {
+      machines = await link.list();
+    } catch (error) {
+      const { kind, message } = error as EngineError;
+      this.#lastList = { endedAt: now(), failures: this.#lastList.failures + 1 };
+      this.#outcomes.failures.push({ kind, message, call: 'list' });
+      return;
+    }
+    // Every request is committed before the engine gets it, so after this a listed machine without a record has none.
+    const isCurrent = await barrier().then(
+      () => true,
+      () => false,
+    );
+    this.#lastList = { endedAt: now(), failures: 0 };
+    if (!isCurrent) return;
+    this.#traits = link.traits ?? {};
+    this.#listing = { at, machines };
+    this.#noteListed(this.#listing, records());
+  }
+
+  #noteListed({ at, machines }: Listing, records: readonly Machine[]): void {
+    const names = new Set(machines.map(({ name }) => name));
+    const ids = new Set(machines.map(({ id }) => id));
+    for (const { name, id } of records) {
+      if (names.has(name) || (id !== undefined && ids.has(id))) this.note(name, { listedAt: at });
+    }
+    const recorded = new Set(records.flatMap(({ name, id }) => [name, id]));
+    for (const name of this.#notes.keys()) if (!recorded.has(name)) this.#notes.delete(name);
+    for (const calls of [this.#stops, this.#workerStarts]) {
+      for (const id of calls.keys()) if (!ids.has(id) && !recorded.has(id)) calls.delete(id);
+    }
+  }
+
+  async #run(kind: 'starts' | 'workerStarts' | 'stops' | 'lists', call: () => Promise<void>): Promise<void> {
+    this.#running[kind] += 1;
+    try {
+      await call();
+    } finally {
+      this.#running[kind] -= 1;
+      this.#parts.wake();
+    }
+  }
+}

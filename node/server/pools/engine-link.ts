@@ -1,0 +1,202 @@
+import { setMaxListeners } from 'node:events';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { z } from 'zod';
+import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { PoolSettings } from '../../../src/pools/pool.ts';
+import { hideSecrets } from '../../pools/common/hide-secrets.ts';
+import { type Driver, EngineError, type EngineMachine, type MachineRequest } from '../../pools/driver.ts';
+import type { Engines } from '../../pools/engines.ts';
+import type { OpenDriver } from '../../pools/open-driver.ts';
+import type { RevealedSecret } from '../../worker/control/control.ts';
+import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
+
+/** Longer than any secret, so that one which begins in the part that is kept is found whole. */
+const SEARCHED_LENGTH = 128 * 1024;
+/** Every kind of token of Quorate. */
+const TOKEN = /\bq[a-z]\d?_[\w.-]{16,}/g;
+
+const id = z.string().min(1).max(LIMITS.nameLength);
+const started = z.object({ id: id.optional() });
+const listed = z
+  .array(
+    z.object({
+      id,
+      name: id.nullable(),
+      state: z.enum(['pending', 'running', 'stopping', 'ended']),
+      message: z.string().optional(),
+      addresses: z.array(id).optional(),
+    }),
+  )
+  .max(MANAGER_LIMITS.listed);
+
+export interface EngineLinkDependencies {
+  readonly engines: Engines;
+  readonly openDriver: OpenDriver;
+  readonly secret: (name: string) => RevealedSecret;
+  readonly logger: Logger;
+  /** Contains the folders of all pools. */
+  readonly folder: string;
+}
+
+export interface EngineLinkOptions {
+  readonly clusterId: string;
+  readonly pool: string;
+  readonly settings: PoolSettings;
+  readonly callMs: number;
+}
+
+/**
+ * The driver of a pool with one set of settings. Whatever the driver does, each call ends in time, its answer is
+ * checked, and it fails only with an `EngineError`. Texts are short and contain no secrets.
+ */
+export class EngineLink {
+  readonly #parts: EngineLinkDependencies;
+  readonly #options: EngineLinkOptions;
+  readonly #closed = new AbortController();
+  /** The values that the driver has asked for, by name. Null: it was missing. */
+  readonly #secrets = new Map<string, string | null>();
+  readonly #hidden = new Set<string>();
+  readonly #calls = new Set<Promise<unknown>>();
+  #opening: Promise<Driver> | null = null;
+  #driver: Driver | null = null;
+
+  constructor(dependencies: EngineLinkDependencies, options: EngineLinkOptions) {
+    this.#parts = dependencies;
+    this.#options = options;
+    setMaxListeners(0, this.#closed.signal);
+  }
+
+  /** Null until a call has opened the driver. */
+  get traits(): Pick<Driver, 'isOnMember' | 'isAnonymous' | 'listIntervalMs' | 'startWorker'> | null {
+    return this.#driver;
+  }
+
+  hasChangedSecrets(): boolean {
+    return this.#secrets.entries().some(([name, value]) => valueOf(this.#parts.secret(name)) !== value);
+  }
+
+  async check(request: MachineRequest): Promise<string> {
+    return this.#clean(await this.#call(z.string(), (driver, signal) => driver.check(request, signal)));
+  }
+
+  async start(request: MachineRequest): Promise<string | undefined> {
+    return (await this.#call(started, (driver, signal) => driver.start(request, signal))).id;
+  }
+
+  async list(): Promise<readonly EngineMachine[]> {
+    const machines = await this.#call(listed, (driver, signal) => driver.list(signal));
+    if (this.#driver?.isAnonymous !== true && machines.some(({ name }) => name === null)) {
+      throw new EngineError('unreachable', 'the engine has listed a machine without a name');
+    }
+    const cleaned = new Map<string, string>();
+    return machines.map(({ message, addresses, ...machine }) => {
+      if (message && !cleaned.has(message)) cleaned.set(message, this.#clean(message));
+      const text = cleaned.get(message ?? '');
+      return { ...machine, ...(text && { message: text }), ...(addresses && { addresses }) };
+    });
+  }
+
+  async stop(machine: Pick<EngineMachine, 'id' | 'name'>): Promise<void> {
+    await this.#call(z.unknown(), (driver, signal) => driver.stop(machine, signal));
+  }
+
+  async startWorker(machine: string, request: MachineRequest): Promise<void> {
+    await this.#call(z.unknown(), async (driver, signal) => driver.startWorker?.(machine, request, signal));
+  }
+
+  async closeWhenIdle(): Promise<void> {
+    await Promise.allSettled(this.#calls);
+    await this.close();
+  }
+
+  /** Calls that are under way end with an unknown outcome. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    const closing = this.#opening?.then((driver) => driver.close?.()).catch(() => undefined);
+    if (closing !== undefined) await withTimeout(closing, MANAGER_TIMES.repeatMs);
+  }
+
+  async #call<Answer>(
+    schema: z.ZodType<Answer>,
+    work: (driver: Driver, signal: AbortSignal) => Promise<unknown>,
+  ): Promise<Answer> {
+    const { callMs } = this.#options;
+    const ended = new AbortController();
+    const run = async (): Promise<unknown> => {
+      this.#closed.signal.throwIfAborted();
+      const driver = await this.#open();
+      ended.signal.throwIfAborted();
+      return work(driver, ended.signal);
+    };
+    const call = withTimeout(run(), callMs, this.#closed.signal);
+    this.#calls.add(call);
+    try {
+      const answer = await call;
+      if (answer === TIMED_OUT) {
+        ended.abort();
+        throw new Error(`the engine did not answer within ${callMs / 1000} s`);
+      }
+      const result = schema.safeParse(answer);
+      if (result.success) return result.data;
+      throw new Error(`the answer of the engine is not valid: ${z.prettifyError(result.error)}`);
+    } catch (error) {
+      const kind = error instanceof EngineError ? error.kind : 'unreachable';
+      // The cause is left out, because it would reach the log unmasked.
+      throw new EngineError(kind, this.#clean(messageOf(error)) || 'the engine gave no reason');
+    } finally {
+      this.#calls.delete(call);
+    }
+  }
+
+  #open(): Promise<Driver> {
+    this.#opening ??= this.#load().catch((error: unknown) => {
+      this.#opening = null;
+      throw error instanceof EngineError ? error : new EngineError('refused', messageOf(error));
+    });
+    return this.#opening;
+  }
+
+  async #load(): Promise<Driver> {
+    const { engines, openDriver, logger } = this.#parts;
+    const { clusterId, pool } = this.#options;
+    const { driver, ...settings } = this.#options.settings;
+    const engine = Object.hasOwn(engines, driver.engine) ? engines[driver.engine] : undefined;
+    if (engine?.kind !== driver.kind) {
+      throw new EngineError('refused', `this member has no engine ${driver.engine} of the kind ${driver.kind}`);
+    }
+    const folder = join(this.#parts.folder, pool);
+    const secret = async (name: string): Promise<string> => this.#reveal(name);
+    const context = { clusterId, pool, settings, options: driver.options, engine: engine.settings, secret, folder };
+    this.#driver = await openDriver(driver.kind, { ...context, logger: logger.child({ pool }) });
+    return this.#driver;
+  }
+
+  #reveal(name: string): string {
+    const secret = this.#parts.secret(name);
+    this.#secrets.set(name, valueOf(secret));
+    if (secret.kind !== 'ready') throw new EngineError('refused', secret.reason);
+    this.#hidden.add(secret.value);
+    return secret.value;
+  }
+
+  #clean(text: string): string {
+    const masked = hideSecrets(text.slice(0, SEARCHED_LENGTH), [...this.#hidden]).replaceAll(TOKEN, '***');
+    return oneLine(masked);
+  }
+}
+
+function oneLine(text: string): string {
+  const line = text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim();
+  const { messageLength } = MANAGER_LIMITS;
+  return (line.length > messageLength ? `${line.slice(0, messageLength - 1)}…` : line).toWellFormed();
+}
+
+function valueOf(secret: RevealedSecret): string | null {
+  return secret.kind === 'ready' ? secret.value : null;
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

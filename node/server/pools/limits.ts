@@ -1,0 +1,62 @@
+import type { BackoffLimits } from '../../../src/base/backoff.ts';
+import type { PoolProblem } from '../../../src/pools/pool.ts';
+
+export const MANAGER_LIMITS = {
+  /** Calls of one pool that are under way at one time. Each kind has its own limit, so none waits for another. */
+  starts: 16,
+  stops: 8,
+  /** Commands of one pool in one proposal. */
+  commandsPerRound: 128,
+  /** Entries of an engine's list. */
+  listed: 50_000,
+  /** Characters of an engine's message. The state has room for more, so the manager can add its own words. */
+  messageLength: 500,
+  /** Pauses of a worker within `pausesWithinMs` after which its machine is replaced. */
+  pauses: 3,
+  /** The random part of a machine's name. */
+  nameBytes: 10,
+  /** After a round the next one waits this many times as long as it took. */
+  restPerWork: 20,
+} as const;
+
+export const MANAGER_TIMES = {
+  /** Between two rounds when the state does not change, and the least time between two. */
+  tickMs: 1_000,
+  roundGapMs: 50,
+  /** For one call of a driver. */
+  callMs: 60_000,
+  /** For a dry run, which a client waits for. */
+  checkMs: 20_000,
+  /** What a member waits in addition when another one makes the dry run. */
+  checkMarginMs: 5_000,
+  /** After a refused change. */
+  refusalPauseMs: 250,
+  /** Between two lists while machines start or stop, and otherwise. */
+  busyListMs: 1_000,
+  quietListMs: 30_000,
+  /** A call that failed or had no visible effect is repeated after this time. */
+  repeatMs: 10_000,
+  /** How long a machine may be missing from the list of its engine although it exists. */
+  listLagMs: 60_000,
+  /** How long a process that another member started has to join: its engine cannot be asked. */
+  foreignStartMs: 15_000,
+  /** How long a lost worker has to return while its machine runs. */
+  lostMs: 60_000,
+  /** How long a worker may be paused. */
+  pausedMs: 60_000,
+  pausesWithinMs: 10 * 60_000,
+  /** A machine that ends unasked within this time after joining has failed. */
+  provenMs: 60_000,
+  /** A problem ends this long after its pause if nothing has failed again. */
+  problemKeptMs: 10 * 60_000,
+  /** For `--unreachable-exit`, and what `--idle-exit` adds to the pool's idle time. */
+  selfExitMs: 5 * 60_000,
+} as const;
+
+/** How long a pool requests nothing after failures in a row. */
+export const PAUSES: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
+  shortage: { minMs: 10_000, maxMs: 3 * 60_000 },
+  refused: { minMs: 5_000, maxMs: 5 * 60_000 },
+  unreachable: { minMs: 2_000, maxMs: 60_000 },
+  machine: { minMs: 5_000, maxMs: 10 * 60_000 },
+};

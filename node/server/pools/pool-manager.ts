@@ -1,0 +1,250 @@
+import type { Logger } from 'pino';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { PoolDecision } from '../../../src/pools/decision.ts';
+import { type Machine, machineName } from '../../../src/pools/machine.ts';
+import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
+import { isOn, machinesOf } from '../../../src/state/cluster/machines.ts';
+import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
+import type { RunnerRecord } from '../../../src/state/tables/records.ts';
+import type { MachineRequest } from '../../pools/driver.ts';
+import type { Replica } from '../replica/replica.ts';
+import { compareMachines, type Step, type WatchedMachine } from './compare-machines.ts';
+import { EngineCalls, type Outcomes } from './engine-calls.ts';
+import type { EngineLink } from './engine-link.ts';
+import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
+import { afterFailure, isSolved } from './pool-problem.ts';
+
+export interface PoolManagerDependencies {
+  readonly replica: Pick<Replica, 'state' | 'propose' | 'barrier'>;
+  readonly openLink: (pool: Pool) => EngineLink;
+  readonly requestOf: (pool: Pool, machine: string) => MachineRequest;
+  readonly now: () => Timestamp;
+  readonly randomBytes: (length: number) => Uint8Array;
+  readonly logger: Logger;
+  /** Asks for another round. */
+  readonly wake: () => void;
+}
+
+/** Manages one pool during one epoch (ADR 85). */
+export class PoolManager {
+  readonly tenure: NonNullable<Pool['manager']>;
+  readonly #parts: PoolManagerDependencies;
+  readonly #calls: EngineCalls;
+  #pool: Pool;
+  #link: EngineLink;
+  /** `behind`: this replica may lack changes of the pool, such as a proposal whose outcome is unknown. */
+  #phase: 'behind' | 'waiting' | 'ready' | 'stopped' = 'behind';
+  /** After a refusal, so that a wrong command cannot fill the log. */
+  #pausedUntil = 0;
+  /** Whether only lists have caused the pool's problem, so that a list can end it. */
+  #hasListProblem = false;
+
+  constructor(dependencies: PoolManagerDependencies, pool: Pool, tenure: NonNullable<Pool['manager']>) {
+    this.#parts = dependencies;
+    this.#pool = pool;
+    this.tenure = tenure;
+    this.#link = dependencies.openLink(pool);
+    const barrier = (): Promise<void> => dependencies.replica.barrier();
+    this.#calls = new EngineCalls({ ...dependencies, barrier, link: () => this.#link });
+  }
+
+  /** A pause may be over before the next round. */
+  runnerChanged({ worker, paused }: RunnerRecord): void {
+    if (worker?.machine !== undefined && paused !== undefined) this.#calls.notePause(worker.machine, paused);
+  }
+
+  /** Does nothing while the previous round is being committed. @param decision of the current state */
+  async round(pool: Pool, records: readonly Machine[], decision: PoolDecision): Promise<void> {
+    if (this.#phase === 'behind') return this.#await(() => this.#parts.replica.barrier());
+    if (this.#phase !== 'ready' || this.#parts.now() < this.#pausedUntil) return;
+    const hasNewSecrets = this.#link.hasChangedSecrets();
+    this.#follow(pool, hasNewSecrets);
+    const machines = this.#watch(records);
+    const steps = this.#compare(machines);
+    const outcomes = this.#calls.takeOutcomes();
+    const removals = steps.flatMap((step) => (step.kind === 'remove' ? this.#remove(step, outcomes) : []));
+    const problem = hasNewSecrets ? null : this.#problemAfter(outcomes.failures, machines);
+    const changes = [
+      ...(problem === pool.problem ? [] : [{ kind: 'problem', problem } as const]),
+      ...this.#requests(outcomes.failures.length > 0 && problem !== pool.problem ? 0 : decision.request),
+      ...outcomes.changes.filter((change) => this.#isNews(change)),
+      ...steps.flatMap((step) => (step.kind === 'record' ? [step.change] : [])),
+      ...removals,
+      ...decided(decision, steps),
+    ].slice(0, MANAGER_LIMITS.commandsPerRound);
+    this.#callEngine(records, steps, outcomes.changes, changes);
+    if (changes.length > 0) await this.#await(() => this.#commit(changes));
+  }
+
+  /** The machines continue. */
+  async stop(): Promise<void> {
+    this.#phase = 'stopped';
+    await this.#link.close();
+  }
+
+  #follow(pool: Pool, hasNewSecrets: boolean): void {
+    const before = this.#pool;
+    this.#pool = pool;
+    if (before.problem !== null && pool.problem === null) this.#calls.listSoon();
+    if (pool.revision === before.revision && !hasNewSecrets) return;
+    void this.#link.closeWhenIdle();
+    this.#link = this.#parts.openLink(pool);
+    this.#calls.listSoon();
+  }
+
+  #watch(records: readonly Machine[]): readonly WatchedMachine[] {
+    const { runners } = this.#parts.replica.state;
+    const oldestFirst = records.toSorted((a, b) => a.requestedAt - b.requestedAt);
+    return oldestFirst.map((machine) => {
+      const runner = machine.worker === undefined ? undefined : runners.get(machine.worker);
+      return { machine, runner, notes: this.#calls.notesOf(machine.name) };
+    });
+  }
+
+  #compare(machines: readonly WatchedMachine[]): readonly Step[] {
+    const { listing, stopped, traits: driver } = this.#calls;
+    return compareMachines({
+      self: this.tenure.node,
+      now: this.#parts.now(),
+      pool: this.#pool,
+      driver,
+      machines,
+      listing,
+      stopped,
+    });
+  }
+
+  #remove({ name, reason, outcome }: Extract<Step, { kind: 'remove' }>, { failures }: Outcomes): MachineChange[] {
+    const { machines, allocations } = this.#parts.replica.state;
+    if (outcome === 'failed' && this.#calls.notesOf(name).isCounted !== true) {
+      this.#calls.note(name, { isCounted: true });
+      failures.push({ kind: 'machine', message: `the machine ${name} ${reason}`, call: 'other' });
+    }
+    const { state, worker } = machines.get(name) ?? {};
+    const isBusy = worker !== undefined && (allocations.get(worker)?.jobs.size ?? 0) > 0;
+    const message = `it ${reason}`;
+    if (state === 'running') return [{ kind: 'drain', name, message }];
+    return state === 'stopping' || isBusy ? [] : [{ kind: 'stop', name, message }];
+  }
+
+  #problemAfter(failures: Outcomes['failures'], machines: readonly WatchedMachine[]): PoolProblem | null {
+    const { problem, settings } = this.#pool;
+    const now = this.#parts.now();
+    const { listedAt } = this.#calls;
+    const failure = failures.find(({ call }) => call !== 'list') ?? failures[0];
+    if (failure === undefined) {
+      if (problem === null || (this.#hasListProblem && listedAt !== null)) return null;
+      return isSolved(problem, { now, machines, listedAt, jobsPerMachine: settings.jobsPerMachine }) ? null : problem;
+    }
+    this.#hasListProblem = failure.call === 'list' && (problem === null || this.#hasListProblem);
+    // An idle pool writes nothing to the log, even while its engine is down.
+    if (failure.call === 'list' && machines.length === 0 && problem?.kind === failure.kind) return problem;
+    return afterFailure(problem, failure, now);
+  }
+
+  #requests(wanted: number): readonly MachineChange[] {
+    return Array.from({ length: Math.min(wanted, this.#calls.freeStarts) }, () => ({
+      kind: 'request',
+      name: machineName(this.#pool.name, this.#parts.randomBytes(MANAGER_LIMITS.nameBytes)),
+    }));
+  }
+
+  #isNews(change: MachineChange): boolean {
+    if (change.kind !== 'message') return true;
+    const machine = this.#parts.replica.state.machines.get(change.name);
+    return machine !== undefined && machine.state !== 'running' && machine.message !== change.message;
+  }
+
+  #callEngine(
+    records: readonly Machine[],
+    steps: readonly Step[],
+    answered: readonly MachineChange[],
+    changes: readonly MachineChange[],
+  ): void {
+    const calls = this.#calls;
+    const requestOf = (name: string): MachineRequest => this.#parts.requestOf(this.#pool, name);
+    const reserved = changes.filter(({ kind }) => kind === 'request').length;
+    for (const step of steps) {
+      if (step.kind === 'stop' && (step.machine !== undefined || !this.#runsJobs(step.target.id))) calls.stop(step);
+      if (step.kind === 'startWorker') calls.startWorker(step.id, () => requestOf(step.name));
+      if (step.kind !== 'start' || calls.freeStarts <= reserved) continue;
+      const isChanging = [...answered, ...changes].some(
+        (change) => change.kind === 'problem' || change.name === step.name,
+      );
+      if (!isChanging) calls.start(requestOf(step.name), 'repeated');
+    }
+    const isBusy = steps.length > 0 || records.some(isUnsettled);
+    const read = (): readonly Machine[] => machinesOf(this.#parts.replica.state, this.#pool.name);
+    calls.listIfDue(isBusy ? MANAGER_TIMES.busyListMs : MANAGER_TIMES.quietListMs, read);
+  }
+
+  /** An anonymous machine without a record can have a worker, which came with the shared token. */
+  #runsJobs(id: string): boolean {
+    if (this.#calls.traits.isAnonymous !== true) return false;
+    const { workerCredentials, allocations } = this.#parts.replica.state;
+    const addresses = this.#calls.listing?.machines.find((entry) => entry.id === id)?.addresses ?? [];
+    return [...workerCredentials].some(([worker, credential]) => {
+      const allocation = allocations.get(worker);
+      const isBusy = allocation?.record.worker?.pool === this.#pool.name && allocation.jobs.size > 0;
+      return isBusy && isOn({ id, addresses }, credential);
+    });
+  }
+
+  /** Each change is a command of its own, so that a refused one holds up no other. */
+  async #commit(changes: readonly MachineChange[]): Promise<void> {
+    const { replica, logger, requestOf, now } = this.#parts;
+    const { name: pool, revision } = this.#pool;
+    const commands = changes.map(
+      (change) => ({ kind: 'changeMachines', pool, manager: this.tenure, changes: [change] }) as const,
+    );
+    const results = await replica.propose(SYSTEM, commands);
+    for (const [at, change] of changes.entries()) {
+      const result = results[at];
+      if (result?.ok !== true) {
+        logger.info({ change, result }, 'a change of a pool was refused');
+        this.#pausedUntil = now() + MANAGER_TIMES.refusalPauseMs;
+        continue;
+      }
+      logger[change.kind === 'problem' && change.problem !== null ? 'warn' : 'info']({ change }, 'changed a pool');
+      const machine = change.kind === 'request' ? replica.state.machines.get(change.name) : undefined;
+      if (machine?.state !== 'requested' || !this.#isInOffice()) continue;
+      // If the settings have changed meanwhile, a later round starts it with the new ones.
+      if (replica.state.pools.get(pool)?.revision === revision)
+        this.#calls.start(requestOf(this.#pool, machine.name), 'first');
+    }
+  }
+
+  #isInOffice(): boolean {
+    const { manager } = this.#parts.replica.state.pools.get(this.#pool.name) ?? {};
+    return this.#phase !== 'stopped' && manager?.epoch === this.tenure.epoch;
+  }
+
+  async #await(work: () => Promise<void>): Promise<void> {
+    this.#phase = 'waiting';
+    let next: 'ready' | 'behind' = 'ready';
+    try {
+      await work();
+    } catch (err) {
+      this.#parts.logger.debug({ err }, 'the manager of a pool cannot reach the leader; trying again');
+      next = 'behind';
+    }
+    if (!this.#isInOffice()) return;
+    this.#phase = next;
+    if (next === 'ready') this.#parts.wake();
+  }
+}
+
+/** The decision does not know which machines are defective, so it has no say about those. */
+function decided({ undrain, drain, stop }: PoolDecision, steps: readonly Step[]): readonly MachineChange[] {
+  const removed = new Set(steps.flatMap((step) => (step.kind === 'remove' ? [step.name] : [])));
+  return [
+    ...undrain.map((name) => ({ kind: 'cancelDrain', name }) as const),
+    ...drain.map(({ machine: name, reason: message }) => ({ kind: 'drain', name, message }) as const),
+    ...stop.map(({ machine: name, reason: message }) => ({ kind: 'stop', name, message }) as const),
+  ].filter(({ name }) => !removed.has(name));
+}
+
+function isUnsettled({ state, lostAt }: Machine): boolean {
+  return lostAt !== undefined || (state !== 'running' && state !== 'draining');
+}
