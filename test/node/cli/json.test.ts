@@ -57,6 +57,7 @@ const PROJECT = {
   index: 7,
 };
 const NAMED = { name: 'x', id: 'x' };
+const POOL = { name: 'x', state: 'active' };
 
 const always =
   (value: unknown): FakeHandler =>
@@ -139,6 +140,21 @@ const CASES: Readonly<Record<string, Case>> = {
   'schedule resume': changed(NAMED, 'x'),
   'schedule trigger': changed({ outcome: 'buffered', job: null }, 'x'),
   'schedule delete': {
+    args: ['x'],
+    answer: (_request, response) => response.writeHead(204).end(),
+    printed: [{ name: 'x', deleted: true }],
+  },
+  'pool set': { args: ['x', '-'], stdin: 'max: 4', answer: always(POOL), printed: [POOL] },
+  'pool list': listed(POOL),
+  'pool show': {
+    args: ['x'],
+    answer: ({ path }, response) =>
+      answerJson(response, path.includes('/machines') ? { items: [NAMED], nextCursor: null } : POOL),
+    printed: [{ ...POOL, machineList: [NAMED] }],
+  },
+  'pool pause': changed(POOL, 'x'),
+  'pool resume': changed(POOL, 'x'),
+  'pool delete': {
     args: ['x'],
     answer: (_request, response) => response.writeHead(204).end(),
     printed: [{ name: 'x', deleted: true }],

@@ -67,6 +67,7 @@ describe('the commands', () => {
         ['explain', 'group create', 'group list', 'group status', 'group close', 'group cancel', 'group wait'],
         ['list', 'show', 'set', 'pause', 'resume', 'reset'].map((name) => `queues ${name}`),
         ['list', 'show', 'set', 'delete'].map((name) => `project ${name}`),
+        ['set', 'list', 'show', 'pause', 'resume', 'delete'].map((name) => `pool ${name}`),
         ['create', 'list', 'show', 'set', 'pause', 'resume', 'trigger', 'delete'].map((name) => `schedule ${name}`),
         [
           'top',

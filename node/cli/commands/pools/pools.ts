@@ -63,7 +63,7 @@ async function allOf<Item>(read: (query: { limit: number; cursor?: string }) => 
 }
 
 function poolResult(view: PoolView): Result {
-  return { value: view, text: describePool(view) };
+  return { value: view, text: () => describePool(view) };
 }
 
 function describePool(view: PoolView): string {
