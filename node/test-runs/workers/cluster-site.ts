@@ -1,4 +1,4 @@
-import type { PlatformView } from '../../../src/api/views/platform-view.ts';
+import type { PlatformView } from '../../../src/api/views/runner-view.ts';
 import { isFinalView, type JobView, type RunnerView } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';

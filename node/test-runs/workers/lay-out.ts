@@ -1,4 +1,4 @@
-import type { PlatformView } from '../../../src/api/views/platform-view.ts';
+import type { PlatformView } from '../../../src/api/views/runner-view.ts';
 import type { RunnerView } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';

@@ -7,7 +7,7 @@ import { jobSpecSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { explanationView } from '../views/explanation-view.ts';
-import { platformView } from '../views/platform-view.ts';
+import { platformView } from '../views/runner-view.ts';
 import {
   consistency,
   groupId,

@@ -18,7 +18,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { withDefaultProject } from '../../../../src/projects/default-project.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
-import { toPlatformView } from '../../../../src/api/views/platform-view.ts';
+import { toPlatformView } from '../../../../src/api/views/runner-view.ts';
 import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
