@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import type { Level } from 'pino';
@@ -64,11 +64,17 @@ export async function workerConfig(
   try {
     const settings = await sharedSettings(env, options);
     const token = given('token');
+    const data = resolve(settings.data ?? `${defaultDataDir(env)}-worker`);
+    const isTemporary = options.temporaryData === true;
+    if (isTemporary && options.keepJobs === true) {
+      throw new UsageError('--keep-jobs needs the data folder that --temporary-data removes', HELP);
+    }
     return {
       urls: urlsOf(options.url?.join(',') ?? plainValue(env['QUORATE_URL'] ?? '')),
       ca: await certificatesIn(given('ca')),
       env,
-      dataDir: resolve(settings.data ?? `${defaultDataDir(env)}-worker`),
+      dataDir: isTemporary ? resolve(data, `quorate-worker-${randomBytes(8).toString('hex')}`) : data,
+      ...(isTemporary && { hasTemporaryData: true }),
       name: given('name') ?? hostname(),
       runner: runnerOf(settings),
       exec: settings.exec === false ? 'disabled' : 'allowed',

@@ -10,6 +10,7 @@ import type { Control } from '../../control/control.ts';
 import { InputWaits } from '../../files/input-waits.ts';
 import { imagesFolder } from '../../images/image-engine.ts';
 import { removeTemporaryImages } from '../../images/open-image-engine.ts';
+import { removeFolder } from '../../images/own-user-namespace.ts';
 import { hasRootJobs, type RunnerConfig } from '../../machine/machine.ts';
 import { readProcessLimits } from '../../machine/process-limits.ts';
 import { whyJobsEnd } from '../../machine/why-jobs-end.ts';
@@ -63,6 +64,13 @@ export async function runWorker(
   const left = (ms: number): number => startedAt + ms - performance.now();
   const remainingMs = (): number => left(deadlineMs - DEADLINE_MARGIN_MS);
   if (remainingMs() <= 0) return 'deadline';
+  if (config.hasTemporaryData === true) {
+    shutdown.defer(() =>
+      removeFolder(config.dataDir).catch((err: unknown) =>
+        logger.warn({ err }, 'the data folder could not be removed'),
+      ),
+    );
+  }
   const folder = shutdown.use(await openWorkerFolder(config.dataDir));
   const addresses = shutdown.use(new MemberAddresses(Math.random, config));
   const relay = shutdown.use(await openJobApiRelay({ addresses, logger }, folder.found?.apiPort ?? 0));

@@ -5,6 +5,8 @@ import type { SpotSource } from './spot-notice.ts';
 /** The settings of `quorate worker`. Durations are infinite where there is no limit. */
 export interface WorkerConfig extends AddressOptions {
   readonly dataDir: string;
+  /** The data folder is new, and is removed at the end. */
+  readonly hasTemporaryData?: true;
   /** Null: only the credential in the data folder can be used. */
   readonly poolToken: string | null;
   /** The file from which that token was read, which no job may read. */

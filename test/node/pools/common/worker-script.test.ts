@@ -1,0 +1,29 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { workerScript } from '../../../../node/pools/common/worker-script.ts';
+import { programFolder, REQUEST } from './program-context.ts';
+
+const program = ['sh', '-c', 'echo $$; cat - /dev/fd/3; printf "<%s>" "$@"', 'quorate'];
+
+function run(input: string, TMPDIR: string) {
+  return spawnSync('sh', { input, encoding: 'utf8', env: { PATH: process.env['PATH'], TMPDIR } });
+}
+
+it('becomes the worker, passes every word unchanged, and leaves no file', async () => {
+  const folder = await programFolder();
+  const { stdout, pid } = run(workerScript(REQUEST, { program }), folder);
+  const words = `<worker><--name><it's $HOME><--temporary-data><--data><${folder}><--token><@-><--ca></dev/fd/3>`;
+  expect(stdout).toBe(`${pid}\n${REQUEST.token}\nPEM\n\n${words}`);
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+it('starts no worker after a failed setup', async () => {
+  const script = workerScript(REQUEST, { program, setup: 'false\ntrue' });
+  expect(run(script, await programFolder())).toMatchObject({ status: 1, stdout: '' });
+});
+
+it('keeps the token out of a trace that the setup has turned on', async () => {
+  const script = workerScript(REQUEST, { program, setup: 'set -x' });
+  expect(run(script, await programFolder()).stderr).not.toContain(REQUEST.token);
+});
