@@ -1,0 +1,58 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import type { Driver } from '../../../../node/pools/driver.ts';
+import { openDriver } from '../../../../node/pools/slurm/driver.ts';
+import { slurmEngine } from '../../../../node/pools/slurm/engine.ts';
+import { sbatchArguments } from '../../../../node/pools/slurm/sbatch-arguments.ts';
+import { quote } from '../../../../src/base/quote.ts';
+import { slurmOptions } from '../../../../src/pools/drivers/slurm.ts';
+import { ZERO } from '../../../../src/resources/resources.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
+
+/** For answers that the Slurm of test/engines does not give. */
+async function driverWith(program: string, script: string): Promise<Driver> {
+  const folder = await programFolder();
+  writeFileSync(join(folder, program), `#!/bin/sh\n${script}`, { mode: 0o755 });
+  return openDriver(programContext(folder, {}, slurmEngine.parse({ env: { PATH: folder }, outputFolder: null })));
+}
+
+it('lists only its own jobs, each name once, and takes an unknown state for running', async () => {
+  const lines = [
+    '1|RUNNING|quorate:cluster:ci:ci-1|None',
+    '2|FAILED|quorate:cluster:ci:ci-1|NonZeroExitCode',
+    '3|NEW_STATE|quorate:cluster:ci:ci-2|None',
+    '4|PREEMPTED|quorate:cluster:ci:ci-3|None',
+    '5|RUNNING|quorate:other:ci:ci-4|None',
+    '6|RUNNING|quorate:cluster:ci-2:ci-2-1|None',
+    '7_[1-9]|PENDING|analysis|Priority',
+  ];
+  const driver = await driverWith('squeue', `echo ${quote(lines.join('\n'))}`);
+  expect((await driver.list(NEVER)).toSorted((a, b) => a.id.localeCompare(b.id))).toEqual([
+    { id: '1', name: 'ci-1', state: 'running' },
+    { id: '3', name: 'ci-2', state: 'running', message: 'Slurm job 3 is NEW_STATE' },
+    { id: '4', name: 'ci-3', state: 'ended', message: 'Slurm job 4 is PREEMPTED' },
+  ]);
+});
+
+it.each([
+  ['shortage', 'QOSMaxSubmitJobPerUserLimit\nJob violates accounting/QOS policy'],
+  ['refused', 'Invalid account or account/partition combination specified'],
+  ['unreachable', 'Socket timed out on send/recv operation'],
+  ['unreachable', 'something new'],
+])('fails as %s after "%s"', async (kind, words) => {
+  const driver = await driverWith('sbatch', `echo ${quote(words)} >&2; exit 1`);
+  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject({ kind, message: words.replace('\n', ' | ') });
+});
+
+it("asks for the machine's GPUs unless gres names them", () => {
+  const settings = { machine: { total: { ...ZERO, gpu: 2 }, labels: {} }, lifetimeMs: 61_000 };
+  expect(sbatchArguments(settings, {})).toEqual(expect.arrayContaining(['--gres=gpu:2', '--time=2']));
+  const named = sbatchArguments(settings, { gres: 'gpu:a100:2', account: 'physics', qos: 'low' });
+  expect(named.slice(-3)).toEqual(['--gres=gpu:a100:2', '--account=physics', '--qos=low']);
+});
+
+it.each(['partition', 'account', 'qos', 'constraint', 'gres'])('accepts only one word as %s', (field) => {
+  for (const value of ['', '--wrap', 'a b', 'a\nb'])
+    expect(slurmOptions.safeParse({ [field]: value }).success).toBe(false);
+});
