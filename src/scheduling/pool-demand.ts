@@ -6,7 +6,7 @@ import type { JobPlan } from '../jobs/plan.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { couldHold, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
 import { poolsFor } from '../matching/pool-fit.ts';
-import { hasTimeFor } from '../matching/worker.ts';
+import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { times } from '../pools/decide.ts';
 import type { MachineInput, PoolInput, RunnerRoom, WaitingClass } from '../pools/decision.ts';
 import type { Machine } from '../pools/machine.ts';
@@ -164,6 +164,7 @@ function choosePools(
 
 /** Why a new machine like this one would not take the job; null: it would. */
 function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: JobPlan): string | null {
+  if (!servesProject({ worker }, plan.project)) return 'their token is not for all projects of the pool';
   const unmet = plan.constraints.find((one) => one.label !== RUNNER_LABEL && !matches(one, labels));
   if (unmet !== undefined) return `they do not meet ${formatConstraint(unmet)}`;
   for (const { field, wanted, of, perUnit } of demandsOf(plan)) {

@@ -12,6 +12,8 @@ const PACED_CLASSES = 1024;
 /** A duration is known after this many jobs, and each later job has this share in it. */
 const LEAST_SAMPLES = 5;
 const NEWEST_WEIGHT = 0.1;
+/** How long the offers of ended machines count. Their image may be repaired without a change of the pool's settings. */
+const OFFERS_KEPT_MS = 3_600_000;
 
 /**
  * What a member has seen of the pools' machines, and the state does not record. Losing it is harmless: durations are
@@ -21,14 +23,14 @@ export class PoolHistory {
   #running = new Map<JobId, { readonly key: string; readonly since: Timestamp }>();
   #runningByClass = new Map<string, number>();
   readonly #durations = new Map<string, { readonly meanMs: number; readonly samples: number }>();
-  readonly #offers = new Map<string, { readonly revision: number; readonly runners: readonly RunnerRecord[] }>();
+  readonly #offers = new Map<string, Offers>();
 
   observe(state: ClusterState, now: Timestamp): void {
     const joined = [...state.machines.values()].flatMap((machine) => {
       const allocation = machine.worker === undefined ? undefined : state.allocations.get(machine.worker);
       return allocation === undefined ? [] : [{ machine, allocation }];
     });
-    this.#observeOffers(state, joined);
+    this.#observeOffers(state, joined, now);
     this.#observeJobs(state, joined, now);
   }
 
@@ -44,13 +46,14 @@ export class PoolHistory {
     return { durationMs: known.meanMs, running: this.#runningByClass.get(key) ?? 0 };
   }
 
-  #observeOffers({ pools }: ClusterState, joined: readonly Joined[]): void {
-    for (const [name, { revision }] of this.#offers)
-      if (pools.get(name)?.revision !== revision) this.#offers.delete(name);
+  #observeOffers({ pools }: ClusterState, joined: readonly Joined[], now: Timestamp): void {
+    for (const [name, { revision, seenAt }] of this.#offers) {
+      if (pools.get(name)?.revision !== revision || now - seenAt >= OFFERS_KEPT_MS) this.#offers.delete(name);
+    }
     const current = joined.filter(({ machine }) => machine.revision === pools.get(machine.pool)?.revision);
     for (const [name, own] of Map.groupBy(current, ({ machine }) => machine.pool)) {
       const revision = pools.get(name)?.revision ?? 0;
-      this.#offers.set(name, { revision, runners: own.map(({ allocation }) => allocation.record) });
+      this.#offers.set(name, { revision, seenAt: now, runners: own.map(({ allocation }) => allocation.record) });
     }
   }
 
@@ -75,6 +78,12 @@ export class PoolHistory {
     this.#durations.set(key, { meanMs: meanMs + weight * (durationMs - meanMs), samples: samples + 1 });
     if (this.#durations.size > PACED_CLASSES) this.#durations.delete(this.#durations.keys().next().value ?? key);
   }
+}
+
+interface Offers {
+  readonly revision: number;
+  readonly seenAt: Timestamp;
+  readonly runners: readonly RunnerRecord[];
 }
 
 interface Joined {
