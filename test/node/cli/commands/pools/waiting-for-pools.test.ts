@@ -1,16 +1,16 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { describeExplanation } from '../../../node/cli/commands/jobs/explain.ts';
-import { registerPoolMetrics } from '../../../node/server/service/cluster/pool-metrics.ts';
-import { toExplanationView } from '../../../src/api/views/explanation-view.ts';
-import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { whyInfeasible } from '../../../src/matching/infeasible.ts';
-import { planOf } from '../../../src/jobs/plan.ts';
-import type { Pool, PoolSettings } from '../../../src/pools/pool.ts';
-import type { Caller } from '../../../src/state/access/permissions.ts';
-import { capacityFor } from '../../../src/state/admission/capacity-for.ts';
-import type { TokenRecord } from '../../../src/state/tables/records.ts';
-import { amounts, I1, R1, register, START, submit, TestReplica } from '../builders.ts';
+import { describeExplanation } from '../../../../../node/cli/commands/jobs/explain.ts';
+import { registerPoolMetrics } from '../../../../../node/server/service/cluster/pool-metrics.ts';
+import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
+import type { JobSpec } from '../../../../../src/jobs/spec.ts';
+import { whyInfeasible } from '../../../../../src/matching/infeasible.ts';
+import { planOf } from '../../../../../src/jobs/plan.ts';
+import type { Pool, PoolSettings } from '../../../../../src/pools/pool.ts';
+import type { Caller } from '../../../../../src/state/access/permissions.ts';
+import { capacityFor } from '../../../../../src/state/admission/capacity-for.ts';
+import type { TokenRecord } from '../../../../../src/state/tables/records.ts';
+import { amounts, I1, R1, register, START, submit, TestReplica } from '../../../../src/builders.ts';
 
 const PROBLEM = {
   kind: 'shortage',
