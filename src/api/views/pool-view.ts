@@ -4,7 +4,7 @@ import { allowsIn, isAmong, type Rights } from '../../access/grants.ts';
 import { type Machine, MACHINE_STATES } from '../../pools/machine.ts';
 import { DRIVER_KINDS, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
 import { poolFileSchema, toPoolFile } from '../../pools/settings.ts';
-import { ageOf } from '../../state/tables/machine-use.ts';
+import { ageOf } from '../../pools/machine-hours.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { count, time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';

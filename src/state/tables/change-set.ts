@@ -22,7 +22,6 @@ import { levelOf } from './cluster-level.ts';
 import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
 import { keyOfFollowUp } from './follow-up-key.ts';
 import { JobTally, NO_TOTALS } from './job-totals.ts';
-import { countAtMachine } from './machine-use.ts';
 import type { ClusterRecord, FollowUpRecord, ProjectRecord, QueueRecord, RunnerRecord } from './records.ts';
 import { type ClusterState, isLive } from './state.ts';
 import { StorageTally } from './storage-tally.ts';
@@ -105,7 +104,7 @@ export class ChangeSet extends TableChanges {
   #countAtWorker(before: LiveJob, after: Job): void {
     const runner = this.state.runners.get(before.current.runner);
     if (runner?.worker === undefined) return;
-    if (runner.worker.machine !== undefined) countAtMachine(this, runner.worker.machine, runner.total, before, after);
+    if (runner.worker.machine !== undefined) this.countAtMachine(runner.worker.machine, runner.total, before, after);
     if (runner.worker.jobsLeft === undefined) return;
     const jobsLeft = Math.max(0, runner.worker.jobsLeft - 1);
     const state = jobsLeft === 0 && runner.state === 'ready' ? 'draining' : runner.state;

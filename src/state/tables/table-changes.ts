@@ -1,8 +1,12 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
 import { assert } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { nameKey } from '../../content/names/content-name.ts';
+import type { Job, LiveJob } from '../../jobs/job.ts';
+import { shareOf } from '../../pools/machine-hours.ts';
+import type { Resources } from '../../resources/resources.ts';
 import { asLost, nameOfResults, type TestRunRecord } from '../../test-runs/test-run.ts';
 import type { ChangeEvent } from './change-event.ts';
 import { levelOf } from './cluster-level.ts';
@@ -68,6 +72,24 @@ export class TableChanges {
       if (run !== undefined)
         this.putTestRun({ ...asLost(run, 'its job ended before it had a result', at), isOpen: false });
     }
+  }
+
+  /** Notes at a machine, and for the project of the job, that an attempt has ended there. */
+  protected countAtMachine(name: string, total: Resources, before: LiveJob, after: Job): void {
+    const { machines, poolUse, cluster } = this.state;
+    const machine = machines.get(name);
+    const ended = after.past.at(-1);
+    // A job that was handed back has no such attempt.
+    if (machine === undefined || ended?.attempt !== before.current.attempt) return;
+    this.put(machines, name, { ...machine, attempts: (machine.attempts ?? 0) + 1, lastEndedAt: cluster?.clock ?? 0 });
+    const { startedAt, endedAt } = ended;
+    const machineMs = shareOf(before.plan.demand, total) * (endedAt - (startedAt ?? endedAt));
+    if (machineMs <= 0) return;
+    const { pool } = machine;
+    const hasRoom = poolUse.size < LIMITS.poolUseRecords || poolUse.has(`${pool} ${before.plan.project}`);
+    const project = hasRoom ? before.plan.project : null;
+    const key = `${pool} ${project ?? ''}`;
+    this.put(poolUse, key, { pool, project, machineMs: (poolUse.get(key)?.machineMs ?? 0) + machineMs });
   }
 
   #noteAtJob({ id, job, isOpen }: TestRunRecord): void {

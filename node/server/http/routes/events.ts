@@ -11,7 +11,7 @@ import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
-import { projectFilter } from './project-filter.ts';
+import { projectFilter } from '../requests/project-filter.ts';
 import { handle, type Route } from '../requests/route.ts';
 
 const NEEDED: Readonly<Record<EventKind, Scope>> = {

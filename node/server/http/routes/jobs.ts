@@ -23,7 +23,7 @@ import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { projectFilter, onlyProject } from './project-filter.ts';
+import { projectFilter, onlyProject } from '../requests/project-filter.ts';
 import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
 
 export function jobRoutes(core: Core): readonly Route[] {

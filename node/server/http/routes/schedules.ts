@@ -19,7 +19,7 @@ import { findNamed } from '../../../../src/state/access/find-named.ts';
 import type { FullName } from '../../../../src/state/tables/project-table.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { projectFilter } from './project-filter.ts';
+import { projectFilter } from '../requests/project-filter.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
 interface NamingRequest {

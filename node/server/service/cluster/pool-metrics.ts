@@ -2,7 +2,7 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 import { MACHINE_STATES } from '../../../../src/pools/machine.ts';
 import { PROBLEM_KINDS } from '../../../../src/pools/pool.ts';
 import { loadOfPools } from '../../../../src/scheduling/pool-load.ts';
-import { ageOf } from '../../../../src/state/tables/machine-use.ts';
+import { ageOf } from '../../../../src/pools/machine-hours.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 
 /** The values of the labels, and that of the metric. */
