@@ -45,7 +45,7 @@ export class FaultyEc2 {
       (request, response) => void this.#serve(request, response).catch(() => response.destroy()),
     );
     await once(server.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => void server.close().closeAllConnections());
+    onTestFinished(() => server.close().closeAllConnections());
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
