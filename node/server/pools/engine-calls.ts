@@ -107,7 +107,7 @@ export class EngineCalls {
     this.note(name, { askedAt: Infinity });
     void this.#run('starts', async () => {
       try {
-        const id = await link().start(request);
+        const id = await link().start(attempt === 'first' ? request : { ...request, isRepeated: true });
         logger.info({ machine: name, id }, 'the engine has accepted a machine');
         this.#outcomes.changes.push({ kind: 'accept', name, ...(id !== undefined && { id }) });
       } catch (error) {
