@@ -16,7 +16,7 @@ const engine = z
 export const driverSchema = z.discriminatedUnion(
   'kind',
   [
-    z.strictObject({}).safeExtend({ kind: z.literal('local'), engine }),
+    z.strictObject({ kind: z.literal('local'), engine }),
     kubernetesOptions.safeExtend({ kind: z.literal('kubernetes'), engine }),
     slurmOptions.safeExtend({ kind: z.literal('slurm'), engine }),
     nomadOptions.safeExtend({ kind: z.literal('nomad'), engine }),

@@ -158,23 +158,29 @@ const DEPTH_MAX = 16;
 
 /** @throws Rejection `invalidRequest`, `unknownField` */
 export function checkPoolFile(value: unknown): PoolFile {
-  expectStorable(value, []);
-  return checkInput(poolFileSchema, value, (issues) => misspeltField(poolFileSchema, issues));
+  // Templates are free in form, and all text may become an argument of a program.
+  expectEach(value, [], 'is nested too deeply', (_, depth) => depth <= DEPTH_MAX);
+  const file = checkInput(poolFileSchema, value, (issues) => misspeltField(poolFileSchema, issues));
+  const isText = (part: unknown): boolean => typeof part !== 'string' || text.safeParse(part).success;
+  expectEach(file, [], 'must not contain NUL or an unpaired surrogate', isText);
+  return file;
 }
 
-/** Templates are free in form, and all text may become an argument of a program. */
-function expectStorable(value: unknown, path: readonly PropertyKey[]): void {
-  const refuse = (message: string): never => {
+/** Checks a value and all keys and values in it. */
+function expectEach(
+  value: unknown,
+  path: readonly PropertyKey[],
+  message: string,
+  isValid: (part: unknown, depth: number) => boolean,
+): void {
+  if (!isValid(value, path.length)) {
     const field = fieldPath(path).toWellFormed();
     throw new Rejection('invalidRequest', `${field}: ${message}`, { field });
-  };
-  if (typeof value === 'string' && !text.safeParse(value).success)
-    refuse('must not contain NUL or an unpaired surrogate');
+  }
   if (typeof value !== 'object' || value === null) return;
-  if (path.length >= DEPTH_MAX) refuse('is nested too deeply');
   for (const [key, part] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
-    expectStorable(key, path);
-    expectStorable(part, [...path, key]);
+    expectEach(key, path, message, isValid);
+    expectEach(part, [...path, key], message, isValid);
   }
 }
 
