@@ -140,7 +140,7 @@ function joined(input: Comparison, watched: WatchedMachine, entries: readonly En
   if (lostAt !== undefined) {
     const isListed = !isForeign(input, machine) && (input.listing?.at ?? 0) >= lostAt;
     const isGone = isListed && (entries.length > 0 || notes.listedAt !== undefined) && !entries.some(isAlive);
-    if (!isGone && input.now - lostAt < MANAGER_TIMES.lostMs) return [];
+    if (!isGone && machine.state === 'running' && input.now - lostAt < MANAGER_TIMES.lostMs) return [];
     const isFailure = isEarly(input, machine, lostAt);
     const reason = saying(isFailure ? 'lost its worker in its first minute' : 'lost its worker', entries);
     return [{ kind: 'remove', name, outcome: isFailure ? 'failed' : 'ended', reason }];
@@ -158,7 +158,9 @@ function defectOf({ now }: Comparison, { machine, runner, notes: { pauses = [] }
   // Otherwise the pool would grow to its maximum for jobs that none of its machines accepts.
   if (machine.lacks !== undefined) return `lacks ${machine.lacks}`;
   const { paused } = runner ?? {};
-  if (paused !== undefined && now - paused.since >= MANAGER_TIMES.pausedMs) return `cannot run jobs: ${paused.reason}`;
+  // A short idle time drains it first, and that must not hide the failure.
+  const patienceMs = machine.state === 'draining' ? 0 : MANAGER_TIMES.pausedMs;
+  if (paused !== undefined && now - paused.since >= patienceMs) return `cannot run jobs: ${paused.reason}`;
   const recent = pauses.filter(({ since }) => now - since < MANAGER_TIMES.pausesWithinMs);
   return recent.length >= MANAGER_LIMITS.pauses ? `cannot run jobs: ${recent.at(-1)?.reason}` : null;
 }

@@ -7,7 +7,7 @@ import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { EngineError, EngineMachine, MachineRequest } from '../../pools/driver.ts';
 import type { Comparison, Listing, MachineNotes, Step } from './compare-machines.ts';
 import type { EngineLink } from './engine-link.ts';
-import { MANAGER_LIMITS, MANAGER_TIMES, PAUSES } from './limits.ts';
+import { MANAGER_LIMITS, PAUSES, REPEATS } from './limits.ts';
 import type { Failure } from './pool-problem.ts';
 
 export interface EngineCallsDependencies {
@@ -25,13 +25,21 @@ export interface Outcomes {
   readonly failures: (Failure & { readonly call: 'list' | 'other' })[];
 }
 
+interface Tries {
+  readonly count: number;
+  /** Of the last one. Infinite while it is under way, and if no other is needed. */
+  readonly endedAt: Timestamp;
+}
+
+const NO_TRIES: Tries = { count: 0, endedAt: -Infinity };
+
 /** The calls of a manager to its engine. They run in the background, and leave their results for the next round. */
 export class EngineCalls {
   readonly #parts: EngineCallsDependencies;
   readonly #notes = new Map<string, MachineNotes>();
-  /** When the last such call for an id has ended. Infinite during the call, and once a worker was started. */
-  readonly #stops = new Map<string, Timestamp>();
-  readonly #workerStarts = new Map<string, Timestamp>();
+  /** By the engine's id. */
+  readonly #stops = new Map<string, Tries>();
+  readonly #workerStarts = new Map<string, Tries>();
   readonly #running = { starts: 0, workerStarts: 0, stops: 0, lists: 0 };
   #outcomes: Outcomes = { changes: [], failures: [] };
   #listing: Listing | null = null;
@@ -124,14 +132,15 @@ export class EngineCalls {
   startWorker(id: string, request: () => MachineRequest): void {
     const { link, now } = this.#parts;
     if (link().traits?.startWorker === undefined || this.#running.workerStarts >= MANAGER_LIMITS.starts) return;
-    if (now() - (this.#workerStarts.get(id) ?? -Infinity) < MANAGER_TIMES.repeatMs) return;
-    this.#workerStarts.set(id, Infinity);
+    const { count, endedAt } = this.#workerStarts.get(id) ?? NO_TRIES;
+    if (now() - endedAt < backoffMs(count - 1, REPEATS)) return;
+    this.#workerStarts.set(id, { count, endedAt: Infinity });
     const asked = request();
     void this.#run('workerStarts', async () => {
       try {
         await link().startWorker(id, asked);
       } catch (error) {
-        this.#workerStarts.set(id, now());
+        this.#workerStarts.set(id, { count: count + 1, endedAt: now() });
         this.#outcomes.changes.push({ kind: 'message', name: asked.name, message: (error as EngineError).message });
       }
     });
@@ -140,11 +149,11 @@ export class EngineCalls {
   /** A stop that fails is shown at its machine. It is no problem of the pool, because it must not delay starts. */
   stop({ target, machine: name }: Extract<Step, { kind: 'stop' }>): void {
     const { link, now, logger } = this.#parts;
-    const last = this.#stops.get(target.id) ?? -Infinity;
-    const isDue = now() - last >= MANAGER_TIMES.repeatMs && (this.#listing?.at ?? Infinity) > last;
+    const { count, endedAt } = this.#stops.get(target.id) ?? NO_TRIES;
+    const isDue = now() - endedAt >= backoffMs(count - 1, REPEATS) && (this.#listing?.at ?? Infinity) > endedAt;
     if (!isDue || this.#running.stops >= MANAGER_LIMITS.stops) return;
-    this.#stops.set(target.id, Infinity);
-    if (name === undefined && last === -Infinity) logger.warn({ target }, 'stopping a machine that has no record');
+    this.#stops.set(target.id, { count, endedAt: Infinity });
+    if (name === undefined && count === 0) logger.warn({ target }, 'stopping a machine that has no record');
     void this.#run('stops', async () => {
       try {
         await link().stop(target);
@@ -155,7 +164,7 @@ export class EngineCalls {
         if (name !== undefined)
           this.#outcomes.changes.push({ kind: 'message', name, message: `not stopped yet: ${message}` });
       }
-      this.#stops.set(target.id, now());
+      this.#stops.set(target.id, { count: count + 1, endedAt: now() });
     });
   }
 

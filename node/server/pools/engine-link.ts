@@ -115,7 +115,7 @@ export class EngineLink {
   async close(): Promise<void> {
     this.#closed.abort();
     const closing = this.#opening?.then((driver) => driver.close?.()).catch(() => undefined);
-    if (closing !== undefined) await withTimeout(closing, MANAGER_TIMES.repeatMs);
+    if (closing !== undefined) await withTimeout(closing, MANAGER_TIMES.closeMs);
   }
 
   async #call<Answer>(

@@ -29,12 +29,14 @@ export const MANAGER_TIMES = {
   checkMs: 20_000,
   /** What a member waits in addition when another one makes the dry run. */
   checkMarginMs: 5_000,
+  /** For a driver to release what it holds. */
+  closeMs: 5_000,
   /** After a refused change. */
   refusalPauseMs: 250,
   /** Between two lists while machines start or stop, and otherwise. */
   busyListMs: 1_000,
   quietListMs: 30_000,
-  /** A call that failed or had no visible effect is repeated after this time. */
+  /** A request of unknown outcome is repeated when the lists have lacked its machine for this time. */
   repeatMs: 10_000,
   /** How long a machine may be missing from the list of its engine although it exists. */
   listLagMs: 60_000,
@@ -60,3 +62,6 @@ export const PAUSES: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
   unreachable: { minMs: 2_000, maxMs: 60_000 },
   machine: { minMs: 5_000, maxMs: 10 * 60_000 },
 };
+
+/** Between two stops of a machine that is still listed, and between two tries to start its worker. */
+export const REPEATS: BackoffLimits = { minMs: 500, maxMs: 15_000 };

@@ -56,6 +56,7 @@ describe('the configuration of a node', () => {
   it('is complete with only the defaults', async () => {
     expect(await load()).toEqual({
       bulk: { host: '127.0.0.1', port: 8753 },
+      engines: {},
       exec: 'allowed',
       blobs: { spaceBytes: 64 * 1024 ** 3, copies: 2 },
       dataDir: data,
@@ -330,5 +331,31 @@ describe('a node without authentication', () => {
 
   it('cannot join a cluster', async () => {
     await expect(load({ mode: 'dev', flags: { join: ['qj1_x'] } })).rejects.toMatchObject({ code: 'invalidRequest' });
+  });
+});
+
+describe('engines', () => {
+  it('come from kinds and from named settings, and dev has local', async () => {
+    const env = { QUORATE_ENGINE: 'slurm,nomad', QUORATE_ENGINES: '{"mine": {"kind": "command", "command": ["x"]}}' };
+    expect((await load()).engines).toEqual({});
+    expect((await load({ mode: 'dev', env })).engines).toMatchObject({
+      local: { kind: 'local' },
+      slurm: { kind: 'slurm', settings: { program: ['quorate'] } },
+      nomad: { kind: 'nomad' },
+      mine: { kind: 'command', settings: { command: ['x'] } },
+    });
+  });
+
+  it.each([
+    [{ engine: ['docker'] }, '--engine must be one of local, '],
+    [{ engine: ['command'] }, '--engine must not be command, which needs the setting command'],
+    [{ engines: '{' }, '--engines must be JSON'],
+    [
+      { engines: { a: { kind: 'slurm', progam: [] } } },
+      '--engines a.progam must not be set: slurm has no such setting',
+    ],
+    [{ engines: { '.a': { kind: 'slurm' } } }, '--engines .a '],
+  ])('are refused as %j', async (flags, message) => {
+    await expect(load({ flags })).rejects.toThrow(message);
   });
 });

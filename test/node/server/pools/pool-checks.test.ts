@@ -1,0 +1,48 @@
+import { describe, expect, it } from 'vitest';
+import { EngineError } from '../../../../node/pools/driver.ts';
+import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
+import type { EngineLink } from '../../../../node/server/pools/engine-link.ts';
+import { PoolChecks } from '../../../../node/server/pools/pool-checks.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { checkPoolFile } from '../../../../src/pools/settings.ts';
+import { TestReplica } from '../../../src/builders.ts';
+import { announceEngines, POOL_FILE } from '../../../src/machine-builders.ts';
+
+const [PLAIN, ABLE] = ['plain' as NodeId, 'able' as NodeId];
+const FILE = checkPoolFile(POOL_FILE);
+
+/** The checks of a member without engines. */
+function setUp(check: () => Promise<string>, connected = [ABLE]): PoolChecks {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 3 }, announceEngines(ABLE));
+  const checksOf = (self: NodeId): PoolChecks =>
+    new PoolChecks({
+      self,
+      replica: { state: replica.state, barrier: async () => undefined },
+      network: {
+        connected: () => connected,
+        async request(to, _protocol, body) {
+          const request = decodeDispatchRequest(body);
+          return encodeDispatchAnswer(request.kind === 'checkPool' ? await checksOf(to).checkHere(request) : null);
+        },
+      },
+      openLink: () => ({ check, close: async () => undefined }) as unknown as EngineLink,
+      requestOf: (_, name) => ({ name, token: '', workerArguments: [] }),
+    });
+  return checksOf(PLAIN);
+}
+
+describe('the dry run of a pool', () => {
+  it('is made by a member with the engine', async () => {
+    expect(await setUp(async () => 'Accepted.').check('ci', FILE)).toEqual({ member: ABLE, message: 'Accepted.' });
+  });
+
+  it('fails with the message of the engine', async () => {
+    const checks = setUp(() => Promise.reject(new EngineError('refused', 'no such partition')));
+    await expect(checks.check('ci', FILE)).rejects.toThrow('the dry run on the member able failed: no such partition');
+  });
+
+  it('fails if no such member can be reached', async () => {
+    await expect(setUp(async () => '', []).check('ci', FILE)).rejects.toMatchObject({ code: 'peerUnreachable' });
+  });
+});
