@@ -65,6 +65,7 @@ export default defineConfig({
         },
       },
       { test: { name: 'faults', include: ['test/e2e/faults/**/*.test.ts'], maxWorkers: 3, ...clusters } },
+      { test: { name: 'engines', include: ['test/engines/**/*.test.ts'], fileParallelism: false, ...clusters } },
     ],
     coverage: { provider: 'v8', include: ['raft/**/*.ts', 'src/**/*.ts', 'node/**/*.ts'] },
   },

@@ -103,10 +103,10 @@ class NomadDriver implements Driver {
   }
 
   /** Nomad ends the task of a purged job like that of a stopped one, and then removes its folder. */
-  async stop({ name }: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
+  async stop(target: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     await this.#lock.run(this.#parent, async () => {
       const machines = await this.#machines(signal);
-      const ids = machines.filter((machine) => machine.name === name).map(({ id }) => id);
+      const ids = machines.filter(({ id, name }) => id === target.id || name === target.name).map(({ id }) => id);
       // The parent goes first, so that a failure leaves a machine for which `stop` is repeated.
       if (ids.length === machines.length && this.#context.options.job === undefined) ids.unshift(this.#parent);
       for (const id of ids)
