@@ -1,0 +1,45 @@
+import { beforeAll, expect, it } from 'vitest';
+import { waitUntil } from '../../support/wait-until.ts';
+import { kubectl, MEMBERS, podsIn, Release, WORKERS } from './release.ts';
+
+const INSTALL_MS = 420_000;
+const STEP = { timeoutMs: 120_000, everyMs: 500 };
+
+let release: Release;
+
+beforeAll(async () => {
+  release = await Release.install();
+}, INSTALL_MS);
+
+async function noWorkers(): Promise<void> {
+  await waitUntil('no Pods', async () => (await podsIn(WORKERS)).length === 0 || null, STEP);
+}
+
+it('runs a job in a Pod of the pool of the chart, which has no service account token', async () => {
+  const output = await release.quorate('run', '--', 'sh', '-c', 'uname -n; ls /var/run/secrets || echo none');
+  expect(output).toMatch(/^default-\w+\nnone$/);
+  await noWorkers();
+});
+
+it('gives the members only the rights that they need', async () => {
+  const account = ['--as', 'system:serviceaccount:quorate:quorate'];
+  const refused = /\bForbidden\b/;
+  await expect(kubectl(...account, ...MEMBERS, 'get', 'pods')).rejects.toThrow(refused);
+  await expect(kubectl(...account, ...MEMBERS, 'get', 'secrets')).rejects.toThrow(refused);
+  await expect(kubectl(...account, ...WORKERS, 'get', 'secrets')).rejects.toThrow(refused);
+});
+
+it('says that a quota is exhausted, and recovers', async () => {
+  await kubectl(...WORKERS, 'create', 'quota', 'none', '--hard', 'pods=0');
+  const id = await release.quorate('submit', '--', 'true');
+  await waitUntil('the reason', async () => /exceeded quota/.exec(await release.quorate('explain', id)), STEP);
+  await kubectl(...WORKERS, 'delete', 'quota', 'none');
+  await release.quorate('wait', id);
+  await noWorkers();
+});
+
+it('logs no token', async () => {
+  for (const member of await podsIn(MEMBERS)) {
+    expect(await kubectl('logs', member, ...MEMBERS)).not.toMatch(/\bq[a-z]{1,4}_[\w-]{16}/);
+  }
+});
