@@ -4,7 +4,7 @@ import type { Pool } from '../../src/pools/pool.ts';
 import { workerUrlsOf } from '../../src/state/cluster/pool-members.ts';
 import type { NodeRecord } from '../../src/state/tables/records.ts';
 import type { MachineRequest } from '../pools/driver.ts';
-import { openDriver } from '../pools/open-driver.ts';
+import { openDriver } from '../pools/kinds/open-driver.ts';
 import { platformLabels } from '../worker/machine/machine.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { Foundation } from './foundation.ts';

@@ -3,7 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
-import { enginesOfKinds } from '../../pools/engines.ts';
+import { enginesOfKinds } from '../../pools/kinds/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
 import { withLastSettings } from './last-settings.ts';

@@ -7,7 +7,7 @@ import { parseJson } from '../../../src/base/parse-json.ts';
 import { expandSizeUnit, parseDuration, parseSize } from '../../../src/base/units.ts';
 import { parseAddress, type Address } from '../../platform/net/address.ts';
 import { parseMirroredRegistry } from '../../blobs/mirror/mirrored-registry.ts';
-import { enginesOfKinds, namedEngines } from '../../pools/engines.ts';
+import { enginesOfKinds, namedEngines } from '../../pools/kinds/engines.ts';
 import { LOG_LEVELS } from './config.ts';
 import { devices, resources } from '../../../src/resources/resource-settings.ts';
 

@@ -7,8 +7,8 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
 import { hideSecrets } from '../../pools/common/hide-secrets.ts';
 import { type Driver, EngineError, type EngineMachine, type MachineRequest } from '../../pools/driver.ts';
-import type { Engines } from '../../pools/engines.ts';
-import type { OpenDriver } from '../../pools/open-driver.ts';
+import type { Engines } from '../../pools/kinds/engines.ts';
+import type { OpenDriver } from '../../pools/kinds/open-driver.ts';
 import type { RevealedSecret } from '../../worker/control/control.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
 

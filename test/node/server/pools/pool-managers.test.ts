@@ -19,7 +19,8 @@ async function busy(settings: object = {}, traits: FakeEngine['traits'] = {}) {
 }
 
 function failing(verb: string, fault: EngineFault, times = Infinity): FakeEngine['fault'] {
-  return (called) => (called === verb && times-- > 0 ? fault : null);
+  let left = times;
+  return (called) => (called === verb && left-- > 0 ? fault : null);
 }
 
 function isEmpty(world: PoolWorld): boolean {

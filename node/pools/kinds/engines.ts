@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { identifier } from '../../src/base/fields.ts';
-import { DRIVER_KINDS, type DriverKind } from '../../src/pools/pool.ts';
-import { commandEngine } from './command/engine.ts';
-import { ec2Engine } from './ec2/engine.ts';
-import { fleetingEngine } from './fleeting/engine.ts';
-import { kubernetesEngine } from './kubernetes/engine.ts';
-import { nomadEngine } from './nomad/engine.ts';
-import { slurmEngine } from './slurm/engine.ts';
+import { identifier } from '../../../src/base/fields.ts';
+import { DRIVER_KINDS, type DriverKind } from '../../../src/pools/pool.ts';
+import { commandEngine } from '../command/engine.ts';
+import { ec2Engine } from '../ec2/engine.ts';
+import { fleetingEngine } from '../fleeting/engine.ts';
+import { kubernetesEngine } from '../kubernetes/engine.ts';
+import { nomadEngine } from '../nomad/engine.ts';
+import { slurmEngine } from '../slurm/engine.ts';
 
 const ENGINES_MAX = 64;
 
