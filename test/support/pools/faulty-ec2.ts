@@ -4,6 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 
+const INSTANCE_ID = /<instanceId>(i-\w+)/;
+
 export interface Ec2Answer {
   readonly status: number;
   readonly body: string;
@@ -61,10 +63,20 @@ export class FaultyEc2 {
   async #answer(form: URLSearchParams, headers: IncomingHttpHeaders): Promise<Ec2Answer> {
     if (form.get('Action') === 'RunInstances' && !form.has('DryRun')) return this.#run(form, headers);
     const { status, body } = await this.#backend(form, headers);
-    // With other tags, an instance is no longer one of the pool.
-    const hide = (item: string, id: string): string =>
-      this.isListed(id) ? item : item.replaceAll('quorate:', 'late:');
-    return { status, body: body.replaceAll(/<instanceId>(i-\w+)(?:(?!<instanceId>).)*/gs, hide) };
+    return { status, body: form.get('Action') === 'DescribeInstances' ? this.#withoutLate(body) : body };
+  }
+
+  /** The outermost items are reservations, each with one instance. */
+  #withoutLate(list: string): string {
+    const pieces = [''];
+    let depth = 0;
+    for (const part of list.split(/(<\/?item>)/)) {
+      if (part === '<item>' && depth++ === 0) pieces.push('');
+      pieces[pieces.length - 1] += part;
+      if (part === '</item>' && --depth === 0) pieces.push('');
+    }
+    const isShown = (id: string | undefined): boolean => id === undefined || this.isListed(id);
+    return pieces.filter((piece) => isShown(INSTANCE_ID.exec(piece)?.[1])).join('');
   }
 
   async #run(form: URLSearchParams, headers: IncomingHttpHeaders): Promise<Ec2Answer> {
@@ -77,7 +89,7 @@ export class FaultyEc2 {
       return ec2Error(500, 'InsufficientInstanceCapacity');
     const answer = Promise.resolve(this.#backend(form, headers));
     this.#tokens.set(key, { request: form.toString(), answer });
-    const id = /<instanceId>(i-\w+)/.exec((await answer).body)?.[1];
+    const id = INSTANCE_ID.exec((await answer).body)?.[1];
     if (id === undefined) {
       this.#tokens.delete(key);
     } else {
