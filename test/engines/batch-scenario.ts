@@ -71,7 +71,10 @@ export async function runBatchScenario(folder: string, system: BatchSystem): Pro
   report('another member manages the pool after a kill');
 
   writeFileSync(join(folder, 'done'), '');
-  for (const { id } of jobs) expect(await api().waitFinal(id)).toMatchObject({ state: 'succeeded' });
+  for (const { id } of jobs) {
+    const { state, attempts } = await api().waitFinal(id);
+    expect(state, JSON.stringify(attempts)).toBe('succeeded');
+  }
   await waitUntil('no machines', async () => (await machines()).length + system.jobs().length === 0 || null, STEP);
   expect(await api().runners()).toEqual([]);
   report('all jobs succeeded, and no machine, runner or job of the engine is left');

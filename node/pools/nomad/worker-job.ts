@@ -3,7 +3,7 @@ import type { NomadOptions } from '../../../src/pools/drivers/nomad.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
 
 /** The key of the metadata that ties a dispatched job to its cluster, pool and machine. */
-export const MACHINE_KEY = 'quorate_machine';
+export const MACHINE_KEY = 'quorate-machine';
 
 const MIB = 1024 * 1024;
 const SCRIPT = 'worker.sh';

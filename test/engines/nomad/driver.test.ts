@@ -92,7 +92,7 @@ it('reports why a worker did not start, and does not run it again', async () => 
 
 it("dispatches the guide's job and keeps it, and refuses one that would restart", async () => {
   const folder = await sharedFolder();
-  const job = /```hcl\n(job .*?)```/s.exec(readFileSync(GUIDE, 'utf8'))?.[1] ?? '';
+  const job = /```text\n(job .*?)```/s.exec(readFileSync(GUIDE, 'utf8'))?.[1] ?? '';
   const driver = driverWith({ job: 'ci-worker' }, { program: standInWorker(folder) });
   onTestFinished(() => void nomad(['job', 'stop', '-purge', '-detach', 'ci-worker']));
   nomad(['job', 'run', '-'], job.replace('attempts = 0', 'attempts = 1'));
