@@ -68,6 +68,12 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
  * are ending as well.
  */
 const REST_CHECK_MS = { first: 1, most: 20 };
+/**
+ * Slurm and service managers may send TERM to all processes, one after another. So a job that an outside TERM has ended
+ * waits this long for the runner to get the signal too.
+ */
+const SAME_SIGNAL_MS = 300;
+const TERMINATED_SHELL = 143;
 
 /**
  * A job lasts until its first process has ended and no other can write its output: one that filters the output may be
@@ -90,6 +96,7 @@ export function startProcess(
   let killAt = Infinity;
   let restCheck: NodeJS.Timeout | null = null;
   let restMs = REST_CHECK_MS.first;
+  let sameSignalUntil = -Infinity;
 
   function finish(result: ProcessResult): void {
     over = true;
@@ -101,6 +108,8 @@ export function startProcess(
     failed: (code) => finish({ kind: 'failed', code }),
     exited(first) {
       exit = first;
+      const isTerminated = first.signal === 'SIGTERM' || first.exitCode === TERMINATED_SHELL;
+      if (isTerminated && !isEnding) sameSignalUntil = performance.now() + SAME_SIGNAL_MS;
       onExit();
       checkRest();
       if (!over) killAfter(isEnding ? limits.graceMs : limits.openOutputMs);
@@ -126,7 +135,8 @@ export function startProcess(
 
   function checkRest(): void {
     if (exit === null || pid === null) return;
-    const isWaiting = output.drain() === 'open' || (isEnding && processes.hasSurvivors(pid));
+    const isWaiting =
+      output.drain() === 'open' || (isEnding ? processes.hasSurvivors(pid) : performance.now() < sameSignalUntil);
     if (!isWaiting || performance.now() >= killAt) return finishExited(exit);
     restCheck = setTimeout(checkRest, restMs);
     restMs = Math.min(restMs * 2, REST_CHECK_MS.most);
@@ -145,7 +155,8 @@ export function startProcess(
     if (!isEnding) {
       isEnding = true;
       // The first process has decided how the job ended, even if others still run.
-      if (exit === null) cause = why;
+      const isSameSignal = why.causedBy === 'stoppedRunner' && performance.now() < sameSignalUntil;
+      if (exit === null || isSameSignal) cause = why;
       signal('SIGTERM');
       // A stopped process handles TERM only after it continues.
       signal('SIGCONT');

@@ -1,0 +1,43 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import {
+  type EndCause,
+  type ProcessResult,
+  startProcess,
+  STOPPED_RUNNER,
+} from '../../../node/runner/attempts/job-process.ts';
+import type { LaunchListener, LaunchRequest, ProcessExit } from '../../../node/runner/launch/launcher.ts';
+
+const TERMINATED = { exitCode: null, signal: 'SIGTERM' };
+
+/** The cause of a job whose process exits 50 ms before the runner ends it. */
+function causeAfter(exit: Omit<ProcessExit, 'usage'>, late: EndCause | null): EndCause | null | undefined {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const listeners: LaunchListener[] = [];
+  const results: ProcessResult[] = [];
+  const dependencies = {
+    launcher: { launch: (_: LaunchRequest, listener: LaunchListener) => listeners.push(listener) },
+    output: { drain: () => 'closed' },
+    processes: { start: (launch: () => number) => launch(), hasSurvivors: () => false },
+    onExit() {},
+  } as unknown as Parameters<typeof startProcess>[0];
+  const limits = { timeoutMs: null, graceMs: 5_000, openOutputMs: 5_000 };
+  const job = startProcess(dependencies, {} as LaunchRequest, limits, (result) => results.push(result));
+  listeners[0]?.exited({ ...exit, usage: null });
+  vi.advanceTimersByTime(50);
+  if (late !== null) job.end(late, 5_000);
+  vi.advanceTimersByTime(1_000);
+  expect(results).toHaveLength(1);
+  return results[0]?.kind === 'exited' ? results[0].cause : undefined;
+}
+
+it.each([TERMINATED, { exitCode: 143, signal: null }])(
+  'does not blame a job that ends with %j just before the runner gets TERM too',
+  (exit) => expect(causeAfter(exit, STOPPED_RUNNER)).toBe(STOPPED_RUNNER),
+);
+
+it('keeps every other end of a job as its own', () => {
+  expect(causeAfter(TERMINATED, null)).toBeNull();
+  expect(causeAfter(TERMINATED, { outcome: 'cancelled', reason: null })).toBeNull();
+  expect(causeAfter({ exitCode: 1, signal: null }, STOPPED_RUNNER)).toBeNull();
+});
