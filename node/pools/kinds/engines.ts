@@ -5,13 +5,14 @@ import { commandEngine } from '../command/engine.ts';
 import { ec2Engine } from '../ec2/engine.ts';
 import { fleetingEngine } from '../fleeting/engine.ts';
 import { kubernetesEngine } from '../kubernetes/engine.ts';
+import { localEngine } from '../local/engine.ts';
 import { nomadEngine } from '../nomad/engine.ts';
 import { slurmEngine } from '../slurm/engine.ts';
 
 const ENGINES_MAX = 64;
 
 const SCHEMAS: Readonly<Record<DriverKind, z.ZodType<object>>> = {
-  local: z.strictObject({}),
+  local: localEngine,
   kubernetes: kubernetesEngine,
   slurm: slurmEngine,
   nomad: nomadEngine,

@@ -9,7 +9,7 @@ interface DriverModule {
 }
 
 const MODULES: Readonly<Record<DriverKind, () => Promise<DriverModule>>> = {
-  local: () => Promise.reject(new Error('this program has no driver local')),
+  local: () => import('../local/driver.ts'),
   kubernetes: () => import('../kubernetes/driver.ts'),
   slurm: () => import('../slurm/driver.ts'),
   nomad: () => import('../nomad/driver.ts'),

@@ -3,7 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
-import { enginesOfKinds } from '../../pools/kinds/engines.ts';
+import { namedEngines } from '../../pools/kinds/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
 import { withLastSettings } from './last-settings.ts';
@@ -79,7 +79,11 @@ async function configOf(
       clientEnv: settings.allowClientEnv ?? [],
     },
     mirrors: settings.mirror ?? [],
-    engines: { ...(mode === 'dev' && enginesOfKinds.parse(['local'])), ...settings.engine, ...settings.engines },
+    engines: {
+      ...(mode === 'dev' && namedEngines.parse({ local: { kind: 'local', endWithMember: true } })),
+      ...settings.engine,
+      ...settings.engines,
+    },
     runner: settings.runner === false ? null : runnerOf(settings),
     blobs: { spaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes, copies: settings.blobCopies ?? DEFAULT_COPIES },
     exec: settings.exec === false ? 'disabled' : 'allowed',

@@ -1,0 +1,68 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { getCompileCacheDir } from 'node:module';
+import { availableParallelism } from 'node:os';
+import { identifyProcess } from '../../runner/processes/process-identity.ts';
+import { workerScript } from '../common/worker-script.ts';
+import { type Driver, type DriverContext, EngineError, type MachineRequest } from '../driver.ts';
+import type { LocalEngine } from './engine.ts';
+import { MachineFolders } from './machine-folders.ts';
+
+/** The member's other variables may hold credentials, or settings that are not meant for a worker. */
+const PASSED_VARIABLES =
+  /^(PATH|HOME|USER|LOGNAME|LANG|LC_\w+|TZ|XDG_RUNTIME_DIR|NODE_EXTRA_CA_CERTS|(HTTPS?|NO)_PROXY)$/i;
+
+/** Workers that end with this process. They outlast their driver, which is replaced when its pool changes. */
+const dependent = new Set<ChildProcess>();
+process.once('exit', () => {
+  for (const child of dependent) child.kill('SIGTERM');
+});
+
+/** Machines are worker processes on this member. Each has a session of its own, so it outlives a crash of the member. */
+export function openDriver({ engine, folder, settings }: DriverContext<object, LocalEngine>): Driver {
+  const folders = new MachineFolders(folder);
+  const program = engine.program ?? [process.execPath, '--disable-sigusr1', process.argv[1] ?? ''];
+
+  async function launch(request: MachineRequest, path: string, log: number): Promise<void> {
+    const passed = Object.entries(process.env).filter(([name]) => PASSED_VARIABLES.test(name));
+    const child = spawn('/bin/sh', [], {
+      cwd: path,
+      env: { ...Object.fromEntries(passed), NODE_COMPILE_CACHE: getCompileCacheDir(), TMPDIR: path },
+      detached: true,
+      stdio: ['pipe', log, log],
+    });
+    await once(child, 'spawn');
+    child.unref();
+    if (engine.endWithMember) dependent.add(child.once('exit', () => dependent.delete(child)));
+    // If the shell has died, `list` reports it.
+    child.stdin?.on('error', () => {});
+    try {
+      // The shell waits for its script, so no worker ever runs without this record.
+      await folders.record(request.name, identifyProcess(child.pid ?? 0));
+      child.stdin?.write(workerScript(request, { program }));
+    } finally {
+      child.stdin?.end();
+    }
+  }
+
+  return {
+    isOnMember: true,
+    check() {
+      const cpu = (settings.machine.total.cpuMilli / 1000) * settings.max;
+      const sentence = `Its machines are processes on this member, which has ${availableParallelism()} processors`;
+      return Promise.resolve(`${sentence}; together they would offer up to ${cpu}.`);
+    },
+    async start(request) {
+      await folders.create(request.name, (path, log) => launch(request, path, log)).catch(failAs('refused'));
+      return { id: request.name };
+    },
+    list: () => folders.list().catch(failAs('unreachable')),
+    stop: ({ id }, signal) => folders.remove(id, signal).catch(failAs('unreachable')),
+  };
+}
+
+function failAs(kind: EngineError['kind']): (cause: unknown) => never {
+  return (cause) => {
+    throw new EngineError(kind, cause instanceof Error ? cause.message : String(cause), { cause });
+  };
+}

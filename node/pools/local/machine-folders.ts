@@ -1,0 +1,117 @@
+import { mkdir, open, readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { sleep } from '../../../src/async/sleep.ts';
+import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
+import { readIfPresent } from '../../platform/fs/durable-file.ts';
+import { readRunnerFile } from '../../runner/folders/runner-file.ts';
+import { isAlive, type ProcessIdentity } from '../../runner/processes/process-identity.ts';
+import { lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
+import type { EngineMachine } from '../driver.ts';
+
+const PROCESS_FILE = 'process.json';
+const LOG_FILE = 'worker.log';
+/** From TERM to KILL. A worker needs up to 15 s to end its jobs and to send their logs. */
+const GRACE_MS = 20_000;
+const POLL_MS = 50;
+
+const processIdentity = z.object({ pid: z.int().positive(), startTime: z.string() });
+
+/** One folder for each machine, with the identity of its process, its output and its worker's data. */
+export class MachineFolders {
+  readonly #root: string;
+  readonly #creating = new Set<string>();
+
+  constructor(poolFolder: string) {
+    this.#root = join(poolFolder, 'machines');
+  }
+
+  /** Does nothing if the machine exists. @param launch gets the folder and the descriptor of the log */
+  async create(name: string, launch: (path: string, log: number) => Promise<void>): Promise<void> {
+    const path = join(this.#root, name);
+    if (this.#creating.has(name)) return;
+    this.#creating.add(name);
+    try {
+      if ((await mkdir(path, { recursive: true, mode: 0o700 })) === undefined) return;
+      await using log = await open(join(path, LOG_FILE), 'a', 0o600);
+      await launch(path, log.fd);
+    } finally {
+      this.#creating.delete(name);
+    }
+  }
+
+  /** It is not synced, because the process does not survive a loss of power either. */
+  async record(name: string, identity: ProcessIdentity | null): Promise<void> {
+    await writeFile(join(this.#root, name, PROCESS_FILE), JSON.stringify(identity));
+  }
+
+  async list(): Promise<readonly EngineMachine[]> {
+    return await Promise.all(
+      (await namesIn(this.#root)).map(async (name): Promise<EngineMachine> => {
+        if (this.#creating.has(name)) return { id: name, name, state: 'pending' };
+        const worker = await this.#workerOf(name);
+        if (worker !== null && isAlive(worker)) return { id: name, name, state: 'running' };
+        const message = lastLines(await endOf(join(this.#root, name, LOG_FILE)));
+        return { id: name, name, state: 'ended', ...(message !== '' && { message }) };
+      }),
+    );
+  }
+
+  async remove(name: string, signal: AbortSignal): Promise<void> {
+    const path = join(this.#root, name);
+    await end(await this.#workerOf(name), signal);
+    // A worker that was killed has left its runner process.
+    for (const data of await namesIn(path)) {
+      await end(readRunnerFile(runnerLayout(runnerRoot(join(path, data))).lockFile), signal);
+    }
+    await rm(path, { recursive: true, force: true, maxRetries: 3 });
+  }
+
+  async #workerOf(name: string): Promise<ProcessIdentity | null> {
+    const bytes = await readIfPresent(join(this.#root, name, PROCESS_FILE));
+    try {
+      return processIdentity.parse(JSON.parse(String(bytes)));
+    } catch {
+      return null;
+    }
+  }
+}
+
+async function end(identity: ProcessIdentity | null, signal: AbortSignal): Promise<void> {
+  if (identity === null) return;
+  const send = (name: NodeJS.Signals): void => {
+    try {
+      if (isAlive(identity)) process.kill(identity.pid, name);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    }
+  };
+  send('SIGTERM');
+  const killAt = performance.now() + GRACE_MS;
+  while (isAlive(identity)) {
+    signal.throwIfAborted();
+    if (performance.now() > killAt) send('SIGKILL');
+    await sleep(POLL_MS);
+  }
+}
+
+/** The names of the folders in a folder. */
+async function namesIn(folder: string): Promise<readonly string[]> {
+  try {
+    return (await readdir(folder, { withFileTypes: true })).filter((one) => one.isDirectory()).map(({ name }) => name);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
+}
+
+async function endOf(path: string): Promise<string> {
+  try {
+    await using file = await open(path);
+    const position = Math.max(0, (await file.stat()).size - OUTPUT_END_BYTES);
+    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(OUTPUT_END_BYTES), position });
+    return buffer.toString('utf8', 0, bytesRead);
+  } catch {
+    return '';
+  }
+}
