@@ -2,13 +2,14 @@ import type { Incarnation } from '../../src/base/ids.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { NEARLY_FULL } from '../platform/fs/disk-room.ts';
 import type { DiskWatchOptions } from './attempts/disk-watch.ts';
+import type { JobProcessLimits } from './attempts/job-process.ts';
 import type { Launcher } from './launch/launcher.ts';
 import type { RetentionLimits } from './folders/retention.ts';
 
 const MIB = 1024 * 1024;
 
 /** The options of a runner process, which the supervisor passes as JSON. */
-export interface RunnerOptions {
+export interface RunnerOptions extends Pick<JobProcessLimits, 'sameSignal'> {
   /** The time between TERM and KILL. */
   readonly graceMs: number;
   /** How long processes of a job may write output after its first process has ended. */

@@ -51,6 +51,8 @@ export interface JobProcessLimits {
   readonly graceMs: number;
   /** How long a job may last after its first process has ended, while others can still write its output. */
   readonly openOutputMs: number;
+  /** After which exits a job waits for the runner to get TERM too. Default: `afterTerm`. */
+  readonly sameSignal?: 'afterTerm' | 'afterEveryExit' | undefined;
 }
 
 interface ProcessDependencies {
@@ -69,8 +71,8 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
  */
 const REST_CHECK_MS = { first: 1, most: 20 };
 /**
- * Slurm and service managers may send TERM to all processes, one after another. So a job that an outside TERM has ended
- * waits this long for the runner to get the signal too.
+ * Slurm and service managers may send TERM to all processes, one after another. So a job that an outside TERM may have
+ * ended waits this long for the runner to get the signal too. One that handles the signal can exit with any code.
  */
 const SAME_SIGNAL_MS = 300;
 const TERMINATED_SHELL = 143;
@@ -96,11 +98,11 @@ export function startProcess(
   let killAt = Infinity;
   let restCheck: NodeJS.Timeout | null = null;
   let restMs = REST_CHECK_MS.first;
-  let sameSignalUntil = -Infinity;
+  let sameSignal: NodeJS.Timeout | null = null;
 
   function finish(result: ProcessResult): void {
     over = true;
-    for (const timer of [timeout, kill, restCheck]) if (timer !== null) clearTimeout(timer);
+    for (const timer of [timeout, kill, restCheck, sameSignal]) if (timer !== null) clearTimeout(timer);
     done(result);
   }
 
@@ -109,7 +111,7 @@ export function startProcess(
     exited(first) {
       exit = first;
       const isTerminated = first.signal === 'SIGTERM' || first.exitCode === TERMINATED_SHELL;
-      if (isTerminated && !isEnding) sameSignalUntil = performance.now() + SAME_SIGNAL_MS;
+      if (!isEnding && (isTerminated || limits.sameSignal === 'afterEveryExit')) awaitSameSignal();
       onExit();
       checkRest();
       if (!over) killAfter(isEnding ? limits.graceMs : limits.openOutputMs);
@@ -133,10 +135,14 @@ export function startProcess(
     finish({ kind: 'exited', startedAt, exit: first, cause });
   }
 
+  function awaitSameSignal(): void {
+    // After a stall of this process, timers run before the handler of a signal that has arrived meanwhile.
+    sameSignal = setTimeout(() => setImmediate(() => (sameSignal = null)), SAME_SIGNAL_MS);
+  }
+
   function checkRest(): void {
     if (exit === null || pid === null) return;
-    const isWaiting =
-      output.drain() === 'open' || (isEnding ? processes.hasSurvivors(pid) : performance.now() < sameSignalUntil);
+    const isWaiting = output.drain() === 'open' || (isEnding ? processes.hasSurvivors(pid) : sameSignal !== null);
     if (!isWaiting || performance.now() >= killAt) return finishExited(exit);
     restCheck = setTimeout(checkRest, restMs);
     restMs = Math.min(restMs * 2, REST_CHECK_MS.most);
@@ -155,7 +161,7 @@ export function startProcess(
     if (!isEnding) {
       isEnding = true;
       // The first process has decided how the job ended, even if others still run.
-      const isSameSignal = why.causedBy === 'stoppedRunner' && performance.now() < sameSignalUntil;
+      const isSameSignal = why.causedBy === 'stoppedRunner' && sameSignal !== null;
       if (exit === null || isSameSignal) cause = why;
       signal('SIGTERM');
       // A stopped process handles TERM only after it continues.

@@ -5,7 +5,7 @@ import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
 import type { EnteringProcess, Enclosures } from '../launch/enclosure.ts';
 import { JobOutput, type JobOutputDependencies } from '../output/job-output.ts';
-import { startProcess, type JobProcess, type ProcessResult } from './job-process.ts';
+import { startProcess, type JobProcess, type JobProcessLimits, type ProcessResult } from './job-process.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
 import { machineUnable } from '../launch/launch-failure.ts';
 import type { Launcher } from '../launch/launcher.ts';
@@ -18,7 +18,7 @@ export interface StartDependencies extends JobOutputDependencies {
   readonly processes: Pick<JobProcessesFactory, 'create'>;
 }
 
-export interface StartOptions {
+export interface StartOptions extends Pick<JobProcessLimits, 'sameSignal'> {
   /** The PATH of jobs; null for `DEFAULT_PATH`. */
   readonly path: string | null;
   /** The time between TERM and KILL. */
@@ -97,6 +97,7 @@ export function startAttempt(
     timeoutMs: assignment.timeoutMs,
     graceMs: options.graceMs,
     openOutputMs: options.openOutputMs,
+    sameSignal: options.sameSignal,
   };
   const process = startProcess(
     {

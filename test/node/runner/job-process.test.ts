@@ -1,16 +1,22 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import {
   type EndCause,
+  type JobProcessLimits,
   type ProcessResult,
   startProcess,
   STOPPED_RUNNER,
 } from '../../../node/runner/attempts/job-process.ts';
 import type { LaunchListener, LaunchRequest, ProcessExit } from '../../../node/runner/launch/launcher.ts';
+import { connectNode, tempDataDir } from './support.ts';
 
 const TERMINATED = { exitCode: null, signal: 'SIGTERM' };
 
 /** The cause of a job whose process exits 50 ms before the runner ends it. */
-function causeAfter(exit: Omit<ProcessExit, 'usage'>, late: EndCause | null): EndCause | null | undefined {
+function causeAfter(
+  exit: Omit<ProcessExit, 'usage'>,
+  late: EndCause | null,
+  sameSignal: JobProcessLimits['sameSignal'] = 'afterTerm',
+): EndCause | null | undefined {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const listeners: LaunchListener[] = [];
@@ -21,7 +27,7 @@ function causeAfter(exit: Omit<ProcessExit, 'usage'>, late: EndCause | null): En
     processes: { start: (launch: () => number) => launch(), hasSurvivors: () => false },
     onExit() {},
   } as unknown as Parameters<typeof startProcess>[0];
-  const limits = { timeoutMs: null, graceMs: 5_000, openOutputMs: 5_000 };
+  const limits = { timeoutMs: null, graceMs: 5_000, openOutputMs: 5_000, sameSignal };
   const job = startProcess(dependencies, {} as LaunchRequest, limits, (result) => results.push(result));
   listeners[0]?.exited({ ...exit, usage: null });
   vi.advanceTimersByTime(50);
@@ -40,4 +46,18 @@ it('keeps every other end of a job as its own', () => {
   expect(causeAfter(TERMINATED, null)).toBeNull();
   expect(causeAfter(TERMINATED, { outcome: 'cancelled', reason: null })).toBeNull();
   expect(causeAfter({ exitCode: 1, signal: null }, STOPPED_RUNNER)).toBeNull();
+});
+
+it.each([0, 1])('does not trust the exit code %i just before TERM, where all processes may get that', (exitCode) => {
+  expect(causeAfter({ exitCode, signal: null }, STOPPED_RUNNER, 'afterEveryExit')).toBe(STOPPED_RUNNER);
+  expect(causeAfter({ exitCode, signal: null }, null, 'afterEveryExit')).toBeNull();
+});
+
+it('holds back the success of a job in an allocation of Slurm', async () => {
+  vi.stubEnv('SLURM_JOB_ID', '12');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const node = await connectNode(tempDataDir());
+  const { end, startedAt, endedAt } = await node.run({ command: ['true'] });
+  expect(end.outcome).toBe('succeeded');
+  expect(endedAt - (startedAt ?? endedAt)).toBeGreaterThan(250);
 });
