@@ -155,7 +155,8 @@ class FleetingDriver implements Driver {
 
 async function instancesOf(plugin: Plugin, signal: AbortSignal): Promise<readonly Instance[]> {
   const latest = new Map((await plugin.stream(update, {}, signal)).map((instance) => [instance.id, instance]));
-  return [...latest.values()].filter(({ id, state }) => id !== '' && state !== DELETED);
+  if (latest.has('')) throw new EngineError('unreachable', 'the plugin has listed an instance without an id');
+  return [...latest.values()].filter(({ state }) => state !== DELETED);
 }
 
 async function startPlugin(

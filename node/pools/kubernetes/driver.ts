@@ -86,16 +86,21 @@ class KubernetesDriver implements Driver {
   }
 
   async #find(name: string, signal: AbortSignal): Promise<EngineMachine | undefined> {
-    return (await this.#list({ fieldSelector: `metadata.name=${name}` }, signal))[0];
+    return (await this.#list({ fieldSelector: `metadata.name=${name}` }, signal)).find((one) => one.name === name);
   }
 
   async #list(filter: Readonly<Record<string, string>>, signal: AbortSignal): Promise<EngineMachine[]> {
-    const labels = Object.entries(labelsOf(this.#context)).map(([key, value]) => `${key}=${value}`);
-    const query: Record<string, string> = { ...filter, labelSelector: labels.join(), limit: String(PAGE_PODS) };
+    const labels = Object.entries(labelsOf(this.#context));
+    const labelSelector = labels.map(([key, value]) => `${key}=${value}`).join();
+    const query: Record<string, string> = { ...filter, labelSelector, limit: String(PAGE_PODS) };
     const machines: EngineMachine[] = [];
     for (let pages = 0; pages < PAGES_MAX; pages += 1) {
       const page = await this.#api.send({ method: 'GET', query }, podList, signal);
-      machines.push(...(page?.items ?? []).map(machineOf));
+      // Whatever is listed may be deleted, so the selector alone is not trusted.
+      const own = page?.items.filter(({ metadata }) =>
+        labels.every(([key, value]) => metadata.labels?.[key] === value),
+      );
+      machines.push(...(own ?? []).map(machineOf));
       if (!page?.metadata.continue) return machines;
       query['continue'] = page.metadata.continue;
     }

@@ -18,7 +18,12 @@ const containers = z
   .default([]);
 
 export const pod = z.object({
-  metadata: z.object({ name: z.string(), uid: z.string(), deletionTimestamp: z.string().nullish() }),
+  metadata: z.object({
+    name: z.string(),
+    uid: z.string(),
+    labels: z.record(z.string(), z.string()).nullish(),
+    deletionTimestamp: z.string().nullish(),
+  }),
   status: explained
     .extend({
       phase: z.string().optional(),

@@ -120,6 +120,8 @@ class NomadDriver implements Driver {
     const found = await this.#api.json({ path: 'jobs', query: { meta: 'true', filter } }, jobs, signal);
     return found.flatMap(({ ID, Status, Stop, Meta }): EngineMachine[] => {
       const owner = Meta?.[MACHINE_KEY] ?? '';
+      if (owner === '' && ID.startsWith(`${this.#parent}/dispatch-`))
+        throw new EngineError('unreachable', 'Nomad lists the jobs of this pool without their metadata; upgrade it');
       if (!owner.startsWith(this.#prefix)) return [];
       const live = Status === 'pending' ? 'pending' : 'running';
       const state = Status === 'dead' ? 'ended' : Stop ? 'stopping' : live;

@@ -70,8 +70,9 @@ class SlurmDriver implements Driver {
 
   async list(signal: AbortSignal): Promise<readonly EngineMachine[]> {
     const command = ['squeue', '--noheader', '--all', '--states=all', userArgument(), '--format=%i|%T|%j|%r'];
-    const { stdout } = await this.#run(command, signal);
-    const jobs = stdout.split('\n').flatMap((line) => machineIn(line, this.#prefix) ?? []);
+    const jobs = linesOf(await this.#run(command, signal), this.#prefix).flatMap(
+      (line) => machineIn(line, this.#prefix) ?? [],
+    );
     jobs.sort((a, b) => PRECEDENCE.indexOf(b.state) - PRECEDENCE.indexOf(a.state));
     const byName = new Map(jobs.map((job) => [job.name, job]));
     const machines: EngineMachine[] = [];
@@ -154,6 +155,21 @@ function kindOf(errors: string): EngineError['kind'] {
   if (UNKNOWN_OUTCOME.test(errors)) return 'unreachable';
   if (SHORTAGE.test(errors)) return 'shortage';
   return REFUSAL.test(errors) ? 'refused' : 'unreachable';
+}
+
+/** Sites replace `squeue` by wrappers. A list that is not understood must not declare machines gone. */
+function linesOf({ stdout, stderr }: ProgramResult, prefix: string): string[] {
+  const refuse = (what: string): never => {
+    throw new EngineError('unreachable', `squeue ${what}`);
+  };
+  if (stdout === '' && /error/i.test(stderr)) refuse(`listed nothing: ${lastLines(stderr)}`);
+  const lines = stdout.split('\n');
+  if (lines.pop() !== '') refuse('printed an incomplete line');
+  const hasFormat = (line: string): boolean => /^\s*\d[^|]*\|[A-Z_]+\|/.test(line);
+  // A line of another job may be the rest of a name with a line break.
+  const isDamaged = (line: string): boolean => line.includes(prefix) && !hasFormat(line);
+  const unknown = lines.some(hasFormat) ? lines.find(isDamaged) : lines.find((line) => line.trim() !== '');
+  return unknown === undefined ? lines : refuse(`did not use the requested format: ${lastLines(unknown)}`);
 }
 
 function machineIn(line: string, prefix: string): NamedMachine | null {

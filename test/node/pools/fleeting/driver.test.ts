@@ -66,6 +66,8 @@ it('grows, lists and shrinks a group, and starts the plugin again after a crash'
   answer({ Update, Decrease: [{ ids: ['i1'] }] });
   await driver.stop({ id: 'i1', name: null }, NEVER);
   expect((await driver.list(NEVER))[1]).toMatchObject({ id: 'i1', state: 'stopping' });
+  answer({ Update: [{ state: 1 }] });
+  await expect(driver.list(NEVER)).rejects.toMatchObject(failure('unreachable', /without an id/));
   answer({ Update: 'the cloud is down' });
   await expect(driver.list(NEVER)).rejects.toThrow('the cloud is down');
 

@@ -19,9 +19,10 @@ import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts
 // The answers are shortened from those of Kubernetes 1.34.
 type Answer = readonly [status: number, body: unknown];
 const failure = (code: number, reason: string, message = ''): Answer => [code, { kind: 'Status', reason, message }];
+const LABELS = { 'quorate/cluster': 'c1', 'quorate/pool': 'linux' };
 const podWith = (status: object = {}, metadata: object = {}) => ({
   kind: 'Pod',
-  metadata: { name: 'm1', namespace: 'work', uid: 'u1', ...metadata },
+  metadata: { name: 'm1', namespace: 'work', uid: 'u1', labels: LABELS, ...metadata },
   status,
 });
 const listOf = (items: readonly object[], metadata = {}): Answer => [200, { kind: 'PodList', metadata, items }];
@@ -67,7 +68,7 @@ afterAll(async () => {
 function open(options: object = {}, engine: KubernetesEngine = {}): Driver {
   const own = engine.kubeconfig === undefined && { server: url, serverCa: certificate, tokenSecret: 'KUBE' };
   const machine = { total: { ...ZERO, cpuMilli: 2000, memoryBytes: 1024, gpu: 1 }, labels: {} };
-  const counts = { min: 0, max: 1, maxStarting: 1, spare: 0, periods: [], cost: 1 };
+  const counts = { min: 0, max: 1, maxStarting: 1, spare: 0, spareFactor: 0, periods: [], cost: 1 };
   return openDriver({
     clusterId: 'c1',
     pool: 'linux',
@@ -189,6 +190,15 @@ describe('the list', () => {
     ]);
     const query = { labelSelector: 'quorate/cluster=c1,quorate/pool=linux', continue: 'next' };
     expect(Object.fromEntries(seen[1]!.url.searchParams)).toMatchObject(query);
+  });
+
+  it('is filtered again, in case a gateway drops the selectors', async () => {
+    const foreign = [undefined, { ...LABELS, 'quorate/cluster': 'c2' }, { ...LABELS, 'quorate/pool': 'other' }];
+    const pods = [...foreign.map((labels) => podWith({}, { labels })), podWith({}, { name: 'm2', uid: 'u2' })];
+    answers = [listOf(pods), listOf(pods)];
+    expect(await open().list(signal)).toEqual([{ id: 'u2', name: 'm2', state: 'pending' }]);
+    await open().stop({ id: 'u1', name: 'm1' }, signal);
+    expect(seen.map(({ method }) => method)).toEqual(['GET', 'GET']);
   });
 
   it('is not taken to be empty when another server answers', async () => {

@@ -36,6 +36,20 @@ it('lists only its own jobs, each name once, and takes an unknown state for runn
 });
 
 it.each([
+  ['was cut off', "printf '1|RUNNING|quorate:cluster:ci:ci-1|None\\n2|RUNNING|quor'"],
+  ['has another format', "echo '1 short quorate: ci R 0:10'"],
+  ['has a damaged line', "echo '1|RUNNING|analysis|None'; echo 'RUNNING|quorate:cluster:ci:ci-1|None'"],
+  ['is empty after an error', "echo 'slurm_load_jobs error: Unable to contact slurm controller' >&2"],
+])('refuses a list that %s', async (_, script) => {
+  await expect((await driverWith('squeue', script)).list(NEVER)).rejects.toMatchObject({ kind: 'unreachable' });
+});
+
+it('accepts an empty list, and a line break in the name of another job', async () => {
+  for (const script of [':', "echo '1|RUNNING|first'; echo 'second|None'"])
+    expect(await (await driverWith('squeue', script)).list(NEVER)).toEqual([]);
+});
+
+it.each([
   ['shortage', 'QOSMaxSubmitJobPerUserLimit\nJob violates accounting/QOS policy'],
   ['refused', 'Invalid account or account/partition combination specified'],
   ['unreachable', 'Socket timed out on send/recv operation'],
